@@ -296,6 +296,7 @@ proto: $(READY) ## generate elastickv/pb from proto/
 .PHONY: docs
 docs: $(READY) ## generate the reference pages and the READMEs of the roles, and build the site with search in build/site
 	@$(PYTHON) -m tests.ansible.role_docs
+	@$(PYTHON) -m tests.ansible.filter_docs
 	@$(PYTHON) -m tests.docs.generated
 	@zensical build --clean --strict
 	@echo "To read it at http://localhost:8080: python3 -m http.server -b 127.0.0.1 -d build/site 8080"

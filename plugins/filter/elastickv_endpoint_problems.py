@@ -31,6 +31,7 @@ Node = Mapping[str, Any]
 
 
 def problems(groups: Groups, hostvars: HostVars) -> list[str]:
+    """Return the mistakes in the settings of the endpoints."""
     hosts = groups.get(GROUP, ())
     if not hosts:
         return []

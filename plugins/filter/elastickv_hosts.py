@@ -66,6 +66,7 @@ def host_problems(
 
 
 def peer_problems(facts: Mapping[str, Any]) -> list[str]:
+    """Return the connections between the hosts that fail. `facts` are the results of elastickv_host, by host."""
     # An interrupted run cannot take back rules that separate the members.
     own_rules = (
         ". If the rules of an earlier run are the cause, correct the inventory and load them again: "

@@ -28,6 +28,7 @@ def targets(hosts: Sequence[str], hostvars: Mapping[str, Any], cluster: str) -> 
 
 
 def problems(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:
+    """Return the mistakes in the settings with which Prometheus would monitor these hosts."""
     found = [
         f"{host}: its metrics are only available on the machine itself; set elastickv_metrics_address to "
         '"{{ ansible_host }}:9090" and elastickv_metrics_token to a secret, and run site.yml'

@@ -1,0 +1,20 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_ansible_command
+  author: The Elastickv authors
+  short_description: Return the beginning of a command that runs a playbook as this one was run, from any directory
+  description:
+    - Return the beginning of a command that runs a playbook as this one was run, from any directory.
+  options:
+    _input:
+      description: C(inventories) in the description.
+      type: list
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ inventories | elastickv.cluster.elastickv_ansible_command }}
+RETURN:
+  _value:
+    description: See the description.
+    type: str

@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_backup_contents
+  author: The Elastickv authors
+  short_description: Return a line for each cluster that has data in the archive or the repository, and for each error
+  description:
+    - Return a line for each cluster that has data in the archive or the repository, and for each error.
+  positional: _input, repository
+  options:
+    _input:
+      description: C(archive) in the description.
+      type: raw
+      required: true
+    repository:
+      description: C(repository) in the description.
+      type: raw
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ archive | elastickv.cluster.elastickv_backup_contents(repository) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_backup_obstacles
+  author: The Elastickv authors
+  short_description: Return why no new cluster may be created, and the choices
+  description:
+    - Return why no new cluster may be created, and the choices; nothing if the archive and the repository are free.
+  positional: _input, repository
+  options:
+    _input:
+      description: C(archive) in the description.
+      type: raw
+      required: true
+    repository:
+      description: C(repository) in the description.
+      type: raw
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ archive | elastickv.cluster.elastickv_backup_obstacles(repository) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

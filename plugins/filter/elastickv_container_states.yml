@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_container_states
+  author: The Elastickv authors
+  short_description: Return the state of each container by node ID, from the results of C(elastickv_host) by host
+  description:
+    - Return the state of each container by node ID, from the results of C(elastickv_host) by host.
+  positional: _input, facts
+  options:
+    _input:
+      description: C(nodes) in the description.
+      type: list
+      required: true
+    facts:
+      description: C(facts) in the description.
+      type: dict
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ nodes | elastickv.cluster.elastickv_container_states(facts) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: dict

@@ -1,0 +1,32 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_decide
+  author: The Elastickv authors
+  short_description: Return the verdict, and the hosts whose nodes to start, add, replace, promote, demote and migrate from
+    format 0
+  description:
+    - Return the verdict, and the hosts whose nodes to start, add, replace, promote, demote and migrate from format 0.
+    - C(replace) has the hosts whose nodes have lost their data, or have those of another cluster; these are also in C(take_back).
+      C(former) has the IDs of the clusters that are known to be former ones.
+  options:
+    _input:
+      description: C(evidence) in the description.
+      type: list
+      required: true
+    scale:
+      description: C(scale) in the description.
+      type: bool
+    replace:
+      description: C(replace) in the description.
+      type: raw
+    former:
+      description: C(former) in the description.
+      type: list
+EXAMPLES: |
+  result: >-
+    {{ evidence | elastickv.cluster.elastickv_decide }}
+RETURN:
+  _value:
+    description: See the description.
+    type: dict

@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_endpoint_problems
+  author: The Elastickv authors
+  short_description: Return the mistakes in the settings of the endpoints
+  description:
+    - Return the mistakes in the settings of the endpoints.
+  positional: _input, hostvars
+  options:
+    _input:
+      description: C(groups) in the description.
+      type: raw
+      required: true
+    hostvars:
+      description: C(hostvars) in the description.
+      type: raw
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ groups | elastickv.cluster.elastickv_endpoint_problems(hostvars) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

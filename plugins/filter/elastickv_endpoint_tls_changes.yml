@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_endpoint_tls_changes
+  author: The Elastickv authors
+  short_description: Report whether a running node has another value of --tls than the inventory
+  description:
+    - Report whether a running node has another value of --tls than the inventory.
+  positional: _input, hostvars
+  options:
+    _input:
+      description: C(groups) in the description.
+      type: raw
+      required: true
+    hostvars:
+      description: C(hostvars) in the description.
+      type: raw
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ groups | elastickv.cluster.elastickv_endpoint_tls_changes(hostvars) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: bool

@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_has_archive
+  author: The Elastickv authors
+  short_description: Report whether a machine has the image, and has loaded it from the archive with this checksum
+  description:
+    - Report whether a machine has the image, and has loaded it from the archive with this checksum.
+  positional: _input, sha256
+  options:
+    _input:
+      description: C(seen) in the description.
+      type: dict
+      required: true
+    sha256:
+      description: C(sha256) in the description.
+      type: str
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ seen | elastickv.cluster.elastickv_has_archive(sha256) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: bool

@@ -1,0 +1,20 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_is_rehearsal
+  author: The Elastickv authors
+  short_description: Report whether the hosts have a rehearsed copy of another cluster, whose backups they must not touch
+  description:
+    - Report whether the hosts have a rehearsed copy of another cluster, whose backups they must not touch.
+  options:
+    _input:
+      description: C(facts) in the description.
+      type: raw
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ facts | elastickv.cluster.elastickv_is_rehearsal }}
+RETURN:
+  _value:
+    description: See the description.
+    type: bool

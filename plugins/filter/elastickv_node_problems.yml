@@ -1,0 +1,28 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_node_problems
+  author: The Elastickv authors
+  short_description: Return the mistakes in the IDs, addresses, paths and zones
+  description:
+    - Return the mistakes in the IDs, addresses, paths and zones. The hosts are not examined while there are any.
+  positional: _input, hostvars, resolve
+  options:
+    _input:
+      description: C(hosts) in the description.
+      type: list
+      required: true
+    hostvars:
+      description: C(hostvars) in the description.
+      type: dict
+      required: true
+    resolve:
+      description: C(resolve) in the description.
+      type: raw
+EXAMPLES: |
+  result: >-
+    {{ hosts | elastickv.cluster.elastickv_node_problems(hostvars) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

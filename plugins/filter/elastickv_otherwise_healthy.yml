@@ -1,0 +1,20 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_otherwise_healthy
+  author: The Elastickv authors
+  short_description: Return whether all problems of the cluster, if it has any, are about nodes that do not answer
+  description:
+    - Return whether all problems of the cluster, if it has any, are about nodes that do not answer.
+  options:
+    _input:
+      description: C(status) in the description.
+      type: raw
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ status | elastickv.cluster.elastickv_otherwise_healthy }}
+RETURN:
+  _value:
+    description: See the description.
+    type: bool

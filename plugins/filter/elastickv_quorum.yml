@@ -1,0 +1,20 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_quorum
+  author: The Elastickv authors
+  short_description: Return the size of a majority
+  description:
+    - Return the size of a majority.
+  options:
+    _input:
+      description: C(count) in the description.
+      type: int
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ count | elastickv.cluster.elastickv_quorum }}
+RETURN:
+  _value:
+    description: See the description.
+    type: int

@@ -1,0 +1,24 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_static_warnings
+  author: The Elastickv authors
+  short_description: Return what works, but is not advisable
+  description:
+    - Return what works, but is not advisable.
+  positional: _input, hostvars
+  options:
+    _input:
+      description: C(hosts) in the description.
+      type: list
+      required: true
+    hostvars:
+      description: C(hostvars) in the description.
+      type: raw
+EXAMPLES: |
+  result: >-
+    {{ hosts | elastickv.cluster.elastickv_static_warnings }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

@@ -1,0 +1,20 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_survived_zones
+  author: The Elastickv authors
+  short_description: Return the zones without which the voters still have a majority
+  description:
+    - Return the zones without which the voters still have a majority.
+  options:
+    _input:
+      description: C(nodes) in the description.
+      type: list
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ nodes | elastickv.cluster.elastickv_survived_zones }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

@@ -1,0 +1,25 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_unlike
+  author: The Elastickv authors
+  short_description: Return the first of each group of hosts that have the same flags and environment, apart from secrets
+  description:
+    - Return the first of each group of hosts that have the same flags and environment, apart from secrets.
+  positional: _input, hostvars
+  options:
+    _input:
+      description: C(hosts) in the description.
+      type: list
+      required: true
+    hostvars:
+      description: C(hostvars) in the description.
+      type: dict
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ hosts | elastickv.cluster.elastickv_unlike(hostvars) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list

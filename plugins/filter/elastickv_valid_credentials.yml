@@ -1,0 +1,34 @@
+---
+# `make docs` writes this file from the docstring of the filter.
+DOCUMENTATION:
+  name: elastickv_valid_credentials
+  author: The Elastickv authors
+  short_description: Say which credentials are valid and what to do next
+  description:
+    - Say which credentials are valid and what to do next. C(previous) is the number of previous Redis passwords, and C(excluded)
+      are the hosts that were not changed.
+  positional: _input, has_password, previous, excluded
+  options:
+    _input:
+      description: C(keys) in the description.
+      type: list
+      required: true
+    has_password:
+      description: C(has_password) in the description.
+      type: bool
+      required: true
+    previous:
+      description: C(previous) in the description.
+      type: int
+      required: true
+    excluded:
+      description: C(excluded) in the description.
+      type: list
+      required: true
+EXAMPLES: |
+  result: >-
+    {{ keys | elastickv.cluster.elastickv_valid_credentials(has_password, previous, excluded) }}
+RETURN:
+  _value:
+    description: See the description.
+    type: list
