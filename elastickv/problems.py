@@ -108,6 +108,7 @@ class Code(StrEnum):
     DOUBTFUL_SETTING = auto()
 
     # warnings of `doctor`
+    RESTORE_UNFINISHED = auto()
     RECENT_DELETION = auto()
     MANY_DELETIONS = auto()
     TOO_FEW_VOTERS = auto()

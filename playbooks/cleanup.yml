@@ -9,6 +9,8 @@
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    _elastickv_exclusive: true
   roles:
     - role: elastickv.cluster.elastickv_cleanup
 

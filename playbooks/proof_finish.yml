@@ -1,5 +1,5 @@
 ---
-# The last play of every playbook that changes a running cluster. It only runs with -e elastickv_proof=true.
+# The last plays of every playbook that changes a running cluster. The first only runs with -e elastickv_proof=true.
 - name: Check what the clients noticed
   hosts: "{{ 'elastickv' if elastickv_proof | default(false) | bool else 'elastickv:!all' }}"
   gather_facts: false
@@ -12,3 +12,15 @@
         tasks_from: finish
       when: _elastickv_proof_on | default('') | length > 0
       run_once: true
+
+- name: Let other playbooks change the cluster
+  hosts: elastickv
+  gather_facts: false
+  tags: [always]
+  tasks:
+    - name: Release the lock of the node
+      elastickv.cluster.elastickv_lock:
+        state: released
+      # The lock also ends by itself.
+      ignore_unreachable: true
+      when: _elastickv_host.reachable | default(false) and not ansible_check_mode

@@ -1,5 +1,6 @@
 ---
 # Applies the passwords and access keys of the inventory to all nodes, without a restart, and checks them on every node.
+# The backups and the archive get theirs, too.
 # docs/credentials.md describes how to change them while clients are connected.
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
@@ -9,6 +10,9 @@
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    _elastickv_exclusive: true
+    __elastickv_backups: "{{ elastickv_backup_repository | default('') | length > 0 }}"
   roles:
     - role: elastickv.cluster.elastickv_preflight
       vars:
@@ -19,6 +23,19 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: rotate
+      when: not __elastickv_backups or _elastickv_secrets.files | length > 0
+
+    - name: Apply those of the backups and the archive
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_backup
+        tasks_from: rotate
+      when: __elastickv_backups
+
+    - name: Name the secrets that another playbook applies
+      ansible.builtin.debug:
+        msg: "If elastickv_metrics_token has changed, Prometheus needs it, too: {{ _elastickv_ansible }} elastickv.cluster.monitoring"
+      when: groups['elastickv_monitoring'] | default([]) | length > 0 and elastickv_metrics_token | length > 0
+      run_once: true
 
 - name: Show the status
   ansible.builtin.import_playbook: status.yml

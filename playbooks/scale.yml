@@ -14,6 +14,8 @@
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    _elastickv_exclusive: true
   tasks:
     - name: Forget the decision of an earlier run
       ansible.builtin.set_fact:

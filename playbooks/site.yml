@@ -9,12 +9,23 @@
   any_errors_fatal: true
   vars:
     _elastickv_gathered: "{{ elastickv_preflight_hosts | bool and ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
+    _elastickv_exclusive: true
     _elastickv_preflight_image: "{{ 'containers' not in ansible_skip_tags }}"
   roles:
     # These checks run with any tags, because nothing may be changed before. Only --skip-tags preflight disables them.
     - role: elastickv.cluster.elastickv_preflight
       tags: [preflight, always]
   tasks:
+    - name: Check that a new cluster takes over no backups
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_backup
+        tasks_from: guard
+        apply: {tags: [backup, containers]}
+      when:
+        - elastickv_backup_repository | default('') | length > 0 and not elastickv_backup_take_over | default(false) | bool
+        - _elastickv_gathered | bool and _elastickv_decision.bootstrap
+      tags: [backup, containers]
+
     - name: Set up the machines
       ansible.builtin.import_tasks: tasks/machines.yml
 

@@ -9,6 +9,7 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
+    _elastickv_exclusive: true
     __elastickv_voter_ids: "{{ _elastickv_voters | map(attribute='id') | list }}"
     __elastickv_started: "{{ _elastickv_chosen | map(attribute='id') | intersect(__elastickv_voter_ids) }}"
   roles:

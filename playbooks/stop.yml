@@ -9,6 +9,7 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
+    _elastickv_exclusive: true
     _elastickv_gathered: true
   roles:
     - role: elastickv.cluster.elastickv

@@ -551,7 +551,7 @@ _WARNINGS: Final = {
     ),
     Code.CERTIFICATE_EXPIRES: Entry(
         "`the certificate of n2 expires in …`, `the certificate of n2 has expired`",
-        "Less than 14 days are left.",
+        "Less than 90 days are left, or less than a sixth of a short lifetime.",
         (Way("", f"{PLAYBOOK}certificates"),),
         more="Or [renew it](tls.md#renew-certificates) by hand.",
     ),
@@ -584,9 +584,12 @@ _WARNINGS: Final = {
     Code.ARCHIVE_BEHIND: Entry(
         "`the archive cannot restore the last …`, "
         "`the archive cannot restore anything before its first backup is complete`",
-        "The archive is more than two minutes behind.",
+        "The archive is more than two minutes behind. The text ends with the error of the archiver, or with "
+        "`; … has last reported … ago`.",
         (
-            Way("Its log says why.", "docker logs --tail 20 {container}-archive"),
+            Way(
+                "The log of the archiver on that machine has the details.", "docker logs --tail 20 {container}-archive"
+            ),
             Way("If the cluster is no longer meant to have an archive, say so.", f"{TOOL}archive --forget"),
         ),
         more="See [the runbook](runbooks.md#elastickvarchiveisbehind).",
@@ -645,9 +648,20 @@ _WARNINGS: Final = {
 }
 
 _DOCTOR: Final = {
+    Code.RESTORE_UNFINISHED: Entry(
+        "`a restore or a recovery has not finished`",
+        "`restore.yml` or `recover.yml` still runs, or was interrupted. Warnings about voters, zones, backups and the "
+        "archive are left out meanwhile.",
+        (
+            Way(
+                "Until it has, new writes may have only one copy and no archive. If the playbook no longer runs, run "
+                "the same command again."
+            ),
+        ),
+    ),
     Code.RECENT_DELETION: Entry(
         "`… was executed … ago, at …, by …`",
-        "FLUSHALL, FLUSHDB, SWAPDB or DeleteTable. The newest five are shown for a day, also after the data are back. "
+        "FLUSHALL, FLUSHDB, SWAPDB or DeleteTable. The newest five are shown for a day, or until `undo.yml` has run. "
         "A node that has restarted knows only the last one.",
         (
             Way(

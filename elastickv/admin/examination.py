@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
-from elastickv.admin.advice import Notice, warning, workable
+from elastickv.admin.advice import PROBLEM, Notice, warning, workable
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import learners_of, own_answers, problems, summary
 from elastickv.admin.load import Figures, busy
@@ -27,6 +28,11 @@ SLOW_NETWORK_SECONDS: Final = 0.1
 BUSY_CORE: Final = 0.8
 """Warn when a node uses more of a processor core. It cannot use much more than one."""
 FREE_MEMORY: Final = 0.1
+_UNTIL_RESTORED: Final = (
+    Code.TOO_FEW_VOTERS, Code.EVEN_VOTERS, Code.ZONE_TOO_LARGE, Code.LEADER_ZONE_EMPTY, Code.ARCHIVE_BEHIND,
+    Code.BACKUP_OLD, Code.RECENT_DELETION,
+)  # fmt: skip
+"""What the rest of a restore repairs, or what has no working remedy before its end."""
 
 
 def examine(
@@ -37,7 +43,12 @@ def examine(
     learners = learners_of(summary(reports)["members"])
     more = [*mistakes(reports, own.values(), now, playbooks), *about_members(reports, playbooks)]
     more += [*about_zones(reports), *about_machines(own, learners)]
-    return notices(reports, problems(reports), now, playbooks) + workable(more, reports, playbooks)
+    found = notices(reports, problems(reports), now, playbooks) + workable(more, reports, playbooks)
+    if not playbooks.unfinished:
+        return found
+    restore = warning(Code.RESTORE_UNFINISHED, "a restore or a recovery has not finished")
+    others = [each for each in found if each.code not in _UNTIL_RESTORED]
+    return sorted([replace(restore, command=playbooks.unfinished), *others], key=lambda each: each.level != PROBLEM)
 
 
 def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:

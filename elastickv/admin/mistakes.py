@@ -36,6 +36,7 @@ def mistakes(reports: Sequence[Report], nodes: Iterable[Figures], now: float, pl
         else:
             events.append(event)
     events = [event for event in events if now - event[0] / 1000 < RECENT_SECONDS]
+    events = [event for event in events if playbooks.undone.get(_selection(event[1]), 0) <= event[0] / 1000]
     if len(events) > MOST:
         text = f"more than {MOST} requests such as FLUSHALL were executed within a day"
         yield warning(Code.MANY_DELETIONS, text)
@@ -53,8 +54,8 @@ def _undoing(
         return notice(WARNING, deletion, ways=[SWAP_BACK], request=what)
     if not archived:
         return notice(WARNING, deletion, ways=[ONLY_IN_BACKUPS])
-    selection = {"FLUSHALL": "match=*", "FLUSHDB": f"database={operand}", "DeleteTable": f"table={operand}"}.get(name)
-    if selection is None or not re.fullmatch(r"[\w.-]*", operand):  # of a later release
+    selection = _selection(what)
+    if not selection or not re.fullmatch(r"[\w.-]*", operand):  # of a later release
         return notice(WARNING, deletion, ways=[])
     until_ms, gap = unix_ms - 1, ""
     if archived * 1000 < until_ms and now - archived >= ARCHIVE_SECONDS:
@@ -64,6 +65,12 @@ def _undoing(
         deletion.code, deletion, "", playbooks, time=_time(until_ms), selection=f"elastickv_undo_{selection}"
     )
     return replace(found, remedy=found.remedy + gap)
+
+
+def _selection(what: str) -> str:
+    """Return the variable of undo.yml, without its prefix, that selects what a request has deleted."""
+    name, _, operand = what.partition(" ")
+    return {"FLUSHALL": "match=*", "FLUSHDB": f"database={operand}", "DeleteTable": f"table={operand}"}.get(name, "")
 
 
 def _swapped(event: _Event) -> list[str]:

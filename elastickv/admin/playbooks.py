@@ -24,6 +24,10 @@ class Playbooks:
     """The name in the inventory, by node ID."""
     container: str = ""
     """The name of this node's container."""
+    unfinished: str = ""
+    """The command that continues a restore or a recovery that has not finished."""
+    undone: Mapping[str, float] = field(default_factory=dict)
+    """When undo.yml has last brought back each selection, such as "table=orders", in Unix time."""
 
     def tool(self, arguments: str) -> str:
         """Return the command for a subcommand of elastickv on this machine."""
@@ -66,5 +70,9 @@ def read_playbooks(data_dir: Path | None) -> Playbooks:
         case {"command": str(program), "hosts": dict(hosts), **more} if program and program.isprintable():
             names = {node: host for node, host in hosts.items() if isinstance(host, str) and host}
             container = str(more.get("container", ""))
-            return Playbooks(program, names, container if re.fullmatch(r"\w[\w.-]*", container) else "")
+            container = container if re.fullmatch(r"\w[\w.-]*", container) else ""
+            unfinished = str(more.get("unfinished", ""))
+            undone = more["undone"] if isinstance(more.get("undone"), dict) else {}
+            times = {selection: at for selection, at in undone.items() if isinstance(at, int | float)}
+            return Playbooks(program, names, container, unfinished if unfinished.isprintable() else "", times)
     return PLAIN

@@ -142,7 +142,9 @@ def _status(call: Call[StatusSettings]) -> int:
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
         lines = [*table(facts), *zone_lines(facts), formats, cluster, *soundness_lines(reports, time.time())]
-        lines += [archive, _reclaimable(reports), compared, *notice_lines(others)]
+        verified = max((report.get("backup_verified") or 0 for report in own_answers(reports)), default=0)
+        backup = f"backups: the newest verified one was made {age_text(time.time() - verified)} ago" if verified else ""
+        lines += [backup, archive, _reclaimable(reports), compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
 

@@ -37,6 +37,25 @@
       changed_when: false
       failed_when: molecule_reply.stdout_lines != ['old', 'new']
 
+    - name: Check that doctor no longer offers it
+      ansible.builtin.command:
+        argv: [docker, exec, "{{ molecule_prefix }}-old-2", docker, exec, elastickv, /app, doctor]
+      register: molecule_doctor
+      changed_when: false
+      failed_when: molecule_doctor.rc != 0 or 'elastickv.cluster.undo' in molecule_doctor.stdout
+
+    - name: Give the backups another access key
+      ansible.builtin.include_tasks: tasks/run.yml
+      vars:
+        molecule_arguments: [rotate, -e, "{{ {'molecule_storage_keys': molecule_keys_of_the_owner} | to_json }}"]
+        molecule_expected: [The backups and the archive use the password and the access keys]
+
+    - name: Check that restic and the archiver have it
+      ansible.builtin.command:
+        argv: [docker, exec, "{{ molecule_prefix }}-old-2", grep, --quiet, only-for-molecule-owns, "/etc/elastickv/{{ item }}"]
+      loop: [backup.env, archive/credentials]
+      changed_when: false
+
     - name: Check the data and write the result
       ansible.builtin.include_tasks: tasks/record.yml
       vars:

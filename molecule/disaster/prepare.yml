@@ -11,6 +11,9 @@
         molecule_users:
           - name: writer
             credentials: [{accessKey: writer, secretKey: "{{ molecule_keys_of_the_writer.AWS_SECRET_ACCESS_KEY }}"}]
+            actions: [Read, List, Write]
+          - name: owner
+            credentials: [{accessKey: owner, secretKey: "{{ molecule_keys_of_the_owner.AWS_SECRET_ACCESS_KEY }}"}]
             actions: [Admin, Read, List, Write]
           - name: reader
             credentials: [{accessKey: reader, secretKey: "{{ molecule_keys_of_the_reader.AWS_SECRET_ACCESS_KEY }}"}]
@@ -41,8 +44,13 @@
         port: 8443
         timeout: 120
 
-    - name: Create the bucket
+    - name: Create the bucket, with Object Lock
       ansible.builtin.command:
-        argv: [docker, exec, --interactive, "{{ molecule_prefix }}-storage", /weed, shell, "-master=127.0.0.1:9333"]
-        stdin: s3.bucket.create -name elastickv
+        argv: "{{ molecule_bucket + ['create'] }}"
+        chdir: "{{ molecule_project }}"
+      environment: "{{ molecule_keys_of_the_owner }}"
+      register: molecule_created
+      until: molecule_created.rc == 0
+      retries: 10
+      delay: 2
       changed_when: true

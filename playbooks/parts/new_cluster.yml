@@ -9,6 +9,7 @@
   any_errors_fatal: true
   vars:
     _elastickv_gathered: "{{ elastickv_preflight_hosts | bool and ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
+    _elastickv_exclusive: true
     _elastickv_preflight_image: true
     _elastickv_restore_step: begin
   roles:

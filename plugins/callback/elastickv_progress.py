@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 import time
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ type: stdout
 short_description: Show the steps of a playbook with their times
 description:
   - Shows one line for each role, the messages of the roles, the differences of C(--diff), and failures in full.
+  - After 25 seconds without a line, it names the task and the hosts that it waits for.
   - The output of the callback plugin V(default) is written to the file in E(ANSIBLE_LOG_PATH).
 extends_documentation_fragment:
   - default_callback
@@ -26,6 +28,7 @@ extends_documentation_fragment:
 SHOWN_ACTION = "ansible.builtin.debug"
 NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta")
 """A role that only has such tasks to do is not shown."""
+SILENT_SECONDS = 25
 
 
 def _parts(result: Any) -> tuple[Any, Any]:
@@ -74,8 +77,37 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
         self._title = ""
         self._roles: set[str] = set()
         self._message: Any = None
+        self._shown_at = self._began
+        self._task = ""
+        self._waiting: dict[str, None] = {}
+        """The hosts that have not finished the task."""
+        self._has_asked = False
+        self._ended = threading.Event()
+
+    def v2_playbook_on_start(self, playbook: Any) -> None:
+        super().v2_playbook_on_start(playbook)
+        self._ended = threading.Event()
+        threading.Thread(target=self._break_silences, args=(self._ended,), daemon=True).start()
+
+    def _break_silences(self, ended: threading.Event) -> None:
+        while not ended.wait(1):
+            if self._task and time.monotonic() > self._shown_at + SILENT_SECONDS:
+                hosts = ", ".join(list(self._waiting))
+                self._show_step(f"    still working: {self._task}{hosts and f' ({hosts})'}", constants.COLOR_SKIP)
+
+    def v2_runner_on_start(self, host: Any, task: Any) -> None:
+        super().v2_runner_on_start(host, task)
+        self._waiting[host.get_name()] = None
+
+    def _has_finished(self, result: Any) -> None:
+        self._waiting.pop((result.host if hasattr(result, "host") else result._host).get_name(), None)
+
+    def v2_runner_on_skipped(self, result: Any) -> None:
+        self._has_finished(result)
+        super().v2_runner_on_skipped(result)
 
     def _show(self, text: str, color: str | None = None) -> None:
+        self._shown_at = time.monotonic()
         self._screen.display(text, color=color, screen_only=True)
 
     def v2_playbook_on_play_start(self, play: Any) -> None:
@@ -85,6 +117,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
 
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:
         super().v2_playbook_on_task_start(task, is_conditional)
+        self._task, self._waiting = _name(task), {}
         role = task._role.get_name().rpartition(".")[2] if task._role is not None else ""
         if task.action.rpartition(".")[2] in NO_WORK:
             return
@@ -101,6 +134,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
         self._show(f"{minutes:3}:{seconds:02}  {text}", color)
 
     def v2_runner_on_ok(self, result: Any) -> None:
+        self._has_finished(result)
         task, found = _parts(result)
         message = found.get("msg") if task.action == SHOWN_ACTION else None
         super().v2_runner_on_ok(result)
@@ -117,12 +151,18 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
                 self._show_indented([f"{self.host_label(result)}: {_name(task)}", text])
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
-        found = dict(_parts(result)[1])
+        self._has_finished(result)
+        task, found = _parts(result)
+        found = dict(found)
         super().v2_runner_on_failed(result, ignore_errors)
-        if not ignore_errors:
+        if task.vars.get("__elastickv_asks"):
+            self._has_asked = True
+            self._show_indented(found.get("msg", ""), constants.COLOR_CHANGED)
+        elif not ignore_errors:
             self._show_failure(result, "failed", found)
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
+        self._has_finished(result)
         super().v2_runner_on_unreachable(result)
         task, found = _parts(result)
         if not task.ignore_unreachable:
@@ -147,7 +187,11 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
             self._show(f"            {line}", color)
 
     def v2_playbook_on_stats(self, stats: Any) -> None:
+        self._ended.set()
         super().v2_playbook_on_stats(stats)
+        if self._has_asked:
+            self._show_step("stopped for your decision", constants.COLOR_CHANGED)
+            return
         hosts = sorted(stats.processed)
         changed = [host for host in hosts if stats.summarize(host)["changed"]]
         wrong = [host for host in hosts if stats.summarize(host)["failures"] or stats.summarize(host)["unreachable"]]

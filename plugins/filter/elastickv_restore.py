@@ -102,6 +102,16 @@ def _command(request: Mapping[str, Any]) -> str:
     return shlex.join(words)
 
 
+def replaced_clusters(facts: Facts) -> list[str]:
+    """Return the clusters whose data a restore has replaced on these hosts."""
+    return sorted({cluster for record in _in_force(facts) for cluster in record["former"]})
+
+
+def continuation(record: Mapping[str, Any], ansible: str) -> str:
+    """Return the command that continues an unfinished restore. `ansible` is ansible-playbook with its options."""
+    return ansible + _command(record["request"]).removeprefix("ansible-playbook")
+
+
 def unfinished_lines(facts: Facts) -> list[str]:
     if not (record := unfinished(facts)):
         return []
@@ -123,7 +133,7 @@ def check(
     `chosen` are the nodes of the new cluster.
     """
     record = unfinished(facts)
-    continued = record if record and record["request"] == request else {}
+    continued = record if record and _command(record["request"]) == _command(request) else {}
     problems = []
     if silent := [host for host, seen in facts.items() if not seen["reachable"]]:
         problems.append(
@@ -205,6 +215,7 @@ def record_of(
 
 
 def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str, own_backups: bool = True) -> list[str]:
+    """Return the lines that say what a restore has done, and what remains to be done."""
     minutes, seconds = divmod(round(time.time() - record["began"]), 60)
     reached = f", as it was at {time_text(record['unix_ms'])}" if record["unix_ms"] else ""
     lines = [
@@ -248,6 +259,8 @@ class FilterModule:
             "elastickv_inherited_record": inherited,
             "elastickv_is_rehearsal": is_rehearsal,
             "elastickv_own_cluster": own_cluster,
+            "elastickv_replaced_clusters": replaced_clusters,
+            "elastickv_restore_continuation": continuation,
             "elastickv_restore_check": check,
             "elastickv_restore_record": record_of,
             "elastickv_restore_report": report,

@@ -122,10 +122,28 @@ class _Found:
             return
         listed = json.loads(result["stdout"])
         self.in_charge = listed["clusters"]
-        if one := listed["latest"]:
+        counting = [one for one in listed.get("backups", ()) if one["counts"] and one["cluster_id"]]
+        latest = {origin(one["cluster_id"]): one for one in (*counting, listed["latest"]) if one}
+        for one in latest.values():
             self.rows.append(Source(BACKUP, host, one["cluster_id"], one["unix_ms"], snapshot=one["id"][:8]))
-        else:
+        if not latest:
             self.rows.append(f"{BACKUP}: the repository has none")
+
+
+def origin(cluster_id: str) -> str:
+    """Return what a cluster has in common with all that were restored or recovered from its data."""
+    return cluster_id[16:] or cluster_id
+
+
+def _superseded(in_charge: Sequence[str]) -> set[str]:
+    """Return the clusters after which another one with the same origin has taken charge of the repository."""
+    return set(in_charge) - set({origin(one): one for one in in_charge}.values())
+
+
+def _unrelated(candidates: Sequence[Source], former: Collection[str]) -> list[str]:
+    """Return one cluster of each origin. If there are several, only the operator knows which is meant."""
+    clusters = [one.cluster_id for one in sorted(candidates, key=lambda one: one.unix_ms) if one.cluster_id]
+    return list({origin(one): one for one in clusters if one not in former}.values())
 
 
 def _read_error(result: Result) -> tuple[str, str]:
@@ -167,11 +185,18 @@ def _is_newer(log: Source, best: Source) -> bool:
     return best.cluster_id == log.cluster_id and (log.last_term, log.last_index) > (best.last_term, best.last_index)
 
 
-def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -> str:
+def _refusal(found: _Found, best: Source, former: Collection[str], named: str, unrelated: Sequence[str]) -> str:
     intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
     voters = found.voters[_newest(intact, ()).host] if intact else set()
     if len(voters & {found.ids[one.host] for one in intact}) > len(voters) // 2 > 0:
         return "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
+    on_hosts = [cluster for cluster in found.on_nodes if cluster not in former]
+    if len(unrelated) > 1 and (named or len(on_hosts) < 2):
+        return (
+            f"There are data of {len(unrelated)} clusters, and none is known to be made from the data of another. An "
+            "empty cluster may have taken over the backups of the real one, so compare their log entries and times "
+            f"above. Then add {' or '.join(f'-e elastickv_restore_source={one}' for one in unrelated)}"
+        )
     if named:
         usable = ", ".join(dict.fromkeys(one.name for one in found.sources())) or "none"
         return "" if best.kind else f"elastickv_restore_source is {named}, but the usable sources are: {usable}"
@@ -195,8 +220,8 @@ def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -
             f"The data {'on' if hosts else 'in'} {places} cannot be inspected, and it may be the newest. Correct the "
             f"error above, and run the same command again. {choose}{limit}"
         )
-    if len(present := [cluster for cluster in found.on_nodes if cluster not in former]) > 1:
-        where = "; ".join(f"{cluster} on {', '.join(found.on_nodes[cluster])}" for cluster in present)
+    if len(on_hosts) > 1:
+        where = "; ".join(f"{cluster} on {', '.join(found.on_nodes[cluster])}" for cluster in on_hosts)
         return f"The hosts have data of more than one cluster: {where}. {choose}"
     others = [one for one in found.sources() if one.cluster_id not in ("", best.cluster_id, *former)]
     if later := [one.cluster_id for one in others if one.unix_ms > best.unix_ms]:
@@ -234,12 +259,17 @@ def sources(
         found.add_archives(archives)
     for host, result in _ran(hosts, hostvars, listed).items():
         found.add_backups(host, result)
-    former = former_clusters(facts) | (set(found.in_charge) - set(found.in_charge[-1:]))
+    former = former_clusters(facts) | _superseded(found.in_charge)
     present = [cluster for cluster in found.on_nodes if cluster not in former]
     named = (request or {}).get("source", "")
     candidates = [one for one in found.sources() if named in ("", one.name, one.cluster_id)]
+    unrelated = _unrelated(candidates, former)
+    # Releases before 0.4.0 gave a restored cluster an unrelated ID. A command that names it keeps working.
+    confirmed = {origin(one) for one in names((request or {}).get("cluster_id", ""))} & set(map(origin, unrelated))
+    if len(unrelated) > 1 and len(confirmed) == 1:
+        candidates, unrelated = [one for one in candidates if origin(one.cluster_id) in confirmed], []
     best = _newest(candidates, [*found.on_nodes, *found.archived, *found.in_charge, *present])
-    refusal = _refusal(found, best, former, named)
+    refusal = _refusal(found, best, former, named, unrelated)
     if refusal:
         best = Source()
     elif request and not request["rehearsal"]:

@@ -106,6 +106,7 @@ docker_socket: {description: Whether a Docker engine accepts connections., type:
 docker_installed: {description: Whether the program dockerd exists., type: bool, returned: always}
 docker_modules: {description: Whether Ansible's Docker modules have their dependencies., type: bool, returned: always}
 certificate_modules: {description: Whether Ansible's modules can create keys., type: bool, returned: always}
+botocore: {description: Whether modules can read object storage., type: bool, returned: always}
 docker_usable: {description: Whether Ansible's Docker modules can be used., type: bool, returned: always}
 nofile: {description: Limit for the open files of a process., type: int, returned: always}
 """
@@ -354,6 +355,7 @@ def main() -> None:
         apparmor=os.path.isdir("/sys/kernel/security/apparmor"),
         programs={name: installed(name) for name in ("docker", "nft", "restic", "apparmor_parser")},
         certificate_modules=importlib.util.find_spec("cryptography") is not None,
+        botocore=importlib.util.find_spec("botocore") is not None,
         nofile=resource.getrlimit(resource.RLIMIT_NOFILE)[1],
         ended=time.time(),
     )

@@ -11,6 +11,7 @@ import re
 import shutil
 import subprocess
 from contextlib import suppress
+from datetime import datetime
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -29,8 +30,9 @@ options:
       - V(prepare) compares the O(machines), and then creates the repository or adds the first password to it.
       - V(write) writes the settings, with the password that works, to a file for systemd.
       - V(retire) removes all passwords but the first from the repository, if that one works.
+      - V(list), which stands alone, returns the clusters that have backups. It writes nothing, and does not fail.
     type: str
-    choices: [try, prepare, write, retire]
+    choices: [try, prepare, write, retire, list]
     required: true
   settings:
     description: The result of the filter C(elastickv_restic_settings).
@@ -72,6 +74,8 @@ RETURN = r"""
 id: {description: ID of the repository; empty if there is none., type: str, returned: after V(try)}
 ready: {description: Whether the first password opens it., type: bool, returned: after V(try)}
 disk: {description: The own disk on which a new repository would be., type: str, returned: after V(try)}
+clusters: {description: "By cluster ID, the Unix time of the newest backup.", type: dict, returned: after V(list)}
+error: {description: Why the repository cannot be read., type: str, returned: after V(list)}
 notice: {description: What the owner of the repository should know., type: str, returned: success}
 """
 
@@ -113,7 +117,7 @@ class Repository:
 
     def restic(self, password: dict[str, Any], *words: str, text: str = "") -> str:
         # Like a service of systemd, it gets nothing from the session of Ansible, such as an SSH agent or a proxy.
-        environment = {"PATH": os.environ["PATH"], **self.environment(password)}
+        environment = {"PATH": search_path(), **self.environment(password)}
         try:
             done = subprocess.run(
                 ["restic", "--no-cache", *words],
@@ -164,6 +168,11 @@ class Repository:
             return next(key for key, opened in self.keys(password).items() if opened)
         except WrongPassword:
             return ""
+
+
+def search_path() -> str:
+    """restic's own binary is usually in /usr/local/bin, where services look but sudo may not."""
+    return f"{os.environ.get('PATH', os.defpath)}:/usr/local/bin"
 
 
 def _shown(stderr: bytes | None) -> str:
@@ -285,7 +294,23 @@ def retire(module: AnsibleModule, repository: Repository) -> dict[str, Any]:
     return {"changed": changed}
 
 
-STEPS = {"try": try_settings, "prepare": prepare, "write": write, "retire": retire}
+def list_clusters(_: AnsibleModule, repository: Repository) -> dict[str, Any]:
+    try:
+        words = ("snapshots", "--no-lock", "--json", "--host", "elastickv", "--tag", "elastickv")
+        backups = json.loads(repository.restic(repository.open()[0], *words) or "[]") or []
+    except Missing:
+        backups = []
+    except Failed as error:
+        return {"error": str(error)}
+    clusters: dict[str, float] = {}
+    for one in backups:
+        cluster_id = next((tag.removeprefix("cluster=") for tag in one["tags"] if tag.startswith("cluster=")), "")
+        made = datetime.fromisoformat(re.sub(r"\.\d+", "", one["time"]).replace("Z", "+00:00")).timestamp()
+        clusters[cluster_id] = max(made, clusters.get(cluster_id, 0))
+    return {"clusters": clusters}
+
+
+STEPS = {"try": try_settings, "prepare": prepare, "write": write, "retire": retire, "list": list_clusters}
 
 
 def main() -> None:
@@ -315,7 +340,7 @@ def main() -> None:
     given = module.params["settings"]
     module.no_log_values -= {given["flaw"], *(one["misread_as"] for one in given["passwords"])}  # for the messages
     step, result = module.params["step"], {"changed": False, "notice": ""}
-    if module.check_mode and not shutil.which("restic"):
+    if module.check_mode and not shutil.which("restic", path=search_path()):
         module.exit_json(**result)
     try:
         result |= STEPS[step](module, Repository(given))

@@ -1,14 +1,16 @@
 """What `doctor` and the console say about FLUSHALL and its like."""
 
+import json
 import shlex
 
 import pytest
 
+from elastickv.admin.examination import examine
 from elastickv.admin.mistakes import mistakes
-from elastickv.admin.playbooks import PLAIN
+from elastickv.admin.playbooks import PLAIN, read_playbooks
 from elastickv.config.kinds import OPTIONAL_TIME
 from elastickv.metadata.events import EventLog
-from tests.kit.fakes.reports import report
+from tests.kit.fakes.reports import report, three
 
 AT = 1_800_000_000_250
 NOW = AT / 1000 + 600
@@ -63,3 +65,22 @@ def test_a_node_remembers_each_event_once():
     for unix_ms in (1, 1, 2):
         log.use(b'[{"unix_ms": %d, "what": "FLUSHALL", "client": "", "user": ""}]' % unix_ms)
     assert [event.unix_ms for event in log.recent] == [1, 2]
+
+
+def test_a_deletion_is_not_shown_after_it_was_undone(tmp_path):
+    node = {"events": [[AT, "DeleteTable orders", "", ""], [AT, "FLUSHDB 3", "", ""], [AT + 9000, "FLUSHALL", "", ""]]}
+    undone = {"table=orders": AT / 1000 + 5, "match=*": AT / 1000 + 5}
+    (tmp_path / "playbooks.json").write_text(json.dumps({"command": "ansible-playbook", "hosts": {}, "undone": undone}))
+    shown = mistakes([report("n1", archive_restorable=NOW)], [node], NOW, read_playbooks(tmp_path))
+    assert [each.text.split()[0] for each in shown] == ["FLUSHDB", "FLUSHALL"]
+
+
+def test_an_unfinished_recovery_is_named_instead_of_its_consequences(tmp_path):
+    command = "ansible-playbook elastickv.cluster.recover -e elastickv_restore_cluster_id=c"
+    told = {"command": "ansible-playbook", "hosts": {}, "unfinished": command}
+    (tmp_path / "playbooks.json").write_text(json.dumps(told))
+    first, *_ = three(n1=report("n1", archive_restorable=0, zone="a", leader_zone_obstacle="", leader_zones=["a", "b"]))
+    reports = [first | {"members": first["members"][:1]}]
+    assert len(examine(reports, {}, NOW, PLAIN)) > 2
+    (notice,) = examine(reports, {}, NOW, read_playbooks(tmp_path))
+    assert (notice.code, notice.command) == ("restore_unfinished", command)

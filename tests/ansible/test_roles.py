@@ -128,7 +128,7 @@ def test_every_variable_of_an_inventory_is_known() -> None:
     known = set(filters("elastickv_variables").known_options(str(PROJECT / "roles")))
     for file in (PROJECT / "inventories").rglob("*.yml"):
         for name in re.findall(r"^\s*(elastickv_\w+):", file.read_text(encoding="utf-8"), re.MULTILINE):
-            assert name in known, f"{file}: {name}"
+            assert name in {*known, "elastickv_endpoint", "elastickv_monitoring"}, f"{file}: {name}"  # or a group
 
 
 @pytest.mark.parametrize("file", YAML, ids=names(YAML))

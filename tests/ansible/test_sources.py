@@ -174,21 +174,42 @@ def test_each_machine_may_have_an_archive_of_its_own():
     assert (found["kind"], found["host"], found["refusal"]) == ("archive", "n2", "")
 
 
+FIRST, RESTORED, UNRELATED = "1" * 16 + "a" * 16, "2" * 16 + "a" * 16, "b" * 32
+
+
 def test_a_former_cluster_does_not_count_although_it_went_on_for_longer():
-    stores = archive(span(9, 900, NOON + 9000, "old", first_ms=7), span(3, 100, NOON)) | repository(
-        5, "c", ["old", "c"]
-    )
-    found = compare(host(9, 901, cluster="old", unix_ms=NOON + 9000) | stores)
-    assert (found["kind"], found["cluster_id"]) == ("archive", "c")
+    stores = archive(span(9, 900, NOON + 9000, FIRST, first_ms=7), span(3, 100, NOON, RESTORED))
+    stores |= repository(5, RESTORED, [FIRST, RESTORED])
+    found = compare(host(9, 901, cluster=FIRST, unix_ms=NOON + 9000) | stores)
+    assert (found["kind"], found["cluster_id"]) == ("archive", RESTORED)
     assert found["table"][0].endswith("(a former cluster)")
-    assert found["refusal"].endswith("-e elastickv_restore_cluster_id=c,old")
+    assert found["refusal"].endswith(f"-e elastickv_restore_cluster_id={FIRST},{RESTORED}")
 
 
 def test_a_cluster_that_has_never_taken_charge_is_not_passed_over():
-    first = EMPTY | archive(span(2, 9, NOON), span(3, 20, NOON + 9000, "by hand", NOON)) | repository(5)
-    assert "Cluster by hand has later data than c" in compare(first)["refusal"]
-    found = compare(first, source="by hand", cluster_id="")
-    assert (found["kind"], found["cluster_id"]) == ("archive", "by hand")
+    first = EMPTY | archive(span(2, 9, NOON, FIRST), span(3, 20, NOON + 9000, RESTORED, NOON))
+    first |= repository(5, FIRST, [FIRST])
+    assert f"Cluster {RESTORED} has later data than {FIRST}" in compare(first)["refusal"]
+    found = compare(first, source=RESTORED, cluster_id="")
+    assert (found["kind"], found["cluster_id"]) == ("archive", RESTORED)
+
+
+@pytest.mark.parametrize("has_archive", [True, False])
+def test_an_empty_cluster_that_has_taken_over_the_backups_is_not_proposed(has_archive):
+    backups = [
+        {"id": cluster, "cluster_id": cluster, "unix_ms": unix_ms, "counts": True}
+        for cluster, unix_ms in ((FIRST, NOON - 5), (UNRELATED, NOON + 5))
+    ]
+    first = EMPTY | {"listed": printed({"clusters": [FIRST, UNRELATED], "backups": backups, "latest": backups[-1]})}
+    if has_archive:
+        first |= archive(span(2, 9263, NOON, FIRST), span(2, 13, NOON + 9000, UNRELATED, NOON))
+    found = compare(first, cluster_id="")
+    assert f"-e elastickv_restore_source={FIRST} or -e elastickv_restore_source={UNRELATED}" in found["refusal"]
+    assert not [line for line in found["table"] if "former" in line or "newest" in line]
+    found = compare(first, source=FIRST, cluster_id=FIRST)
+    assert (found["kind"], found["cluster_id"], found["refusal"]) == ("archive" if has_archive else "backup", FIRST, "")
+    # It may also be a cluster that an earlier release has restored.
+    assert compare(first, cluster_id=UNRELATED)["refusal"] == ""
 
 
 def test_an_archive_whose_end_is_damaged_must_be_chosen():

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -85,6 +86,7 @@ def machines(tmp_path: Path) -> Machines:
 
 
 def test_only_the_cluster_in_charge_makes_backups(machines):
+    machines.environment["ELASTICKV_BACKUP_REPLACES"] = "A,B"
     assert machines.listed() == ("", [], None)
     assert "has taken charge" in machines.task("A", "take-charge")
     assert "is in charge already" in machines.task("A", "take-charge")
@@ -98,6 +100,50 @@ def test_only_the_cluster_in_charge_makes_backups(machines):
     machines.task("A", "take-charge")
     assert "made the backup" in machines.task("A", "first")
     assert machines.listed() == ("ABA", [("A", True), ("B", True), ("A", True)], "A")
+
+
+def test_an_empty_cluster_takes_over_only_on_purpose_and_removes_nothing(machines):
+    real, recovered, empty = "1" * 16 + "a" * 16, "2" * 16 + "a" * 16, "b" * 32
+
+    def clusters():
+        return [cluster for cluster, _ in machines.listed()[1]]
+
+    machines.task(real, "take-charge")
+    machines.task(real, "first")
+    before = machines.files()
+    assert "elastickv_backup_take_over=true" in machines.task(empty, "take-charge", code=1)
+    assert machines.files() == before
+
+    machines.environment["ELASTICKV_BACKUP_REPLACES"] = "any"
+    machines.task(empty, "take-charge")
+    del machines.environment["ELASTICKV_BACKUP_REPLACES"]
+    machines.task(empty, "first")
+    machines.task(empty, "create", "--keep=--keep-last=1")
+    assert clusters() == [real, empty]
+
+    machines.task(recovered, "take-charge")
+    machines.task(empty, "take-charge", code=1)
+    machines.task(recovered, "first")
+    machines.task(recovered, "create", "--keep=--keep-last=1")
+    assert clusters() == [empty, recovered]
+
+
+@pytest.mark.parametrize(
+    ("command", "reason"), [("unlock", "has not finished in 3 s"), ("backup", "no progress for 3 s")]
+)
+def test_a_storage_that_does_not_answer_is_reported(command, reason, machines):
+    (machines.root / "restic").write_text(f'#!/bin/sh\n[ "$1" != {command} ] || exec sleep 100\n')
+    machines.environment["ELASTICKV_BACKUP_STALL_SECONDS"] = "3"
+    assert reason in machines.task("A", "create", code=1)
+    assert reason in (machines.root / "reports").read_text()
+
+
+def test_what_an_interrupted_verification_has_left_is_removed(machines):
+    for name, age in (("elastickv-verify-old", 86400), ("elastickv-verify-new", 0), ("other", 86400)):
+        (machines.root / "scratch" / name).mkdir(parents=True)
+        os.utime(machines.root / "scratch" / name, (0, time.time() - age))
+    machines.task("A", "first", "--scratch=scratch")
+    assert sorted(os.listdir(machines.root / "scratch")) == ["elastickv-verify-new", "other"]
 
 
 def test_returned_machines_of_an_earlier_release_displace_nothing(machines):

@@ -15,9 +15,10 @@
     dest: "{{ molecule_controller }}/inventory/group_vars/{{ item.key }}.yml"
     mode: "0644"
   with_dict:
+    all/0: inventories/production/group_vars/all/main.yml
     all/1: molecule/shared/inventory/group_vars/all.yml
     all/2: molecule/disaster/inventory/group_vars/all.yml
-    elastickv/1: inventories/hardened/group_vars/elastickv/main.yml
+    elastickv/1: inventories/production/group_vars/elastickv/main.yml
     elastickv/2: molecule/shared/inventory/group_vars/elastickv.yml
     elastickv/3: molecule/disaster/inventory/group_vars/elastickv.yml
 
@@ -34,7 +35,7 @@
       elastickv:
         hosts:
       {% for host in molecule_machines %}
-          {{ host }}: {ansible_host: {{ hostvars[host].ansible_host }}}
+          {{ host }}: {ansible_host: {{ hostvars[host].ansible_host }}, elastickv_zone: {{ loop.cycle('a', 'b', 'c') }}}
       {% endfor %}
     dest: "{{ molecule_controller }}/inventory/hosts.yml"
     mode: "0644"

@@ -6,7 +6,7 @@
   ansible.builtin.include_tasks: run.yml
   vars:
     molecule_arguments: "{{ ['recover'] + molecule_options }}"
-    molecule_expected: [No data was changed, "can begin with {{ molecule_source }}"]
+    molecule_expected: [No data was changed, stopped for your decision, "can begin with {{ molecule_source }}"]
     molecule_fails: true
 
 - name: Store the option that the playbook has shown

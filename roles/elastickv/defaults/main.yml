@@ -32,6 +32,7 @@ elastickv_replace: []
 elastickv_remove: []
 elastickv_rejoin_host: ""
 elastickv_proof: false
+elastickv_unlock: false
 elastickv_node_log_driver: local
 elastickv_node_log_options:
   max-size: "{{ elastickv_node_log_max_size | default('10m') }}"
@@ -42,6 +43,7 @@ _elastickv_gathered: false
 _elastickv_processes: false
 _elastickv_restic_file: "{{ elastickv_config_path }}/backup.env"
 _elastickv_probe: false
+_elastickv_exclusive: false
 _elastickv_optional: false
 _elastickv_seen: {}
 _elastickv_avoid: []

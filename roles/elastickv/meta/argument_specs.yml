@@ -160,6 +160,10 @@ argument_specs:
         type: str
         default: ""
         description: Host whose node playbooks/rejoin.yml replaces, because it has lost its data.
+      elastickv_unlock:
+        type: bool
+        default: false
+        description: Take the lock from a playbook on another controller that has failed or was interrupted. Only give it with C(-e), for one run.
       elastickv_proof:
         type: bool
         default: false
@@ -183,6 +187,7 @@ argument_specs:
     short_description: Gather the facts of the host
     description: "Sets C(_elastickv_host) to the result of the module elastickv_host. A role that changes these facts gathers them again."
     options:
+      _elastickv_exclusive: {type: bool, description: "Also take the lock of the node, which playbooks/proof_finish.yml releases."}
       _elastickv_probe: {type: bool, description: "Also try the ports, the other nodes and the disk."}
       _elastickv_optional: {type: bool, description: A host that cannot be reached is no failure.}
   observe:

@@ -34,7 +34,7 @@ _elastickv_ansible: >-
 # Runs a program with the settings that the role elastickv_backup has written for restic. So no password is on a command line.
 _elastickv_with_restic: [systemd-run, --quiet, --wait, --pipe, --collect, "--property=EnvironmentFile={{ _elastickv_restic_file }}"]
 _elastickv_backup_program: /usr/local/sbin/elastickv-backup
-_elastickv_restic: "{{ _elastickv_with_restic + ['/usr/bin/restic'] }}"
+_elastickv_restic: "{{ _elastickv_with_restic + ['/usr/bin/env', 'restic'] }}"
 
 # Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.
 _elastickv_old_variables:

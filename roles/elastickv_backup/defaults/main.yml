@@ -1,8 +1,8 @@
 ---
 elastickv_backup_previous_password: ""
 elastickv_backup_environment: {}
-elastickv_backup_calendar: "*-*-* 02:00:00"
-elastickv_backup_verify_calendar: "*-*-* 05:00:00"
+elastickv_backup_calendar: "*-*-* 04:00:00"
+elastickv_backup_verify_calendar: "*-*-* 07:00:00"
 elastickv_backup_delay_seconds: 900
 elastickv_backup_verify_delay_seconds: 3600
 elastickv_backup_keep: [--keep-within=2d, --keep-daily=7, --keep-weekly=5, --keep-monthly=12]
@@ -10,4 +10,7 @@ elastickv_backup_scratch_path: /var/tmp/elastickv-verify
 elastickv_backup_archive_path: ""
 elastickv_backup_archive_days: 7
 elastickv_backup_archive_seconds: 900
+elastickv_backup_stall_seconds: 300
+elastickv_backup_take_over: false
 _elastickv_backup_timers: true
+_elastickv_backup_surveyed_archive: "{{ elastickv_backup_archive_path | trim }}"

@@ -8,7 +8,10 @@ do not depend on a certain machine. `first` makes and verifies a backup if the c
 
 A restore or a recovery creates a cluster with a new ID, and machines of the former one may return. So the repository
 has numbered records of which cluster is in charge, and only that one makes and removes backups. The playbooks write
-them with `take-charge`; a timer never does. `list` prints the clusters and the backups as JSON, and writes nothing.
+them with `take-charge`; a timer never does. It refuses a cluster that was not made from the data in the repository,
+unless ELASTICKV_BACKUP_REPLACES is "any" or has the ID of the cluster in charge.
+
+`list` prints the clusters and the backups as JSON, and writes nothing.
 
 The settings of restic, such as RESTIC_REPOSITORY, are in the environment. The cluster learns whether a backup or a
 verification has failed, and shows it in its status.
@@ -21,7 +24,9 @@ import contextlib
 import json
 import os
 import re
+import select
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -30,6 +35,7 @@ import time
 from collections.abc import Callable
 from datetime import datetime
 from functools import partial
+from glob import escape, glob
 from typing import Any, NamedTuple
 
 HOST, TAG, VERIFIED, FILE = "elastickv", "elastickv", "verified", "elastickv.backup"
@@ -37,6 +43,10 @@ RECORD = "elastickv-in-charge"
 """The tag of a record, which is a tiny snapshot. It lacks TAG, so `restic forget` never sees it."""
 SHARED_LOCK_SECONDS = 6 * 3600
 """How long a machine waits for another one that may be doing the task. It could also be `restic mount`."""
+STALL_SECONDS = float(os.environ.get("ELASTICKV_BACKUP_STALL_SECONDS", "300"))
+"""A task fails when a short command of restic takes longer, or when no data flow for this time."""
+LONG_SECONDS = 6 * 3600
+"""The limit for the steps whose progress cannot be seen: `restic forget --prune`, and the end of a verification."""
 
 
 class Failed(Exception):
@@ -53,6 +63,11 @@ class Charge(NamedTuple):
     @property
     def tags(self) -> str:
         return f"charge={self.number},cluster={self.cluster_id}"
+
+
+def related(one: str, other: str) -> bool:
+    """Whether two clusters have the same origin: a restore or a recovery keeps the second half of the ID."""
+    return (one[16:] or one) == (other[16:] or other)
 
 
 def environment() -> dict[str, str]:
@@ -73,7 +88,19 @@ def logged(stderr: bytes) -> str:
 
 
 def restic(*words: str, text: str = "") -> str:
-    done = subprocess.run(["restic", *words], check=False, input=text.encode(), capture_output=True, env=environment())
+    seconds = LONG_SECONDS if words[0] == "forget" else STALL_SECONDS
+    try:
+        done = subprocess.run(
+            ["restic", *words],
+            check=False,
+            input=text.encode(),
+            capture_output=True,
+            env=environment(),
+            timeout=seconds,
+        )
+    except subprocess.TimeoutExpired as late:
+        cause = logged(late.stderr or b"") or "; check that the storage answers"
+        raise Failed(f"restic {words[0]} has not finished in {seconds:.0f} s{cause}") from None
     cause = logged(done.stderr)
     if done.returncode:
         raise Failed(f"restic {words[0]} failed with exit code {done.returncode}{cause}")
@@ -109,8 +136,8 @@ class Contents:
         if present.cluster_id != cluster_id:
             raise Failed(
                 f"this machine belongs to the cluster {cluster_id}, but the cluster {present.cluster_id} is in charge "
-                "of the repository, as after a restore or a recovery. Keep clients away from this machine. If its "
-                "cluster is the right one, run site.yml for it; two clusters need two repositories"
+                "of the repository, as after a restore or a recovery. Keep clients away from this machine, or run "
+                "backup.yml if its cluster is the right one"
             )
         return present
 
@@ -188,30 +215,50 @@ def _pipe(source: list[str], target: list[str], of_restic: dict[str, Any]) -> tu
     """Return the command that has failed. If the first one fails, the other must not believe that it has all."""
     reads, writes = (of_restic, {}) if source[0] == "restic" else ({}, of_restic)
     writer = subprocess.Popen(target, stdin=subprocess.PIPE, bufsize=0, **writes)
-    reader = subprocess.Popen(source, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, **reads)
+    reader = subprocess.Popen(source, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, bufsize=0, **reads)
     assert writer.stdin is not None
     assert reader.stdout is not None
     try:
-        while part := memoryview(reader.stdout.read(1 << 20)):
-            while part:
-                part = part[writer.stdin.write(part) :]
-    except BrokenPipeError:  # the target has ended early, and its exit code says why
-        reader.kill()
-    else:
-        if reader.wait():
-            writer.kill()
-            writer.wait()
-            return source, reader.returncode
+        try:
+            _copy(reader.stdout.fileno(), writer.stdin.fileno())
+        except BrokenPipeError:  # the target has ended early, and its exit code says why
+            pass
+        else:
+            if reader.wait(STALL_SECONDS):
+                return source, reader.returncode
+        writer.stdin.close()
+        return (target, writer.returncode) if writer.wait(LONG_SECONDS if reads else STALL_SECONDS) else None
+    except (TimeoutError, subprocess.TimeoutExpired):
+        raise Failed(f"there was no progress for {STALL_SECONDS:.0f} s; check that the storage answers") from None
     finally:
+        for process in (writer, reader):
+            process.kill()
+            process.wait()
         reader.stdout.close()
         writer.stdin.close()
-    reader.wait()
-    return (target, writer.returncode) if writer.wait() else None
+
+
+def _copy(source: int, target: int) -> None:
+    """Raises TimeoutError when one side stalls."""
+
+    def wait(readable: list[int], writable: list[int]) -> None:
+        if not any(select.select(readable, writable, [], STALL_SECONDS)):
+            raise TimeoutError
+
+    os.set_blocking(target, False)
+    while True:
+        wait([source], [])
+        if not (part := memoryview(os.read(source, 1 << 20))):
+            return
+        while part:
+            wait([], [target])
+            part = part[os.write(target, part) :]
 
 
 def reported(task: Callable[[argparse.Namespace], str], settings: argparse.Namespace) -> str:
     """Do the task, and tell the cluster how it has ended."""
     outcome = f"--failed={socket.gethostname()}: an unexpected error"
+    sys.stderr.write(f"elastickv-backup: the task {task.__name__} begins\n")
     try:
         restic("unlock", "--quiet")  # removes only the locks of processes that have ended
         text = task(settings)
@@ -250,12 +297,22 @@ def create(settings: argparse.Namespace) -> str:
     has_rule = any(re.match("--keep-|-[lHdwmy]", option) for option in settings.keep)
     try:
         # The backups of other clusters take no place of an own one, and stay until an own one is verified.
+        # Those of a cluster whose data this one does not have stay for ever.
         restic(*forget, "--tag", f"{TAG},{charge.tags}")
         if has_rule and len(own) < len(before.backups) and any(VERIFIED in one["tags"] for one in after):
-            restic(*forget, "--tag", TAG, "--keep-tag", charge.tags)
+            others = {charge_of(one).cluster_id for one in before.backups} - {""}
+            unrelated = [f"--keep-tag=cluster={other}" for other in sorted(others) if not related(other, cluster_id)]
+            restic(*forget, "--tag", TAG, "--keep-tag", charge.tags, *unrelated)
     except Failed as error:  # for example, because another process uses the repository
         return f"{made}; old backups were not removed: {error}"
     return made
+
+
+def remove_leftovers(scratch: str) -> None:
+    """A verification leaves a copy of all data if its machine loses power."""
+    for path in glob(f"{escape(scratch)}/elastickv-verify-*"):
+        if os.path.getmtime(path) < time.time() - 20 * 3600:
+            shutil.rmtree(path, ignore_errors=True)
 
 
 def verify(settings: argparse.Namespace) -> str:
@@ -276,6 +333,7 @@ def verify(settings: argparse.Namespace) -> str:
     found = subprocess.run(inspect, check=False, stdout=subprocess.PIPE, text=True)
     if found.returncode:
         raise Failed(f"there is no container {settings.container}")
+    remove_leftovers(settings.scratch)
     pipe(
         ["restic", "dump", last["id"], FILE],
         ["docker", "run", "--rm", "--interactive", "--pull", "never", "--network", "host",
@@ -298,11 +356,26 @@ def first(settings: argparse.Namespace) -> str:
     return f"{reported(create, settings)}; {reported(verify, settings)}"
 
 
+def may_take_charge(cluster_id: str, earlier: list[str]) -> bool:
+    """`earlier` are the clusters that have taken charge, the present one last."""
+    if {"any", earlier[-1]} & set(os.environ.get("ELASTICKV_BACKUP_REPLACES", "").split(",")):
+        return True
+    # A new cluster may have been recovered from one that had lost the repository to an empty cluster.
+    return any(related(cluster_id, other) for other in (earlier[-1:] if cluster_id in earlier else earlier))
+
+
 def take_charge(settings: argparse.Namespace) -> str:
     cluster_id = own_cluster(settings)
-    last = max(Contents().charges, default=Charge(0, ""))
+    charges = Contents().charges
+    last = max(charges, default=Charge(0, ""))
     if last.cluster_id == cluster_id:
         return f"the cluster {cluster_id} is in charge already"
+    if charges and not may_take_charge(cluster_id, [one.cluster_id for one in charges]):
+        raise Failed(
+            f"the cluster {last.cluster_id} is in charge of the repository, and the cluster {cluster_id} is not known "
+            "to be made from its data. If both run, give this one its own elastickv_backup_repository. If the other "
+            "one is gone, or has taken the repository by mistake, add -e elastickv_backup_take_over=true"
+        )
     wait_for_others(settings, also_shared=False)
     tags = f"{RECORD},{Charge(last.number + 1, cluster_id).tags}"
     restic("backup", "--quiet", "--host", HOST, "--tag", tags, "--stdin", "--stdin-filename", RECORD, text=cluster_id)

@@ -30,11 +30,13 @@ argument_specs:
         description: Further variables for restic, such as C(AWS_ACCESS_KEY_ID) and C(AWS_SECRET_ACCESS_KEY).
       elastickv_backup_calendar:
         type: str
-        default: "*-*-* 02:00:00"
-        description: When backups are made (C(OnCalendar) in systemd.time).
+        default: "*-*-* 04:00:00"
+        description: >-
+          When backups are made (C(OnCalendar) in systemd.time), in the time zone of each machine. A time from 23:00 to 03:59 may be skipped on
+          the day on which daylight saving time begins.
       elastickv_backup_verify_calendar:
         type: str
-        default: "*-*-* 05:00:00"
+        default: "*-*-* 07:00:00"
         description: When the newest backup is verified.
       elastickv_backup_delay_seconds:
         type: int
@@ -70,6 +72,26 @@ argument_specs:
         type: int
         default: 7
         description: How many days the archive goes back.
+      elastickv_backup_stall_seconds:
+        type: int
+        default: 300
+        description: A backup or a verification fails, and is reported, when the storage does not answer or no data flow for this time.
+      elastickv_backup_take_over:
+        type: bool
+        default: false
+        description: >-
+          Let this cluster take over a repository and an archive that another cluster has used, although it does not have the data of that
+          cluster. Only give it with C(-e), for one run.
+  survey:
+    short_description: List the clusters that have data in the archive and the repository
+    options:
+      _elastickv_backup_surveyed_archive: {type: str, description: The location of the archive.}
+  guard:
+    short_description: Check that no other cluster uses the archive or the repository
+    options: {}
+  rotate:
+    short_description: Apply the password and the access keys of the backups
+    options: {}
   remove:
     short_description: Remove the timers and settings for backups
     description: The role elastickv_cleanup calls this. The repository with the backups is kept.

@@ -24,8 +24,17 @@
 
     - name: Try to write to the archive
       ansible.builtin.command:
-        argv: "{{ _elastickv_backup_archive_command + ['--check'] }}"
+        argv: "{{ _elastickv_backup_archive_command + ['--check', '--json'] }}"
+      register: __elastickv_backup_bucket
       changed_when: false
+
+    - name: Say what the bucket lacks
+      vars:
+        # The image of an earlier release has no warnings.
+        __elastickv_backup_warnings: "{{ (__elastickv_backup_bucket.stdout | from_json).warnings | default([]) }}"
+      ansible.builtin.debug:
+        msg: "{{ __elastickv_backup_warnings | map('regex_replace', '^', 'WARNING: ') | list }}"
+      when: __elastickv_backup_warnings | length > 0
   always:
     - name: Remove the settings for the trial
       elastickv.cluster.elastickv_files:

@@ -30,9 +30,15 @@
 
 - name: Make and verify the first backup
   ansible.builtin.command:
-    argv: "{{ _elastickv_with_restic + [_elastickv_backup_program, 'first'] + _elastickv_backup_options }}"
+    argv: "{{ _elastickv_backup_command + ['first'] + _elastickv_backup_options }}"
   register: __elastickv_backup_first
   changed_when: "'made the backup' in __elastickv_backup_first.stdout"
+  run_once: true
+  when: not ansible_check_mode
+
+- name: Say what was done
+  ansible.builtin.debug:
+    msg: "Backups: {{ __elastickv_backup_first.stdout | replace('elastickv-backup: ', '') }}"
   run_once: true
   when: not ansible_check_mode
 

@@ -53,7 +53,7 @@
 
 - name: Record in the repository that this cluster is in charge of it
   ansible.builtin.command:
-    argv: "{{ _elastickv_with_restic + [_elastickv_backup_program, 'take-charge'] + _elastickv_backup_options }}"
+    argv: "{{ _elastickv_backup_take_charge }}"
   register: __elastickv_backup_charge
   changed_when: "'has taken charge' in __elastickv_backup_charge.stdout"
   run_once: true

@@ -9,7 +9,7 @@
   vars:
     __elastickv_backup_with_timers: "{{ _elastickv_facts.items() | selectattr('1.files.timer') | map('first') | list }}"
   ansible.builtin.command:
-    argv: "{{ _elastickv_with_restic + [_elastickv_backup_program, 'take-charge'] + _elastickv_backup_options }}"
+    argv: "{{ _elastickv_backup_take_charge }}"
   register: __elastickv_backup_kept_charge
   changed_when: "'has taken charge' in __elastickv_backup_kept_charge.stdout"
   # The program of an earlier release has no records, and needs none.

@@ -11,3 +11,9 @@ _elastickv_backup_archive_command: >-
   {{ ['docker', 'run', '--rm', '--pull=never', '--network=host', '--read-only', '--cap-drop=ALL', '--no-healthcheck',
   '--user=%s:%s' % (elastickv_user_id, elastickv_user_id), '--volume=' ~ _elastickv_archive_access ~ ':/run/archive:ro',
   '--env-file=' ~ _elastickv_archive_access ~ '/environment', elastickv_image, 'archive', elastickv_backup_archive_path | trim] }}
+# These settings are variables, because the program of an earlier release would refuse them as options.
+_elastickv_backup_command: >-
+  {{ _elastickv_with_restic + ['--setenv=ELASTICKV_BACKUP_STALL_SECONDS=' ~ elastickv_backup_stall_seconds | int,
+  '--setenv=ELASTICKV_BACKUP_REPLACES=' ~ _elastickv_backup_replaces, _elastickv_backup_program] }}
+_elastickv_backup_replaces: "{{ 'any' if elastickv_backup_take_over | bool else _elastickv_facts | elastickv.cluster.elastickv_replaced_clusters | join(',') }}"
+_elastickv_backup_take_charge: "{{ _elastickv_backup_command + ['take-charge'] + _elastickv_backup_options }}"

@@ -29,12 +29,12 @@ argument_specs:
           Further names in the certificates, with their kind, such as C(DNS:db.example.com) for the name of a load balancer.
       elastickv_certificates_days:
         type: int
-        default: 90
-        description: How long a new certificate is valid.
+        default: 825
+        description: How long a new certificate is valid. Clients on macOS and iOS refuse more than 825 days.
       elastickv_certificates_renew_days:
         type: int
-        default: 45
-        description: Certificates that are valid for fewer days are renewed.
+        default: "{{ 760 if elastickv_certificates_days | int >= 825 else elastickv_certificates_days | int // 2 }}"
+        description: Certificates that are valid for fewer days are renewed. So each run leaves two years, or half of a shorter lifetime.
       elastickv_certificates_packages:
         type: list
         elements: str

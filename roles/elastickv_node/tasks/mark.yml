@@ -5,10 +5,14 @@
     # With this note, the command that replaces a node can be repeated, although the node has data again.
     __elastickv_node_marker: >-
       {{ __elastickv_node_ids | combine({'replaced': 'yes'} if inventory_hostname in elastickv_replace | elastickv.cluster.elastickv_names else {}) }}
+    # With this, `doctor` names an interrupted restore instead of its consequences. The end of the restore removes it.
+    __elastickv_node_restore: >-
+      {{ {'unfinished': _elastickv_restore_record | elastickv.cluster.elastickv_restore_continuation(_elastickv_ansible)}
+      if _elastickv_restore_step and _elastickv_restore_record is defined else {} }}
     # With this, `elastickv status` and the console offer commands that work as they are.
     __elastickv_node_playbooks: >-
       {{ {'command': _elastickv_ansible, 'container': elastickv_container_name,
-      'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')} | to_json | string }}
+      'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')} | combine(__elastickv_node_restore) | to_json | string }}
   elastickv.cluster.elastickv_files:
     files:
       - {path: "{{ _elastickv_marker }}", content: "{{ __elastickv_node_marker | to_nice_json(indent=2) }}\n"}

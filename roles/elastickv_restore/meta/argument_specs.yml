@@ -33,6 +33,12 @@ argument_specs:
         description: >-
           With an archive, the time of the data, such as C(2026-12-17 14:05:00) in UTC, C(2026-12-17 15:05 +01:00) or C(10 minutes ago).
           It may be a time before an earlier restore. The default is the newest data.
+      elastickv_restore_as_of:
+        type: str
+        default: ""
+        description: >-
+          Read the archive as it was at this time, such as C(2026-12-17T14:05:00Z), before somebody deleted or overwrote it. The bucket
+          must have versioning. The repository is not read then.
       elastickv_restore_source:
         type: str
         default: ""

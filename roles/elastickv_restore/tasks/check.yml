@@ -68,3 +68,26 @@
       elastickv_restore_to, run restore.yml instead
   when: _elastickv_restore_playbook == 'recover'
   run_once: true
+
+- name: Check that an archive can be read as it was earlier
+  ansible.builtin.fail:
+    msg: Nothing was changed. elastickv_restore_as_of needs an archive in a bucket with versioning (docs/object-storage.md)
+  when: elastickv_restore_as_of | string | length > 0 and not _elastickv_restore_in_bucket
+  run_once: true
+
+- name: Show what can be recovered, before the machines are set up
+  when:
+    - _elastickv_restore_playbook == 'recover' and not _elastickv_restore_checked.record and not elastickv_restore_as_of
+    - _elastickv_restore_archive | length > 0 or elastickv_backup_repository | default('') | length > 0
+  block:
+    - name: Look into the archive and the repository
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_backup
+        tasks_from: survey
+      vars:
+        _elastickv_backup_surveyed_archive: "{{ _elastickv_restore_archive }}"
+
+    - name: Show what they have
+      ansible.builtin.debug:
+        msg: "{{ _elastickv_backup_in_archive | elastickv.cluster.elastickv_backup_contents(_elastickv_backup_in_repository) }}"
+      run_once: true

@@ -1,4 +1,12 @@
 ---
+- name: Wait until a cluster that still runs somewhere has written to the archive
+  vars:
+    __elastickv_restore_seconds: "{{ _elastickv_backup_in_archive | default({}) | elastickv.cluster.elastickv_archive_idle_seconds }}"
+  ansible.builtin.wait_for:
+    timeout: "{{ __elastickv_restore_seconds }}"
+  when: _elastickv_restore_in_bucket and __elastickv_restore_seconds | int > 0 and not elastickv_restore_rehearsal | bool
+  run_once: true
+
 - name: Look at the archive
   ansible.builtin.command:
     argv: "{{ _elastickv_restore_run + _elastickv_restore_from_archive + ['--list', '--json'] }}"
@@ -44,6 +52,9 @@
   when: _elastickv_host.container | length > 0 and _elastickv_restore_chosen.refusal | length > 0 and not elastickv_restore_rehearsal | bool
 
 - name: Check that the newest data is known, and that the cluster is recovered on purpose
+  vars:
+    # The short output shows this as a question, not as a failure.
+    __elastickv_asks: true
   ansible.builtin.fail:
     msg: "No data was changed. {{ _elastickv_restore_chosen.refusal | replace(': ansible-playbook ', ': ' ~ _elastickv_ansible ~ ' ') }}"
   when: _elastickv_restore_chosen.refusal | length > 0

@@ -8,6 +8,19 @@
   when: not ansible_check_mode
   run_once: true
 
+- name: Read what the playbooks have told the node
+  ansible.builtin.slurp:
+    src: "{{ elastickv_data_path }}/playbooks.json"
+  register: __elastickv_restore_told
+  when: not ansible_check_mode
+
+- name: Tell the node that the restore has finished
+  elastickv.cluster.elastickv_files:
+    files:
+      - path: "{{ elastickv_data_path }}/playbooks.json"
+        content: "{{ dict((__elastickv_restore_told.content | b64decode | from_json).items() | rejectattr(0, 'eq', 'unfinished')) | to_json | string }}"
+  when: not ansible_check_mode
+
 # This comes last, because the same command is a new restore from now on.
 - name: Record that the restore has finished
   elastickv.cluster.elastickv_files:

@@ -17,10 +17,11 @@ _elastickv_restore_in_bucket: "{{ _elastickv_restore_archive | elastickv.cluster
 # Unlike --volume, --mount does not create a directory that is missing.
 _elastickv_restore_from_archive: >-
   {{ ['--network=host', '--volume=' ~ _elastickv_restore_settings ~ ':/run/archive:ro', '--env-file=' ~ _elastickv_restore_settings ~ '/environment',
-  elastickv_image, 'restore', _elastickv_restore_archive] if _elastickv_restore_in_bucket
+  elastickv_image, 'restore', _elastickv_restore_archive] + (['--asOf=' ~ elastickv_restore_as_of] if elastickv_restore_as_of else [])
+  if _elastickv_restore_in_bucket
   else ['--network=none', '--mount=type=bind,readonly,target=/archive,"source=' ~ _elastickv_restore_archive ~ '"', elastickv_image, 'restore', '/archive'] }}
 _elastickv_restore_reads_repository: >-
-  {{ inventory_hostname == ansible_play_hosts_all | first
+  {{ inventory_hostname == ansible_play_hosts_all | first and not elastickv_restore_as_of
   and (elastickv_restore_snapshot or (_elastickv_restore_playbook == 'recover' and elastickv_backup_repository | default(''))) is truthy }}
 
 _elastickv_restore_request:
@@ -30,6 +31,7 @@ _elastickv_restore_request:
   snapshot: "{{ elastickv_restore_snapshot | string }}"
   archive: "{{ elastickv_restore_archive }}"
   to: "{{ _elastickv_restore_to | string }}"
+  as_of: "{{ elastickv_restore_as_of | string }}"
   source: "{{ elastickv_restore_source | string }}"
   rehearsal: "{{ elastickv_restore_rehearsal | bool }}"
 # The first node of the new cluster has served its data.

@@ -1,9 +1,33 @@
 ---
+- name: Give this run a name of its own, so that it does not end another one
+  ansible.builtin.set_fact:
+    _elastickv_undo_name: "{{ elastickv_container_name }}-undo-{{ now(true, '%Y%m%dT%H%M%S') }}-{{ 10000 | random }}"
+
 - name: Run the command with a temporary directory
   check_mode: false
   block:
+    - name: Find the directories that earlier runs have left
+      ansible.builtin.find:
+        paths: "{{ elastickv_undo_scratch_path }}"
+        patterns: ["{{ elastickv_container_name }}-undo", "{{ elastickv_container_name }}-undo-*"]
+        file_type: directory
+        age: 10m
+      register: __elastickv_undo_left
+
+    - name: Find the runs that still work
+      ansible.builtin.command:
+        argv: [docker, ps]
+      register: __elastickv_undo_running
+      changed_when: false
+      when: __elastickv_undo_left.files | length > 0
+
     - name: Remove what an interrupted run has left
-      ansible.builtin.import_tasks: clean.yml
+      ansible.builtin.file:
+        path: "{{ item }}"
+        state: absent
+      loop: "{{ __elastickv_undo_left.files | map(attribute='path') | list }}"
+      changed_when: false
+      when: item | basename not in __elastickv_undo_running.stdout.split()
 
     - name: Create the temporary directory
       ansible.builtin.file:

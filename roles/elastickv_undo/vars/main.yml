@@ -1,6 +1,4 @@
 ---
-# A dry run has another name, so that it does not end a run that writes.
-_elastickv_undo_name: "{{ elastickv_container_name }}-undo{{ '-check' if ansible_check_mode else '' }}"
 _elastickv_undo_path: "{{ elastickv_undo_scratch_path }}/{{ _elastickv_undo_name }}"
 # With -e elastickv_undo_to="2026-12-17 14:05:00", Ansible ends the value at the space and puts the rest into _raw_params.
 _elastickv_undo_to: "{{ (elastickv_undo_to ~ ' ' ~ _raw_params | default('')) | trim if elastickv_undo_to else '' }}"

@@ -26,3 +26,4 @@ elastickv_docker_engine_options:
 elastickv_redis_password: "{{ vault_elastickv_redis_password | default('') }}"
 elastickv_redis_previous_passwords: "{{ vault_elastickv_redis_previous_passwords | default([]) }}"
 elastickv_dynamo_credentials: "{{ vault_elastickv_dynamo_credentials | default({}) }}"
+elastickv_grpc_tokens: "{{ vault_elastickv_grpc_tokens | default({}) }}"

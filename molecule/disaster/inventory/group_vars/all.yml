@@ -17,6 +17,7 @@ molecule_drills:
 molecule_controller: "{{ molecule_build }}/controller"
 molecule_password: only-for-molecule
 molecule_keys_of_the_writer: {AWS_ACCESS_KEY_ID: writer, AWS_SECRET_ACCESS_KEY: only-for-molecule-writes}
+molecule_keys_of_the_owner: {AWS_ACCESS_KEY_ID: owner, AWS_SECRET_ACCESS_KEY: only-for-molecule-owns}
 molecule_keys_of_the_reader: {AWS_ACCESS_KEY_ID: reader, AWS_SECRET_ACCESS_KEY: only-for-molecule-reads}
 
 # The clients need a certificate and an access key.
@@ -31,3 +32,4 @@ molecule_environment:
   AWS_ACCESS_KEY_ID: molecule
   AWS_SECRET_ACCESS_KEY: "{{ molecule_password }}"
 molecule_writes: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.last_writes]
+molecule_bucket: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.bucket, "http://{{ molecule_net }}.2:8333", elastickv]

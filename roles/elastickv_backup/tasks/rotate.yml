@@ -1,0 +1,22 @@
+---
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+
+- name: Apply the password and the access keys of the backups
+  when: not _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
+  block:
+    - name: Adapt the timers and the archive
+      ansible.builtin.include_tasks: update.yml
+      vars:
+        __elastickv_backup_may_remove: true
+        _elastickv_gathered: true
+
+    - name: Say that the backups use them
+      ansible.builtin.debug:
+        msg: >-
+          The backups{{ ' and the archive' if elastickv_backup_archive_path else '' }} use the password and the access keys of the inventory on
+          {{ ansible_play_hosts | join(', ') }}
+      run_once: true
+      when: not ansible_check_mode

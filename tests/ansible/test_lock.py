@@ -1,0 +1,68 @@
+"""Only one playbook changes a cluster at a time (plugins/modules/elastickv_lock.py and its action plugin)."""
+
+import os
+import subprocess
+import time
+
+from tests.ansible.plugins import module, this_collection
+from tests.kit.eventually import wait_until
+from tests.kit.tools import program
+
+lock = module("elastickv_lock")
+
+PLAYBOOK = """
+- hosts: localhost
+  gather_facts: false
+  vars: {ansible_python_interpreter: "{{ ansible_playbook_python }}"}
+  tasks:
+    - elastickv.cluster.elastickv_lock: {name: "{{ playbook_dir }}"}
+    - ansible.builtin.copy: {content: "", dest: "{{ playbook_dir }}/{{ name_of_run }}"}
+    - name: Wait for the test
+      ansible.builtin.wait_for: {path: "{{ playbook_dir }}/end", timeout: 120}
+    - elastickv.cluster.elastickv_lock: {state: released}
+"""
+
+
+def test_a_second_run_is_refused_until_the_first_one_has_ended_or_was_killed(tmp_path):
+    (tmp_path / "change.yml").write_text(PLAYBOOK)
+    environment = os.environ | {
+        "ANSIBLE_COLLECTIONS_PATH": str(this_collection(tmp_path)),
+        "ANSIBLE_STDOUT_CALLBACK": "elastickv.cluster.elastickv_progress",
+    }
+
+    def start(name):
+        command = [
+            program("ansible-playbook"),
+            "-i",
+            "localhost,",
+            "-c",
+            "local",
+            "change.yml",
+            f"-ename_of_run={name}",
+        ]
+        streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+        return subprocess.Popen(command, cwd=tmp_path, env=environment, start_new_session=True, **streams)
+
+    with start("first") as first:
+        try:
+            wait_until((tmp_path / "first").exists, "the first run has the lock")
+            with start("second") as second:
+                output = second.communicate()[0]
+            assert f"Another playbook is changing this cluster: change.yml, process {first.pid} on" in output
+            assert (second.returncode, (tmp_path / "second").exists()) == (2, False)
+        finally:
+            os.killpg(first.pid, 9)
+            (tmp_path / "end").touch()
+    with start("third") as third:
+        output = third.communicate()[0]
+    assert third.returncode == 0, output
+
+
+def test_the_lock_of_another_controller_ends_with_time_or_by_force(tmp_path):
+    path, here, there = str(tmp_path / "lock"), {"id": "1", "controller": "here"}, {"id": "2", "controller": "there"}
+    assert lock.hold(path, there, "", force=False) == {}
+    assert lock.hold(path, here, "", force=False)["id"] == "2"
+    os.utime(path, (0, time.time() - lock.LEASE_SECONDS - 1))
+    assert lock.hold(path, there | {"id": "3"}, "", force=False)["id"] == "2", "its controller knows whether it runs"
+    assert lock.hold(path, here, "", force=False) == {}
+    assert lock.hold(path, there, "", force=True) == {}
