@@ -13,7 +13,7 @@
       when: _elastickv_proof_on | default('') | length > 0
       run_once: true
 
-- name: Let other playbooks change the cluster
+- name: Release the lock for playbooks
   hosts: elastickv
   gather_facts: false
   tags: [always]

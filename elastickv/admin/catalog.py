@@ -583,9 +583,8 @@ _WARNINGS: Final = {
     ),
     Code.ARCHIVE_BEHIND: Entry(
         "`the archive cannot restore the last …`, "
-        "`the archive cannot restore anything before its first backup is complete`",
-        "The archive is more than two minutes behind. The text ends with the error of the archiver, or with "
-        "`; … has last reported … ago`.",
+        "`the archive cannot restore anything before its first backup is complete`, `… has last reported … ago`",
+        "The archive is more than two minutes behind. The text ends with the machine of the archiver, and its error.",
         (
             Way(
                 "The log of the archiver on that machine has the details.", "docker logs --tail 20 {container}-archive"

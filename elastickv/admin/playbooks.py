@@ -72,7 +72,7 @@ def read_playbooks(data_dir: Path | None) -> Playbooks:
             container = str(more.get("container", ""))
             container = container if re.fullmatch(r"\w[\w.-]*", container) else ""
             unfinished = str(more.get("unfinished", ""))
-            undone = more["undone"] if isinstance(more.get("undone"), dict) else {}
+            undone = given if isinstance(given := more.get("undone"), dict) else {}
             times = {selection: at for selection, at in undone.items() if isinstance(at, int | float)}
             return Playbooks(program, names, container, unfinished if unfinished.isprintable() else "", times)
     return PLAIN

@@ -35,6 +35,7 @@ def main():
         server.write("archive/key.age", cheap_key("password"))
         proxy = stack.enter_context(closing(Proxy(server)))
         cluster = stack.enter_context(LocalCluster(root / "nodes", nodes=1, base=arguments.base))
+        cluster.wait_until_ready()
         (node,) = cluster.nodes
         location = f"s3:http://127.0.0.1:{proxy.port}/{BUCKET}/archive"
         command = [sys.executable, "-m", "elastickv", "archive", location, "--address", node.address]

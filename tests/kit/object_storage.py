@@ -263,7 +263,7 @@ class _Handler(BaseHTTPRequestHandler):
         if fault != "lost":
             self.answer(response.status, response.getheaders(), data)
 
-    do_GET = do_PUT = do_DELETE = forward
+    do_GET = do_PUT = do_POST = do_DELETE = forward
 
     def answer(self, status: int, headers: list[tuple[str, str]], data: bytes) -> None:
         self.send_response_only(status)

@@ -144,7 +144,7 @@ def _try_versions(objects: Objects) -> tuple[bool, bool | None]:
     with suppress(Refused):
         objects.request("DeleteObjects", Delete={"Objects": [{"Key": objects.prefix + name, "VersionId": version}]})
     try:
-        objects.get(name)
+        objects.get(name, version)
     except FileNotFoundError:
         return True, True
     objects.delete(name)
