@@ -10,6 +10,11 @@
   any_errors_fatal: true
   vars:
     _elastickv_exclusive: true
+  pre_tasks:
+    - name: Check the variables
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: variables
   roles:
     - role: elastickv.cluster.elastickv_backup
 

@@ -14,6 +14,11 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv
         tasks_from: secrets
+
+    - name: Check the variables
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: variables
   roles:
     - role: elastickv.cluster.elastickv_undo
 

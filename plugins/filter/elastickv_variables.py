@@ -84,7 +84,7 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
     texts: list[str] = []
     for name in sorted(str(name) for name in used if str(name).startswith("elastickv_")):
         texts += _wrong_type(own, name, specs[name]) if name in specs else [_unknown(name, specs)]
-    texts += [*_networks(own), *_flags(own), *secret_problems(own)]
+    texts += [*_networks(own), *_flags(own), *_archive(own), *secret_problems(own)]
     listener = str(own.get("elastickv_metrics_address") or "")
     has_token = own.get("elastickv_metrics_token") or any("token" in name.lower() for name in old_ways(own))
     if listener and ":" not in listener:
@@ -120,6 +120,14 @@ def _wrong_type(own: Any, name: str, spec: Mapping[str, Any]) -> Iterator[str]:
             (check_type_int if kind == "int" else check_type_float)(own[name])
         except TypeError:
             yield f'{name} is "{own[name]}"; write a {"whole " * (kind == "int")}number without a unit'
+
+
+def _archive(own: Any) -> Iterator[str]:
+    """After s3://, restic expects a host, and the archive a bucket at AWS."""
+    repository, archive = (str(own.get(f"elastickv_backup_{name}") or "") for name in ("repository", "archive_path"))
+    host = re.match(r"\s*s3://([^/:]+\.[^/:]+)/", archive)
+    if host and not host[1].endswith(".amazonaws.com") and re.match(rf"s3:(\w+:)?/*{re.escape(host[1])}/", repository):
+        yield f"elastickv_backup_archive_path names the bucket {host[1]} at AWS; for a host, begin with s3:https://"
 
 
 def _networks(own: Any) -> Iterator[str]:

@@ -89,6 +89,35 @@ def test_cleanup_requires_the_id_that_the_status_of_a_stopped_cluster_shows(cont
         assert file.exists()
 
 
+@pytest.mark.parametrize(
+    ("options", "cause"),
+    [
+        (
+            "elastickv_undo_match=* elastickv_undo_table=t",
+            "elastickv_undo_match cannot be used with elastickv_undo_table",
+        ),
+        ("elastickv_undo_match=* elastickv_undo_prefx=old:", "did you mean elastickv_undo_prefix?"),
+    ],
+)
+def test_wrong_variables_of_an_undo_are_refused_by_their_names(controller, options, cause):
+    source = "elastickv_undo_archive=/archive elastickv_undo_to=2026-12-17"
+    assert cause in controller.run(controller.hosts(), "playbooks/undo.yml", "-e", f"{source} {options}", fails=True)
+
+
+def test_a_new_cluster_does_not_take_over_the_archive_of_another_one(controller, tmp_path):
+    (tmp_path / "archive" / ("a" * 32)).mkdir(parents=True)
+    (tmp_path / "archive" / ("a" * 32) / "0000000000000010.backup").touch()
+    backups = {
+        "elastickv_backup_repository": str(tmp_path / "repository"),
+        "elastickv_backup_archive_path": str(tmp_path / "archive"),
+        "elastickv_backup_password": "planted-password",
+    }
+    output = controller.run(controller.hosts(n1=backups), "site.yml", "--skip-tags", "docker,image", fails=True)
+    assert f"the archive has data of cluster {'a' * 32}" in output
+    assert "No cluster was created" in output
+    assert not [name for name in ("config", "data", "repository") if (tmp_path / name).exists()]
+
+
 def test_recovery_refuses_check_mode(controller):
     assert "Omit --check" in controller.run(controller.hosts(), "playbooks/recover.yml", "--check", fails=True)
 

@@ -31,6 +31,10 @@ def test_values_may_be_text():
     ("variables", "words"),
     [
         ({"firewall_enabled": "yes", "firewall_admin_networks": "10.0.0.0/8,10.0.0.0/33"}, 'has "10.0.0.0/33"'),
+        (
+            {"backup_repository": "s3://s3.example.com/b/restic", "backup_archive_path": "s3://s3.example.com/b/a"},
+            "names the bucket s3.example.com at AWS",
+        ),
         ({"tls": "y"}, 'elastickv_tls is "y"; write true or false'),
         ({"image_source": "pigeon"}, 'is "pigeon"; write one of'),
         ({"drain_seconds": "5s"}, "number without a unit"),

@@ -124,6 +124,15 @@ def test_old_files_are_deleted_when_nothing_needs_them(archive: DirectoryTimelin
     assert [path.exists() for path in backups] == [False, True, True, True]
 
 
+def test_two_years_of_daily_backups_leave_a_week(archive: DirectoryTimeline) -> None:
+    for day in range(1, 732):
+        add_backup(archive, 10 * day, day)
+        add_entries(archive, 10 * day, 10)
+        archive.prune(now=day * 86_400, keep=7 * 86_400)
+    assert [header.index // 10 for header, _ in archive.headers()] == list(range(724, 732))
+    assert len(list(archive.directory.iterdir())) <= 2 * 8 + 1
+
+
 def stamped(index, day, event="", term=1):
     changes = Layer()
     if event:

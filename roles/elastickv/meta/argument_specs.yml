@@ -183,6 +183,10 @@ argument_specs:
     short_description: Check the secrets of the inventory
     description: For the playbooks that use a secret and do not run the role elastickv_preflight.
     options: {}
+  variables:
+    short_description: Check the names and values of the variables
+    description: For the playbooks that have variables of their own and do not run the role elastickv_preflight.
+    options: {}
   gather:
     short_description: Gather the facts of the host
     description: "Sets C(_elastickv_host) to the result of the module elastickv_host. A role that changes these facts gathers them again."
