@@ -26,7 +26,7 @@ extends_documentation_fragment:
 """
 
 SHOWN_ACTION = "ansible.builtin.debug"
-NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta")
+NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta", "elastickv_lock")
 """A role that only has such tasks to do is not shown."""
 SILENT_SECONDS = 25
 
@@ -45,7 +45,7 @@ def _purpose(role: Any) -> str:
 
 
 def _name(task: Any) -> str:
-    return str(task.get_name(include_role_fqcn=False)).rpartition(" : ")[2].strip()
+    return str(task.get_name()).rpartition(" : ")[2].strip()
 
 
 class _Log:

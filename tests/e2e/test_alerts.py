@@ -287,7 +287,7 @@ def leader_changes(world: World) -> Iterator[None]:
 @contextmanager
 def old_certificate(world: World) -> Iterator[None]:
     node = world.cluster["n1"]
-    for days in (10, 90):
+    for days in (10, 825):
         world.authority.issue(node.id, node.id, NODE_NAME, node.ip, expires=datetime.now(UTC) + timedelta(days=days))
         os.kill(node.pid, signal.SIGHUP)
         if days == 10:
