@@ -23,7 +23,7 @@
         apply: {tags: [backup, containers]}
       when:
         - elastickv_backup_repository | default('') | length > 0 and not elastickv_backup_take_over | default(false) | bool
-        - _elastickv_gathered | bool and _elastickv_decision.bootstrap
+        - not _elastickv_gathered | bool or _elastickv_decision.bootstrap
       tags: [backup, containers]
 
     - name: Set up the machines

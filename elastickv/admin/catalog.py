@@ -91,7 +91,11 @@ _CLUSTER: Final = {
         "`there is no leader`",
         "No majority of the voters reaches each other, so requests fail.",
         (
-            Way("A majority of the voters must run and reach each other. Start the missing nodes.", START),
+            Way(
+                "A majority of the voters must run and reach each other. Start the missing nodes, unless the cluster "
+                "has been [recovered on other machines](disasters.md#when-lost-machines-return) meanwhile.",
+                START,
+            ),
             Way(f"If most machines are [lost for ever](disasters.md#recover-a-lost-quorum), {_RECOVERY}", _RECOVER),
         ),
         {"If all nodes run, and links have faults": (VOTERS_APART,)},

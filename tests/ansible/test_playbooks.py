@@ -104,7 +104,8 @@ def test_wrong_variables_of_an_undo_are_refused_by_their_names(controller, optio
     assert cause in controller.run(controller.hosts(), "playbooks/undo.yml", "-e", f"{source} {options}", fails=True)
 
 
-def test_a_new_cluster_does_not_take_over_the_archive_of_another_one(controller, tmp_path):
+@pytest.mark.parametrize("skipped", ["docker,image", "docker,image,preflight"])
+def test_a_new_cluster_does_not_take_over_the_archive_of_another_one(controller, tmp_path, skipped):
     (tmp_path / "archive" / ("a" * 32)).mkdir(parents=True)
     (tmp_path / "archive" / ("a" * 32) / "0000000000000010.backup").touch()
     backups = {
@@ -112,7 +113,7 @@ def test_a_new_cluster_does_not_take_over_the_archive_of_another_one(controller,
         "elastickv_backup_archive_path": str(tmp_path / "archive"),
         "elastickv_backup_password": "planted-password",
     }
-    output = controller.run(controller.hosts(n1=backups), "site.yml", "--skip-tags", "docker,image", fails=True)
+    output = controller.run(controller.hosts(n1=backups), "site.yml", "--skip-tags", skipped, fails=True)
     assert f"the archive has data of cluster {'a' * 32}" in output
     assert "No cluster was created" in output
     assert not [name for name in ("config", "data", "repository") if (tmp_path / name).exists()]

@@ -14,7 +14,7 @@
   when:
     - not ansible_check_mode
     - >-
-      __elastickv_backup_may_remove | default(false) or __elastickv_backup_access_written.before | length > 0
+      __elastickv_backup_changes_secrets | default(false) or __elastickv_backup_access_written.before | length > 0
       or elastickv_backup_archive_path | trim not in __elastickv_backup_archiver.container.Config.Cmd | default([])
   block:
     - name: Write the settings for the trial
@@ -56,7 +56,7 @@
       changed_when: __elastickv_backup_password_change.rc == 0 and (__elastickv_backup_password_change.stdout | from_json).changed
       when:
         - elastickv_backup_previous_password | default('', true) | string | length > 0
-        - __elastickv_backup_may_remove | default(false)
+        - __elastickv_backup_changes_secrets | default(false)
         - not ansible_check_mode
 
 - name: Find out when the settings of the archive were written

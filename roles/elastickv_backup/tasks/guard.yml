@@ -1,6 +1,15 @@
 ---
+# Whoever skips the checks of the hosts has not agreed to take over backups.
+- name: Find out whether a cluster is going to be created
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: observe
+    rolespec_validate: false
+  when: not _elastickv_gathered | bool
+
 - name: Find out whether another cluster uses the backups
-  ansible.builtin.import_tasks: survey.yml
+  ansible.builtin.include_tasks: survey.yml
+  when: _elastickv_decision.bootstrap
 
 - name: Refuse to create a cluster that would take them over
   vars:
@@ -9,5 +18,5 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: refuse
-  when: _elastickv_problems | length > 0
+  when: _elastickv_decision.bootstrap and _elastickv_problems | length > 0
   run_once: true

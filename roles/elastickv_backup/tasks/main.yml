@@ -19,6 +19,7 @@
 - name: Set up backups and the archive
   ansible.builtin.include_tasks: update.yml
   vars:
+    __elastickv_backup_changes_secrets: true
     __elastickv_backup_may_remove: true
     _elastickv_gathered: true
 

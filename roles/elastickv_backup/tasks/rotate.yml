@@ -10,7 +10,7 @@
     - name: Adapt the timers and the archive
       ansible.builtin.include_tasks: update.yml
       vars:
-        __elastickv_backup_may_remove: true
+        __elastickv_backup_changes_secrets: true
         _elastickv_gathered: true
 
     - name: Say that the backups use them

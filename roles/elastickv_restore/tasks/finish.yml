@@ -14,17 +14,13 @@
   register: __elastickv_restore_told
   when: not ansible_check_mode
 
-- name: Tell the node that the restore has finished
+# This comes last, because the same command is a new restore from now on. One task writes both files, so that `doctor` says
+# "unfinished" for as long as the record does.
+- name: Record that the restore has finished
   elastickv.cluster.elastickv_files:
     files:
       - path: "{{ elastickv_data_path }}/playbooks.json"
         content: "{{ dict((__elastickv_restore_told.content | b64decode | from_json).items() | rejectattr(0, 'eq', 'unfinished')) | to_json | string }}"
-  when: not ansible_check_mode
-
-# This comes last, because the same command is a new restore from now on.
-- name: Record that the restore has finished
-  elastickv.cluster.elastickv_files:
-    files:
       - path: "{{ _elastickv_restore_record_file }}"
         content: "{{ _elastickv_restore_record | combine({'finished': true}) | to_nice_json(indent=2) }}\n"
   when: not ansible_check_mode
