@@ -258,9 +258,7 @@ class Database:
 
     def string_or_record(self, key: bytes) -> bytes | Record | None:
         """`string`, but for a string in chunks its record, without the physical key. This is the hot path of GET."""
-        raw = self._get(
-            self.prefix + xxh3_64_digest(key, self.seed) + key if len(key) <= LONG_KEY else self.physical(key)
-        )
+        raw = self._get(self.physical(key))
         if raw is None:
             self._missed(key)
             return None
@@ -293,7 +291,7 @@ class Database:
                 self._set_chunks(key, value, deadline)
                 return
         if len(key) <= LONG_KEY and not deadline:
-            physical = self.prefix + xxh3_64_digest(key, self.seed) + key
+            physical = self.physical(key)
             old = self._get(physical)
             if old is None or old[0] in PLAIN:
                 self.put_plain(physical, key, old, b"\0" + value)
@@ -339,7 +337,7 @@ class Database:
         RedisError when the string is not an integer or the sum exceeds 64 bits; KvError(WRONG_TYPE) for another type.
         """
         if len(key) <= LONG_KEY:
-            physical = self.prefix + xxh3_64_digest(key, self.seed) + key
+            physical = self.physical(key)
             old = self._get(physical)
             if old is None or old[0] in PLAIN:
                 number = step if old is None else _sum(old[1:], step)
@@ -367,8 +365,7 @@ class Database:
             if databases.listener is not None:
                 self.notify(events.NEW, b"new", key)
         self.view.put(physical, raw)
-        if databases.watched or databases.key_sets:
-            self.touched(physical)
+        self.changed(physical)
 
     def store(
         self, key: bytes, type: RecordType, payload: Data, deadline: int = 0, *, edited: bool = False, flags: int = 0
@@ -389,8 +386,7 @@ class Database:
         self.view.put(physical, raw)
         if deadline:
             self._index(expiry_key(deadline, physical))
-        if self.databases.watched or self.databases.key_sets:
-            self.touched(physical)
+        self.changed(physical)
         if of_fields or self.databases.listener is not None:
             if old is not None and has_expired(old, self.view.now_ms):
                 self._report_expired(key, old)
@@ -436,8 +432,7 @@ class Database:
         ):
             self._release(raw, new)
         self.view.put(record.physical, new)
-        if self.databases.watched or self.databases.key_sets:
-            self.touched(record.physical)
+        self.changed(record.physical)
         return new
 
     def keep_open(self, record: Record, collection: OpenCollection) -> None:
@@ -446,8 +441,7 @@ class Database:
         Until then `collection` returns it.
         """
         self.view.put_unwritten(record.physical, collection)
-        if self.databases.watched or self.databases.key_sets:
-            self.touched(record.physical)
+        self.changed(record.physical)
 
     def collection(self, key: bytes, wanted: RecordType, kind: type[Kept], reads: bool = False) -> Kept | Record | None:
         """The collection of this `kind` that `keep_open` got for the key in this batch, if it has not expired.
@@ -469,8 +463,7 @@ class Database:
         """`rewrite` for an inline collection that stays inline. This is the hot path of HSET and SADD."""
         raw = record.raw[: record.start] + payload
         self.view.put(record.physical, raw)
-        if self.databases.watched or self.databases.key_sets:
-            self.touched(record.physical)
+        self.changed(record.physical)
         return raw
 
     def set_deadline(self, record: Record, deadline: int) -> None:
@@ -484,7 +477,7 @@ class Database:
             self._index(expiry_key(deadline, physical))
         else:
             self.view.put(physical, b"".join((bytes((raw[0] & ~HAS_DEADLINE,)), rest)))
-        self.touched(physical)
+        self.changed(physical)
 
     def delete(self, key: bytes) -> bool:
         """Remove the key. Returns whether it existed and had not expired."""
@@ -530,7 +523,7 @@ class Database:
         if head & FIELD_DEADLINES:
             self._index_fields(physical, raw, None)
         self.count(-1, -1 if head & HAS_DEADLINE else 0)
-        self.touched(physical)
+        self.changed(physical)
 
     def _release(self, old: bytes, new: bytes | None = None) -> None:
         """Drop the elements of a record that is removed, unless the record that replaces it refers to them."""
@@ -587,10 +580,16 @@ class Database:
         watch outlives FLUSHDB and SWAPDB."""
         return u32(self.number) + physical[PREFIX_LENGTH:]
 
-    def touched(self, physical: bytes) -> None:
-        """A key changed: call back the clients that watch it."""
-        if self.databases.watched or self.databases.key_sets:
-            self.databases.touch(self.watch_name(physical))
+    def changed(self, physical: bytes) -> None:
+        """Every change of a key's value or deadline ends here, also its removal, expiry and eviction.
+
+        FLUSHDB and SWAPDB change no key, but the generation. As in Redis, the consumer groups of a stream do not count.
+        """
+        databases = self.databases
+        if databases.watched or databases.key_sets:
+            databases.touch(self.watch_name(physical))
+        if databases.on_change is not None:
+            databases.on_change(self, physical)
 
     def touch_all(self) -> None:
         """All keys changed: call back the clients that watch an existing key of this database."""
@@ -649,6 +648,8 @@ class Databases:
         self.eviction = Eviction(view, rng, self.numbered, self.clearing)
         self.listener: Listener | None = None
         """Called for every keyspace event. None when notifications are off, and then events cost nothing."""
+        self.on_change: Callable[[Database, bytes], None] | None = None
+        """Called with the physical key of each key that changes. The command may not have finished the change yet."""
 
     def new_incarnation(self) -> bytes:
         """A new ID for the elements of a split collection, which no leader has used before.
@@ -761,7 +762,7 @@ class Databases:
                 self.expired += 1
                 database.count(-1, -1)
                 database.with_field_deadlines += growth
-                database.touched(physical)
+                database.changed(physical)
                 if self.listener is not None:
                     database.notify(events.EXPIRED, b"expired", key_of(physical, raw))
             else:

@@ -84,4 +84,4 @@ def save(db: Database, key: bytes, record: Record | None, chunks: Chunks, change
     if raw != old:
         db.view.put(record.physical, raw)
     if changed:
-        db.touched(record.physical)
+        db.changed(record.physical)
