@@ -159,6 +159,14 @@ class Thresholds:
     """PFADD hashes up to this many elements together."""
     fewest_hashed_together: int = _threshold(8, least=1)
     """Fewer elements of the same length are hashed one by one."""
+    document_part_bytes: int = _threshold(4000, least=16)
+    """A JSON document of more than twice this size is stored in parts of about this size, which fill a page of LMDB."""
+    document_children: int = _threshold(128, least=3)
+    """The children of a node in the tree of a large JSON array."""
+    document_bucket_members: int = _threshold(96, least=1)
+    """The average number of members in a bucket of a large JSON object."""
+    document_decoded_parts: int = _threshold(32, least=1)
+    """So many parts of a document stay decoded during a command."""
     cleared_records: int = _threshold(1000, least=2)
     """One step of housekeeping removes so many expired keys, or records of deleted ones."""
     cleared_hashes: int = _threshold(200, least=1)

@@ -30,6 +30,7 @@ CATEGORIES: Final = (
     "connection",
     "transaction",
     "scripting",
+    "json",
 )
 """In the order in which Redis lists them."""
 
@@ -47,6 +48,7 @@ _BY_GROUP: Final = {
     "stream": "stream",
     "geo": "geo",
     "scripting": "scripting",
+    "json": "json",
 }
 
 

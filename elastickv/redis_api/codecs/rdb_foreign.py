@@ -1,4 +1,4 @@
-"""Recognises and skips what the RDB format can hold and this server cannot: arrays, and the data of modules.
+"""Recognises and skips what the RDB format can hold and this server cannot: arrays, and the data of most modules.
 
 module value  7   ID, fields                    a field: its kind, and a number or string; kind 0 is the end
 array         28  count, 0 or 1 and the next index, each element: index, kind, value
@@ -14,10 +14,12 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 
 METADATA: Final = 243
 _MODULE_WITHOUT_FIELDS: Final = 6
-_MODULE: Final = 7
+MODULE: Final = 7
+STRING_FIELD: Final = 5
 _ARRAY: Final = 28
 _LETTERS: Final = ascii_uppercase + ascii_lowercase + digits + "-_"
-_KNOWN: Final = {"ReJSON-RL": "a JSON document", "vectorset": "a vector set"}
+_SHIFTS: Final = range(58, 9, -6)
+_KNOWN: Final = {"vectorset": "a vector set"}
 
 
 class Unsupported(BadFormat):
@@ -25,7 +27,8 @@ class Unsupported(BadFormat):
 
 
 def is_foreign(kind: int, reader: Reader) -> bool:
-    return kind in (_MODULE, _MODULE_WITHOUT_FIELDS) or (kind == _ARRAY and not reader.valkey)
+    """Whether no `Kind` reads this RDB type. The kind that reads MODULE raises Unsupported for other modules."""
+    return kind == _MODULE_WITHOUT_FIELDS or (kind == _ARRAY and not reader.valkey)
 
 
 def skip_value(kind: int, reader: Reader) -> str:
@@ -33,8 +36,7 @@ def skip_value(kind: int, reader: Reader) -> str:
     if kind == _ARRAY:
         _skip_array(reader)
         return "an array"
-    name = module_name(reader)
-    what = _KNOWN.get(name, f"a value of the module type {name}")
+    what = described(module_name(reader))
     if kind == _MODULE_WITHOUT_FIELDS:
         raise Unsupported(what)
     skip_fields(reader)
@@ -51,10 +53,22 @@ def skip_metadata(reader: Reader) -> str:
     return "a value with metadata of a module" if needed else ""
 
 
+def described(module_type: str) -> str:
+    return _KNOWN.get(module_type, f"a value of the module type {module_type}")
+
+
 def module_name(reader: Reader) -> str:
-    """An ID consists of nine letters of six bits, and a version of ten bits."""
+    return module_of(reader)[0]
+
+
+def module_of(reader: Reader) -> tuple[str, int]:
+    """Read an ID, which consists of nine letters of six bits, and a version of ten bits."""
     id = reader.length()
-    return "".join(_LETTERS[id >> shift & 63] for shift in range(58, 9, -6))
+    return "".join(_LETTERS[id >> shift & 63] for shift in _SHIFTS), id & 1023
+
+
+def module_id(name: str, version: int) -> int:
+    return sum(_LETTERS.index(letter) << shift for letter, shift in zip(name, _SHIFTS, strict=True)) | version
 
 
 def skip_fields(reader: Reader) -> None:

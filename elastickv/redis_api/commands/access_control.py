@@ -151,6 +151,8 @@ def _formats_of(user: User) -> Iterator[tuple[bytes, int]]:
                 since = tuple(map(int, documentation_of(command).since.split(".")[:2]))
                 is_new = command.name == "restore-asking" or since > (7, 2)
                 yield rule, max(command.format_version, Since.REDIS_7_4 if is_new else 1)
+            elif rule[1:2] == b"@" and (category := rule[2:].decode("latin-1").lower()) in CATEGORIES:
+                yield rule, min(one.format_version for one in members(category))
 
 
 @manual("""
@@ -250,12 +252,13 @@ def acl_cat(call: Call) -> Reply:
     argv = call.argv
     if len(argv) > 3:
         raise subcommand_syntax(argv[0], argv[1])
+    offers = call.state.routes.offers
     if len(argv) == 2:
-        return [name.encode() for name in CATEGORIES]
+        return [name.encode() for name in CATEGORIES if any(map(offers, members(name)))]
     category = argv[2].decode("latin-1").lower()
     if category not in CATEGORIES:
         raise RedisError(b"ERR Unknown category '%b'" % argv[2][:128])
-    return [command.name.encode() for command in members(category)]
+    return [command.name.encode() for command in members(category) if offers(command)]
 
 
 @manual("""

@@ -120,7 +120,16 @@ def _sub(name: str, arity: int) -> Callable[[Handler], Handler]:
 """)
 @COMMANDS.command("command", arity=-1, flags=_COMMON, group="server", categories=("connection",))
 def command(call: Call) -> Reply:
-    return _of_all(call, b"*%d\r\n" % len(COMMANDS), _encoded_info)
+    return _of_all(call, b"*%d\r\n" % len(_offered(call)), _encoded_info)
+
+
+def _offered(call: Call) -> list[str]:
+    return [name for name, one in COMMANDS.items() if call.state.routes.offers(one)]
+
+
+def _named(call: Call, name: bytes) -> Command | None:
+    found = COMMANDS.named(name)
+    return found if found is not None and call.state.routes.offers(found) else None
 
 
 @cache
@@ -136,7 +145,7 @@ def _encoded_docs(name: str, protocol: int) -> bytes:
 def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> Reply:
     """A reply about all commands, which many clients ask for when they connect. The first one is made in steps."""
     parts, end = [header], call.state.stopwatch_ns() + THRESHOLDS.slice_ns
-    rest = map(encoded, COMMANDS, repeat(call.protocol))
+    rest = map(encoded, _offered(call), repeat(call.protocol))
 
     async def finish() -> Reply:
         for part in rest:
@@ -158,8 +167,8 @@ def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> 
     example: COMMAND COUNT
 """)
 @_sub("count", 2)
-def command_count(_: Call) -> Reply:
-    return len(COMMANDS)
+def command_count(call: Call) -> Reply:
+    return len(_offered(call))
 
 
 @manual("""
@@ -175,7 +184,7 @@ def command_info(call: Call) -> Reply:
     names = call.argv[2:]
     if not names:
         return command(call)
-    found = {name: describe(one) for name in set(names) if (one := COMMANDS.named(name)) is not None}
+    found = {name: describe(one) for name in set(names) if (one := _named(call, name)) is not None}
     if len(names) > len(found) + THRESHOLDS.many_arguments:  # repeated names cost a copy, and not their encoding
         encoded = {name: Raw(encode(one, call.protocol)) for name, one in found.items()}
         call.session.reserve(2 * sum(len(encoded[name].encoded) for name in names if name in encoded))
@@ -192,19 +201,20 @@ def command_info(call: Call) -> Reply:
 @_sub("list", -2)
 def command_list(call: Call) -> Reply:
     argv = call.argv
+    offered = list(filter(call.state.routes.offers, all_commands()))
     if len(argv) == 2:
-        return [one.name.encode() for one in all_commands()]
+        return [one.name.encode() for one in offered]
     if len(argv) != 5 or argv[2].upper() != b"FILTERBY":
         raise SYNTAX
     kind, value = argv[3].upper(), argv[4]
     if kind == b"MODULE":
-        return []
+        return [one.name.encode() for one in offered if one.module and one.module.lower().encode() == value.lower()]
     if kind == b"ACLCAT":
         category = value.decode("latin-1").lower()
-        return [one.name.encode() for one in all_commands() if category in categories(one)]
+        return [one.name.encode() for one in offered if category in categories(one)]
     if kind == b"PATTERN":
         wanted = glob.matcher(value, nocase=True)
-        return [one.name.encode() for one in all_commands() if wanted(one.name.encode())]
+        return [one.name.encode() for one in offered if wanted(one.name.encode())]
     raise SYNTAX
 
 
@@ -231,6 +241,8 @@ def document(one: Command) -> dict[bytes, object]:
         b"group": one.group.encode(),
         b"complexity": documented.complexity.encode(),
     }
+    if one.module:
+        shown[b"module"] = one.module.encode()
     if documented.history:
         shown[b"history"] = Members([version.encode(), text.encode()] for version, text in documented.history)
     if documented.arguments:
@@ -252,9 +264,10 @@ def document(one: Command) -> dict[bytes, object]:
 def command_docs(call: Call) -> Reply:
     names = call.argv[2:]
     if not names:
-        header = b"%%%d\r\n" % len(COMMANDS) if call.protocol == 3 else b"*%d\r\n" % (2 * len(COMMANDS))
+        count = len(_offered(call))
+        header = b"%%%d\r\n" % count if call.protocol == 3 else b"*%d\r\n" % (2 * count)
         return _of_all(call, header, _encoded_docs)
-    found = {one.name: one for one in map(COMMANDS.named, names) if one is not None}
+    found = {one.name: one for name in names if (one := _named(call, name)) is not None}
     return {name.encode(): document(one) for name, one in found.items()}
 
 
@@ -262,7 +275,7 @@ def _parsed(call: Call) -> tuple[Command, list[bytes]]:
     """Parse the command in the arguments of GETKEYS. Returns its declaration and its argv."""
     argv = call.argv[2:]
     found = COMMANDS.find(argv)
-    if found is None:
+    if found is None or not call.state.routes.offers(found):
         raise _INVALID_COMMAND
     if (not found.keys.first and found.find_keys is None) or found.key_access == ("NOT_KEY",):
         raise _NO_KEYS

@@ -12,6 +12,7 @@ from elastickv.redis_api.codecs.replies import OK, PONG, Simple
 from elastickv.redis_api.codecs.resp import INT_MAX
 from elastickv.redis_api.execution.login import log_in
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
@@ -131,7 +132,7 @@ def hello(call: Call) -> Reply:
         b"id": session.id,
         b"mode": call.state.mode.encode(),
         b"role": b"master" if call.state.store.serving else b"replica",
-        b"modules": [],
+        b"modules": modules.announced(call.state.routes.has_modules),
         **({b"availability_zone": zone.encode()} if zone else {}),
     }
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from elastickv.redis_api.codecs.errors import unknown_subcommand
 from elastickv.redis_api.codecs.replies import Simple
 from elastickv.redis_api.execution.session import Call
@@ -9,11 +11,14 @@ from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
 
-def container(name: str, *, group: str, help_categories: tuple[str, ...] = ()) -> None:
+def container(
+    name: str, *, group: str, help_categories: tuple[str, ...] = (), module: str = "", format_version: int = 1
+) -> None:
     """Declare a command and its subcommand HELP. The other subcommands must be declared after this."""
-    COMMANDS.command(name, arity=-2, flags=Flag.NONE, group=group)(_refuse)
+    command = partial(COMMANDS.command, group=group, module=module, format_version=format_version)
+    command(name, arity=-2, flags=Flag.NONE)(_refuse)
     flags = Flag.LOADING | Flag.STALE | Flag.LOCAL
-    COMMANDS.command(f"{name}|help", arity=2, flags=flags, group=group, categories=help_categories)(help_lines)
+    command(f"{name}|help", arity=2, flags=flags, categories=help_categories)(help_lines)
 
 
 def _refuse(call: Call) -> Reply:

@@ -27,6 +27,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import run_id
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
+from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.table.stats import CommandStats
@@ -364,8 +365,9 @@ def _cpu(_: Call) -> Lines:
     yield "used_active_time_main_thread", f"{thread.ru_stime + thread.ru_utime:.6f}"
 
 
-def _modules(_: Call) -> Lines:
-    return iter(())
+def _modules(call: Call) -> Lines:
+    for name, version in modules.VERSIONS.items() if call.state.routes.has_modules else ():
+        yield "module", f"name={name},ver={version},api=1,filters=0,usedby=[],using=[],options=[]"
 
 
 def _used(call: Call) -> list[CommandStats]:

@@ -22,6 +22,7 @@ from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.keys import replacing
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.modules import HOW_TO_TURN_ON
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, rdb_saving, rdb_values
 from elastickv.redis_api.values.accesses import Frequency, LastUse
@@ -192,6 +193,8 @@ def restore(call: Call) -> Reply:
         raise RedisError(b"ERR Invalid TTL value, must be >= 0")
     type, value = _restored(call, payload)
     require_format(call.view.format_version, KINDS[type].format_version, f"the type {type.name.lower()}")
+    if KINDS[type].module and not call.state.routes.has_modules:
+        raise RedisError(b"ERR the payload has the type %b, but %b" % (KINDS[type].type_name(type), HOW_TO_TURN_ON))
     deadline = ttl if b"ABSTTL" in options.given or not ttl else ttl + call.view.now_ms
     # In Redis, a sum beyond 63 bits wraps around to the distant past.
     if deadline and (deadline <= call.view.now_ms or deadline >= 1 << 63):

@@ -24,13 +24,14 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, NO_KEYS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, key_scans
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.records import TYPE_NAMES, Record
+from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.records import Record
 
 command = partial(COMMANDS.command, group="generic")
 
 _TWO_KEYS: Final = KeySpan(1, 2, 1)
 _OF_COPY: Final = Syntax("REPLACE", "DB number")
-_TYPES: Final = {type: Simple(name) for type, name in TYPE_NAMES.items()}
+_TYPES: Final = {type: Simple(kind.type_name(type)) for type, kind in KINDS.items()}
 _NO_TYPE: Final = Simple(b"none")
 
 
@@ -279,7 +280,7 @@ def scan_keys(call: Call, at: int, options: scan_options.ScanOptions) -> tuple[i
     """Return the next position, and the keys from the position `at` on that fit the options."""
     following, found = key_scans.scan_step(call.db, at, options.count, options.matches)
     if options.type is not None:
-        found = [(name, record) for name, record in found if TYPE_NAMES[record.type] == options.type]
+        found = [(name, record) for name, record in found if _TYPES[record.type].text.lower() == options.type]
     return following, [name for name, _ in found]
 
 

@@ -23,6 +23,7 @@ from elastickv.redis_api.codecs.arguments import string_to_float, string_to_inte
 from elastickv.redis_api.commands.fixed_parameters import FIXED
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages import notifications
+from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.eviction import POLICIES
 from elastickv.redis_api.values.rdb_saving import DIALECTS
 from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION
@@ -330,6 +331,14 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         replace(
             _attribute("rdb-dialect", "rdb_dialect", _one_of(*DIALECTS), shared=True),
             format_version=Since.FIELD_DEADLINES,
+        ),
+        Parameter(
+            modules.SETTING,
+            lambda state: "yes" if state.routes.has_modules else "no",
+            _yes_or_no,
+            lambda state, value: state.routes.offer_modules(cast(bool, value)),
+            shared=True,
+            format_version=Since.JSON,
         ),
         _fixed("aclfile", ""),
         Parameter(

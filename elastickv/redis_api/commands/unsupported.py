@@ -7,6 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag, KeyFinder, KeySpan, Reply
 
@@ -83,7 +84,7 @@ manual("""
     MODULE UNLOAD
     since: 4.0.0, complexity: O(1)
 """)
-_NO_MODULES: Final = b"ERR this server has no modules"
+_NO_MODULES: Final = b"ERR this server cannot load modules"
 _refuse("module", -2, _NO_MODULES, flags=Flag.LOCAL)
 _refuse("module|help", 2, _NO_MODULES, flags=_COMMON)
 _refuse("module|load", -3, _NO_MODULES, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL)
@@ -93,13 +94,13 @@ _refuse("module|unload", 3, _NO_MODULES, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag
 
 @manual("""
     MODULE LIST
-    Returns the loaded modules, which is always an empty list.
+    Returns the built-in modules that are turned on.
     since: 4.0.0, complexity: O(1)
     example: MODULE LIST
 """)
 @COMMANDS.command("module|list", arity=2, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL, group="server")
-def module_list(_: Call) -> Reply:
-    return []
+def module_list(call: Call) -> Reply:
+    return modules.announced(call.state.routes.has_modules)
 
 
 def _find_migrated(argv: Sequence[bytes]) -> list[bytes]:

@@ -10,7 +10,8 @@ from elastickv.kv.view import NO_ATTEMPT, READING, WRITING
 from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unknown_subcommand
 from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.table.absent import why_absent
-from elastickv.redis_api.table.registry import Command, Flag
+from elastickv.redis_api.table.modules import HOW_TO_TURN_ON
+from elastickv.redis_api.table.registry import COMMANDS, Command, Flag
 from elastickv.redis_api.table.stats import CommandStats
 
 _MAX_SPELLINGS: Final = 8192
@@ -127,7 +128,8 @@ def _attempt(flags: Flag) -> int:
 
 def with_reason(unknown: RedisError, name: bytes, separator: bytes = b"") -> RedisError:
     """Add to the error for an unknown command why this server does not have it, if other servers do."""
-    reason = why_absent(name)
+    declared = COMMANDS.get(name[:128].decode("latin-1").lower())
+    reason = b"(%b)" % HOW_TO_TURN_ON if declared is not None and declared.module else why_absent(name)
     return RedisError(unknown.text + separator + reason) if reason else unknown
 
 
@@ -146,12 +148,37 @@ class Routes:
         self._spelled: dict[bytes, Route] = {}
         self.growth_refused: RedisError | None = None
         """The error for commands that add data, when maxmemory is exceeded or the disk is full; else None."""
+        self.has_modules = False
+        """The setting json-and-search."""
+        self._of_modules: list[Route] = []
         for route in routes:
-            name = route.name
             self._add_stats(route)
-            self._known[name.encode()] = route
-            for spelling in (name, name.upper(), name.capitalize()):
-                self._remember(spelling.encode(), route)
+            if route.command.module:
+                self._of_modules.append(route)
+            else:
+                self._add(route)
+
+    def _add(self, route: Route) -> None:
+        name = route.name
+        self._known[name.encode()] = route
+        for spelling in (name, name.upper(), name.capitalize()):
+            self._remember(spelling.encode(), route)
+
+    def offer_modules(self, turned_on: bool) -> None:
+        """Make the commands of modules known or unknown."""
+        if turned_on == self.has_modules:
+            return
+        self.has_modules = turned_on
+        if turned_on:
+            for route in self._of_modules:
+                self._add(route)
+            return
+        for table in (self._known, self._spelled, self.plain, self.readable):
+            for name in [name for name, route in table.items() if route.command.module]:
+                del table[name]
+
+    def offers(self, command: Command) -> bool:
+        return self.has_modules or not command.module
 
     def _add_stats(self, route: Route) -> None:
         self.stats[route.name] = route

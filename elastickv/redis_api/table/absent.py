@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import Final
 
 _MODULES: Final = {
-    b"json": b"JSON documents",
     b"ft": b"search indexes",
     b"ts": b"time series",
     b"bf": b"Bloom filters",
@@ -40,5 +39,5 @@ def why_absent(name: bytes) -> bytes:
     lowered = name[:128].lower()
     module, dot, _ = lowered.partition(b".")
     if dot and module in _MODULES:
-        return b"(%b are not supported: Elastickv has no modules)" % _MODULES[module]
+        return b"(%b are not supported: Elastickv cannot load modules)" % _MODULES[module]
     return b"(%b)" % _REASONS[lowered] if lowered in _REASONS else b""

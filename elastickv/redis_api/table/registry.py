@@ -182,6 +182,8 @@ class Command:
     """For commands with Flag.BLOCKING, unless a follower may simply send them again."""
     format_version: int = 1
     """Until the cluster has this format, the command is refused, and so are ACL rules that name it."""
+    module: str = ""
+    """The module that has the command in Redis. Such a command is unknown until the `modules` are turned on."""
     subcommands: dict[str, Command] = field(default_factory=dict)
 
     def accepts(self, words: int) -> bool:

@@ -21,7 +21,7 @@ from elastickv.redis_api.values.collections import elements, incarnation_of, rea
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.pieces import Encoded, Following, Piece
 from elastickv.redis_api.values.rdb_forms import Forms, Part, Pause, skip
-from elastickv.redis_api.values.records import Record
+from elastickv.redis_api.values.records import TYPE_NAMES, Record, RecordType
 
 RECORD_OVERHEAD: Final = 96
 """The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
@@ -41,17 +41,24 @@ class Kind:
         valkey_forms: Forms | None = None,
         following: Following | None = None,
         format_version: int = 1,
+        module: str = "",
     ) -> None:
         """`commands` add elements, count them, and read a few; the last has the arguments that follow its key. `forms`
-        are the RDB types of Redis, and of Valkey unless it has others. `format_version` is the first with this type."""
+        are the RDB types of Redis, and of Valkey unless it has others. `format_version` is the first with this type.
+        `module` is the module that has the type in Redis (`table.modules`)."""
         self.add_command, self.length_command, read = commands
         self.read_command = read.split()
         self.following = following or Following()
         self.format_version = format_version
+        self.module = module
         self._forms = forms
         self._valkey_forms = valkey_forms or forms
 
     # stored values
+
+    def type_name(self, type: RecordType) -> bytes:
+        """The reply to TYPE."""
+        return TYPE_NAMES[type]
 
     @abstractmethod
     def encoding(self, db: Database, record: Record) -> bytes:

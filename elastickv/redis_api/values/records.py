@@ -27,10 +27,12 @@ class RecordType(IntEnum):
     SET = 2
     ZSET = 3
     HASH = 4
+    JSON = 5
     STREAM = 6
 
 
 TYPE_NAMES: Final = {one: one.name.lower().encode() for one in RecordType}
+"""The names of the packages. TYPE replies with `Kind.type_name`."""
 
 Data = bytes | bytearray | memoryview
 

@@ -6,7 +6,8 @@
     [SET k{j} x]        the command n times
     "a [b]"             one word
 
-`{library}` has the name l{j} and a function f{j}. `{sha}` is the digest of the script return(1).
+`{library}` has the name l{j} and a function f{j}. `{sha}` is the digest of the script return(1). `{q}` is a
+double quote at the beginning of a word.
 """
 
 import re
@@ -23,7 +24,7 @@ _PART = re.compile(r'"([^"]*)"|\[(.*?)\](?:\*(\S+))?|(\S+)')
 
 def expand(text: str, n: int, i: int = 0, **more: object) -> list[list[str]]:
     """Return the commands. Expressions may also use the names in `more`."""
-    names = {"n": n, "i": i, "sha": _SHA, **more}
+    names = {"n": n, "i": i, "sha": _SHA, "q": '"', **more}
 
     def filler(word: str) -> Callable[[int], str]:
         return (lambda j: _LIBRARY % (j, j)) if word == "{library}" else eval(_compiled(word), names)
@@ -41,4 +42,4 @@ def expand(text: str, n: int, i: int = 0, **more: object) -> list[list[str]]:
 
 @cache
 def _compiled(word: str):
-    return compile(f'lambda j: f"{word}"', word, "eval")
+    return compile(f'lambda j: f"""{word} """[:-1]', word, "eval")

@@ -1,0 +1,14 @@
+"""JSON documents (docs/decisions/0120-json-documents.md).
+
+commands                  JSON.SET, JSON.GET and the others
+kind                      DUMP, RESTORE, MEMORY USAGE and the tools
+selection                 what a path such as `$.users[0].name` selects
+path_syntax, patterns     parse paths, and their regular expressions
+precision                 rounds arrays of floats
+document                  reads and edits one document
+splitting                 cuts a large text into parts
+stored                    reads a value, whether it is in parts or not
+arrays, objects, strings  the three kinds of values that can be in parts
+parts                     the records of one document
+text                      parses and encodes small values
+"""

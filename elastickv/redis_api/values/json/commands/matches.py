@@ -1,0 +1,130 @@
+"""What the JSON commands have in common: their declaration, and how they answer for the matches of a path."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from functools import partial
+from typing import Any, Final
+
+from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.json.document import Document, Location
+from elastickv.redis_api.values.json.kind import KIND
+from elastickv.redis_api.values.json.path_syntax import Path, parse_path
+from elastickv.redis_api.values.json.selection import select
+from elastickv.redis_api.values.json.stored import type_of
+from elastickv.redis_api.values.records import RecordType
+
+command = partial(COMMANDS.command, group="json", module=KIND.module, format_version=KIND.format_version)
+reading = partial(command, flags=Flag.READONLY, key_access=("RO ACCESS",))
+growing = partial(command, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
+shrinking = partial(command, flags=Flag.WRITE | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
+
+NO_KEY: Final = RedisError(b"ERR could not perform this operation on a key that doesn't exist")
+
+
+def optional_path(call: Call, at: int, most_words: int) -> Path:
+    """Without a path, a command has the legacy path of the root."""
+    argv = call.argv
+    if len(argv) > most_words:
+        raise wrong_arity(argv[0].decode().lower())
+    return parse_path(argv[at] if at < len(argv) else b".")
+
+
+def read(call: Call, key: bytes) -> Document | None:
+    record = call.db.read_typed(key, RecordType.JSON)
+    return None if record is None else Document(call.db, record)
+
+
+def to_edit(call: Call, key: bytes) -> Document:
+    return Document(call.db, call.db.typed(key, RecordType.JSON))
+
+
+def existing(call: Call) -> Document:
+    document = to_edit(call, call.argv[1])
+    if not document.exists:
+        raise NO_KEY
+    return document
+
+
+def save(call: Call, document: Document, event: bytes = b"") -> None:
+    """The event is the name of the command, unless another one is given."""
+    if document.changed:
+        key = call.argv[1]
+        document.finish(key)
+        document.save(key)
+        call.db.notify(events.MODULE, event or call.argv[0].lower(), key)
+
+
+def no_such_path(path: Path) -> RedisError:
+    return RedisError(b"ERR Path '%b' does not exist" % path.shown())
+
+
+def wrong_type(expected: str, value: Any) -> RedisError:
+    return RedisError(f"WRONGTYPE wrong type of path value - expected {expected} but found {type_of(value)}".encode())
+
+
+def answer_each(
+    document: Document, path: Path, wanted: str, answer: Callable[[Any], Reply], may_lack: bool = False
+) -> Reply:
+    """The reply of a read of one type. A legacy path is answered for its first match, which it `may_lack`."""
+    matches = select(document, path.query)
+    if not path.legacy:
+        return [answer(value) if type_of(value) == wanted else None for _, value in matches]
+    for _, value in matches:
+        if type_of(value) != wanted:
+            raise wrong_type(wanted, value)
+        return answer(value)
+    if may_lack:
+        return None
+    raise no_such_path(path)
+
+
+def edit_each(
+    document: Document, path: Path, wanted: Collection[str], edit: Callable[[Location], Any], what: str
+) -> list[Any]:
+    """Edit the matches of the wanted types. Returns the results in the order of the matches, with None for the other
+    types. A legacy path leaves those out, and needs at least one match that is `what`."""
+    locations = [location if type_of(value) in wanted else None for location, value in select(document, path.query)]
+    if path.legacy:
+        locations = [location for location in locations if location is not None]
+        if not locations:
+            raise RedisError(b"ERR Path '%b' does not exist or not %b" % (path.shown(), what.encode()))
+    results: list[Any] = [None] * len(locations)
+    for at, location in deepest_first(document, locations):
+        results[at] = edit(location)
+    return results
+
+
+def deepest_first(document: Document, locations: Collection[Location | None]) -> list[tuple[int, Location]]:
+    """Number the locations, and order them so that no edit moves or removes the place of a later one."""
+    by_depth: dict[int, list[tuple[int, Location]]] = {}
+    for at, location in enumerate(locations):
+        if location is not None:
+            document.values.parts.work(1)
+            by_depth.setdefault(len(location), []).append((at, location))
+    return [one for depth in sorted(by_depth, reverse=True) for one in by_depth[depth]]
+
+
+def outermost(document: Document, locations: list[Location]) -> list[Location]:
+    """Leave out repetitions, and the locations that are inside of others."""
+    if len(locations) < 2:
+        return locations
+    work = document.values.parts.work
+    distinct: dict[Location, None] = {}
+    for location in locations:
+        work(1)
+        distinct[location] = None
+    depths = sorted(set(map(len, distinct)))
+    found = []
+    for location in distinct:
+        work(len(depths))
+        if not any(location[:depth] in distinct for depth in depths if depth < len(location)):
+            found.append(location)
+    return found
+
+
+def one_or_all(path: Path, results: list[Any]) -> Reply:
+    return results[-1] if path.legacy else results

@@ -1,0 +1,228 @@
+"""JSON.SET, JSON.MSET, JSON.MERGE, JSON.DEL and JSON.CLEAR, which replace and remove values of any type."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
+from elastickv.redis_api.codecs.options import Options, Syntax
+from elastickv.redis_api.codecs.replies import OK
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.registry import Flag, KeySpan, Reply
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.json.commands.matches import (
+    command,
+    deepest_first,
+    existing,
+    growing,
+    optional_path,
+    outermost,
+    save,
+    shrinking,
+    to_edit,
+)
+from elastickv.redis_api.values.json.document import Document, Location, argument
+from elastickv.redis_api.values.json.path_syntax import Path, parse_path
+from elastickv.redis_api.values.json.precision import ROUNDINGS, with_precision
+from elastickv.redis_api.values.json.selection import follow, select
+from elastickv.redis_api.values.json.stored import ARRAY, INTEGER, NUMBER, OBJECT, type_of
+from elastickv.redis_api.values.paced_sorting import paced_sorted
+
+_OF_SET: Final = Syntax("NX | XX", "FPHA type")
+_ONLY_ROOT: Final = RedisError(b"ERR new objects must be created at the root")
+_NOT_STATIC: Final = RedisError(
+    b"ERR wrong static path: the path matches nothing, and only a path of single names and indexes can add a member"
+)
+_NO_SUCH_INDEX: Final = RedisError(b"ERR index out of bounds")
+_NO_SUCH_TYPE: Final = RedisError(b"ERR the type of FPHA must be FP16, BF16, FP32 or FP64")
+
+
+def _locations(document: Document, path: Path) -> list[Location]:
+    return [location for location, _ in select(document, path.query)]
+
+
+def _new_member(document: Document, path: Path) -> list[Location]:
+    """The place that a path without a match adds to an object, if that object exists."""
+    keys = path.query.keys
+    if keys is None:
+        raise _NOT_STATIC
+    if type(keys[-1]) is int:
+        raise _NO_SUCH_INDEX
+    parent = follow(document, document.root(), keys[:-1])
+    return [(*parent[0], keys[-1])] if parent is not None and type_of(parent[1]) == OBJECT else []
+
+
+def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool, may_replace: bool) -> bool:
+    """Return whether a value was set."""
+    if path.is_root and (may_replace if document.exists else may_add):
+        document.replace(text)
+        return True
+    locations: list[Location] = []
+    if not document.exists:
+        if may_add:
+            raise _ONLY_ROOT
+    elif found := _locations(document, path):
+        locations = outermost(document, found) if may_replace else []
+    elif may_add:
+        locations = _new_member(document, path)
+    for location in locations:
+        document.set(location, document.parse(text, len(location)))
+    if not locations:
+        argument(call.db, text)  # invalid JSON is an error all the same
+    return bool(locations)
+
+
+@manual("""
+    JSON.SET key path value [condition: NX | XX] [FPHA type]
+    Sets the values at a path, adds a member to an object, or creates a document.
+    since: 8.0.0, complexity: O(N) for new and replaced values of N bytes, and for a path that visits N values
+    key (json): JSON.SET json $ {{"number":1,"flag":true,"text":"","object":{{}},"array":[]}} ;
+        JSON.MSET [json $.object.m{j} {j}] ; JSON.ARRAPPEND json $.array [{q}m{j}{q}]
+    example: JSON.SET json $.object.m{i} {q}changed{q}
+    example: JSON.SET json $.object.new{i} true NX
+    example: JSON.SET new{i} $ {{"a":1}}
+    large: JSON.SET json $.object.* 0
+    large: JSON.SET new $ {q}{'x'*length}{q}
+""")
+@growing("json.set", arity=-4)
+def json_set(call: Call) -> Reply:
+    argv = call.argv
+    text = argv[3]
+    may_add = may_replace = True
+    if len(argv) > 4:
+        options = Options(_OF_SET, argv, 4)
+        while option := options.next():
+            if option == b"FPHA" and options.value.upper() not in ROUNDINGS:
+                raise _NO_SUCH_TYPE
+        if b"FPHA" in options.given:
+            text = with_precision(argument(call.db, text), options.given[b"FPHA"].upper())
+        may_add, may_replace = b"XX" not in options.given, b"NX" not in options.given
+    path = parse_path(argv[2])
+    document = to_edit(call, argv[1])
+    if not _set(call, document, path, text, may_add, may_replace):
+        return None
+    save(call, document)
+    return OK
+
+
+@manual("""
+    JSON.MSET <triplet: key path value>...
+    Sets values in several documents, all or none.
+    since: 8.0.0, complexity: that of JSON.SET for each value
+    example: JSON.MSET json $.number 2 new{i} $ 1
+    large: JSON.MSET [k{j} $ {j}]
+""")
+@command(
+    "json.mset",
+    arity=-4,
+    flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES,
+    keys=KeySpan(1, -1, 3),
+    key_access=("RW ACCESS UPDATE",),
+)
+def json_mset(call: Call) -> Reply:
+    argv = call.argv
+    if len(argv) % 3 != 1:
+        raise wrong_arity("json.mset")
+    documents: dict[bytes, Document] = {}
+    all_set = True
+    for at in call.view.paced(range(1, len(argv), 3)):
+        key, path, text = argv[at : at + 3]
+        if key not in documents:
+            documents[key] = to_edit(call, key)
+        call.view.step(len(path))
+        all_set &= _set(call, documents[key], parse_path(path), text, True, True)
+    if not all_set:
+        return None
+    call.view.check_size(sum([document.finish(key) for key, document in call.view.paced(documents.items())]))
+    for key, document in documents.items():
+        document.save(key)
+        call.db.notify(events.MODULE, b"json.mset", key)
+    return OK
+
+
+@manual("""
+    JSON.MERGE key path value
+    Merges a value into the values at a path (RFC 7396): members are added or replaced, and null deletes one.
+    since: 8.0.0, complexity: O(N) for new and replaced values of N bytes, and for a path that visits N values
+    example: JSON.MERGE json $ {{"object":{{"m{i}":null,"new{i}":1}}}}
+    large: JSON.MERGE json $.array[*] {{"a":1}}
+""")
+@growing("json.merge", arity=4)
+def json_merge(call: Call) -> Reply:
+    _, key, path_text, text = call.argv
+    path = parse_path(path_text)
+    document = to_edit(call, key)
+    locations = _locations(document, path) if document.exists else []
+    if locations:
+        patch = argument(call.db, text)
+        for _, location in deepest_first(document, locations):
+            document.merge(location, patch, patch.root())
+    elif not _set(call, document, path, text, True, True):
+        return None
+    save(call, document)
+    return OK
+
+
+@manual("""
+    JSON.DEL key [path]
+    Deletes the values at a path. Deleting the root or its last member deletes the key.
+    since: 8.0.0, complexity: O(N) for deleted values of N bytes and for a path that visits N values; O(1) for the root
+    example: JSON.DEL json $.object.m{i}
+    example: JSON.DEL json $.array[{i}]
+    large: JSON.DEL json $.array[*]
+
+    JSON.FORGET key [path]
+    Is another name of JSON.DEL.
+    since: 8.0.0, complexity: that of JSON.DEL
+    example: JSON.FORGET json $.object.m{i}
+    large: JSON.FORGET json $.object.*
+""")
+@shrinking("json.forget", arity=-2)
+@shrinking("json.del", arity=-2)
+def json_del(call: Call) -> Reply:
+    path, key = optional_path(call, 2, 3), call.argv[1]
+    document = to_edit(call, key)
+    if document.record is None:
+        return 0
+    deleted = 1 if path.is_root else _delete(call, document, path)
+    if path.is_root or (deleted and not len(document.root())):
+        call.db.remove(document.record)
+        call.db.notify(events.MODULE, b"json.del", key)
+    else:
+        save(call, document, b"json.del")
+    return deleted
+
+
+def _delete(call: Call, document: Document, path: Path) -> int:
+    locations = outermost(document, _locations(document, path))
+    by_parent: dict[Location, list[Any]] = {}
+    for _, location in deepest_first(document, locations):
+        document.values.parts.work(1)
+        by_parent.setdefault(location[:-1], []).append(location[-1])
+    for parent, keys in by_parent.items():
+        document.delete(parent, paced_sorted(call.view, keys, reverse=True) if type(keys[0]) is int else keys)
+    return len(locations)
+
+
+@manual("""
+    JSON.CLEAR key [path]
+    Empties the arrays and objects at a path, and sets the numbers to 0.
+    since: 8.0.0, complexity: O(N) for values of N bytes, and for a path that visits N values
+    example (once): JSON.CLEAR json $.number
+    large: JSON.CLEAR json $.*
+""")
+@shrinking("json.clear", arity=-2)
+def json_clear(call: Call) -> Reply:
+    path = optional_path(call, 2, 3)
+    document = existing(call)
+    kinds = {
+        location: kind
+        for location, value in select(document, path.query)
+        if (kind := type_of(value)) in (ARRAY, OBJECT, INTEGER, NUMBER) and value
+    }
+    locations = outermost(document, list(kinds))
+    for location in locations:
+        document.set(location, [] if kinds[location] == ARRAY else {} if kinds[location] == OBJECT else 0)
+    save(call, document)
+    return len(locations)
