@@ -80,7 +80,7 @@ def json_arrinsert(call: Call) -> Reply:
 
 
 @manual("""
-    JSON.ARRPOP key [path [index]]
+    JSON.ARRPOP key [element: path [index]]
     Removes and returns an element of the arrays at a path; by default the last one.
     since: 8.0.0, complexity: O(N) for elements of N bytes, and for a path that visits N values
     example: JSON.ARRPOP json $.array

@@ -1,0 +1,28 @@
+"""The modules of Redis whose commands this server has.
+
+Libraries change what they do when they find a module. So while the setting json-and-search is off, the server announces
+none, and their commands are unknown.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+SETTING: Final = "json-and-search"
+HOW_TO_TURN_ON: Final = (
+    b"JSON is turned off; turn it on for the whole cluster with CONFIG SET json-and-search yes, "
+    b"or with elastickv_json_and_search in the inventory"
+)
+
+JSON: Final = "ReJSON"
+VERSIONS: Final = {JSON: 20803}
+"""Those of Redis Stack 7.4, because that is the version of Redis that the server reports."""
+
+
+def announced(turned_on: bool) -> list[dict[bytes, object]]:
+    """The reply to MODULE LIST, and the field `modules` of HELLO."""
+    return [
+        {b"name": name.encode(), b"ver": version, b"path": b"", b"args": []}
+        for name, version in VERSIONS.items()
+        if turned_on
+    ]
