@@ -12,7 +12,7 @@ from redis import Redis
 from tests.e2e.conftest import ClusterFactory
 from tests.formats.recording import LATER_TYPES
 from tests.kit.clients.every_type import PREFIX, clients, read, write
-from tests.kit.clients.examples import large_keys
+from tests.kit.clients.examples import TURN_ON_MODULES, large_keys
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Running, elastickv
@@ -58,6 +58,7 @@ def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: Clu
     old = make_cluster(3)
     store, dynamodb = clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address)
     write(store, dynamodb)
+    store.execute_command(*TURN_ON_MODULES)
     for name in LATER_TYPES:
         for call in (*large_keys(1000)[name], ("RENAME", name, PREFIX + name)):
             store.execute_command(*call)

@@ -57,7 +57,7 @@ from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore
-from tests.kit.clients.examples import large_keys
+from tests.kit.clients.examples import TURN_ON_MODULES, large_keys
 from tests.kit.clients.resp import words
 from tests.kit.fakes.view import FakeView
 from tests.kit.thresholds import thresholds
@@ -383,6 +383,7 @@ def _write_redis(version: int) -> tuple[Data, Replies]:
     redis.databases.limits.hash_entries = 128
     for command in REDIS_WRITES:
         redis.run(*command)
+    redis.reply(words(*TURN_ON_MODULES))
     for name, size in itertools.product(LATER_TYPES, (3, 300)):
         for call in (*large_keys(size)[name], ("RENAME", name, f"later {name} {size}")):
             redis.reply(words(*call))
@@ -394,8 +395,29 @@ def _read_redis(data: Data, commands: tuple[tuple[object, ...], ...] = REDIS_REA
     redis.store.engine.data.clear()
     redis.store.engine.data.update(data)
     redis.databases.load()
+    redis.state.shared.reload()
     commands += tuple(("DUMP", key.decode()) for key in sorted(redis.run("KEYS", "later *")))
     return {" ".join(map(str, command)): repr(redis.run(*command)).encode() for command in commands}
+
+
+def _write_documents(version: int) -> tuple[Data, Replies]:
+    """Arrays, objects and strings in parts."""
+    if version < Since.JSON:
+        return {}, {}
+    redis = DirectClient.alone()
+    redis.run(*TURN_ON_MODULES)
+    members = ",".join(_many('"m{0}":{0}', 24))
+    text = f'{{"array":[{",".join(_many("{}.5", 60))}],"object":{{{members}}},"text":"{"ä" * 60}"}}'
+    with thresholds(document_part_bytes=32, document_children=4, document_bucket_members=4):
+        redis.run("JSON.SET", "document", "$", text)
+        redis.run("JSON.DEL", "document", "$.object[?(@ < 20)]")
+    return dict(redis.store.engine.data), _read_documents(redis.store.engine.data)
+
+
+def _read_documents(data: Data) -> Replies:
+    paths = ("$.array[41]", "$.object.m20", "$.object.m23", "$.object.m3")
+    commands = (("JSON.GET", "document"), ("JSON.GET", "document", *paths), ("JSON.STRLEN", "document", "text"))
+    return _read_redis(data, commands) if data else {}
 
 
 def _write_users(version: int) -> tuple[Data, Replies]:
@@ -655,6 +677,7 @@ APIS = (
     Api("users", _write_users, _read_users),
     Api("field deadlines", _write_field_deadlines, _read_field_deadlines),
     Api("large strings", _write_large_strings, _read_large_strings),
+    Api("documents", _write_documents, _read_documents),
     Api("dynamodb", _write_dynamodb, _read_dynamodb),
     Api("rawkv", _write_raw, _read_raw),
     Api("transactions", _write_transactions, _read_transactions),

@@ -22,7 +22,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
-from tests.kit.clients.examples import Words, all_commands, calls, examples, large_keys
+from tests.kit.clients.examples import TURN_ON_MODULES, Words, all_commands, calls, examples, large_keys
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
@@ -174,7 +174,7 @@ async def client(store: MeasuredStore) -> AsyncIterator[Client]:
         store.reload = node.databases.load
         reader, writer = await asyncio.open_connection("127.0.0.1", node.port)
         client = Client(reader, writer)
-        for words in chain.from_iterable(large_keys(ELEMENTS).values()):
+        for words in chain([TURN_ON_MODULES], *large_keys(ELEMENTS).values()):
             assert not (await client.run(encoded(words))).startswith(b"-")
         store.before.clear()
         yield client

@@ -21,7 +21,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.examples import all_commands, reference_of
+from tests.kit.clients.examples import TURN_ON_MODULES, all_commands, reference_of
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.sensible_words import FILLERS, Words, filler, key_of, sensible_words
 from tests.kit.clients.socket_client import BlockingClient
@@ -112,6 +112,7 @@ class InProcess:
 
     def __init__(self, node: RedisNode, follower: RedisNode | None = None) -> None:
         self._admins = [DirectClient(one) for one in (node, follower) if one is not None]
+        self._admins[0].run(*TURN_ON_MODULES)
         self._node = follower or node
         self._client = DirectClient(self._node)
         self._monitor = DirectClient(follower or node)

@@ -12,6 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import redis
+
+from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clusters.local_cluster import REPOSITORY
 from tests.kit.ports import fresh_network
 from tests.kit.references.redis_server import Server, running_redis_server
@@ -76,6 +79,8 @@ def running_node(*flags: str) -> Iterator[Node]:
         try:
             node = Node(process.pid, host, ours)
             node.settle()
+            with redis.Redis(host) as client:
+                client.execute_command(*TURN_ON_MODULES)
             yield node
         finally:
             process.kill()

@@ -35,6 +35,8 @@ Words = list[str]
 
 BYTES_PER_ELEMENT = 420
 """Strings have this many bytes for each element of the collections."""
+TURN_ON_MODULES = ["CONFIG", "SET", "json-and-search", "yes"]
+"""Send this to a node before the examples of all commands."""
 _SCRIPT = "return(redis.call('hget',KEYS[1],'m1'))"
 _NOTES = {"once", "linear", "may fail", "no reference", "Redis 8", "varies"}
 
@@ -67,9 +69,10 @@ def examples(*kinds: str) -> list[Example]:
 
 
 def reference_of(command: Command) -> Server | None:
-    """The server that has this command: none if its manual says so, Redis 8 if all its examples have that note."""
+    """The server that has this command: none if its manual says so or it needs a module, Redis 8 if all its examples
+    have that note."""
     documented = documentation_of(command)
-    if documented.only_here:
+    if documented.only_here or command.module:
         return None
     of_redis = {"Redis 8" in notes for kind, notes, _ in documented.examples if kind in ("example", "large")}
     return Server.REDIS_8 if of_redis == {True} else Server.VALKEY

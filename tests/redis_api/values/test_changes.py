@@ -8,7 +8,7 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import parse
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.examples import examples, on_own_keys
+from tests.kit.clients.examples import TURN_ON_MODULES, examples, on_own_keys
 
 OF_CONSUMER_GROUPS = ("XGROUP", "XREADGROUP", "XACK", "XNACK", "XCLAIM", "XAUTOCLAIM", "XRESTORE")
 
@@ -29,7 +29,10 @@ def contents(db):
 def test_the_examples_of_all_writes_report_the_keys_that_they_change(monkeypatch, split):
     for name in ("inline_bytes", "inline_sorted_set_bytes", "string_bytes", "edited_string_bytes") * split:
         monkeypatch.setattr(THRESHOLDS, name, 1)
+    if split:
+        THRESHOLDS.document_part_bytes = 16
     client = DirectClient.alone()
+    client.run(*TURN_ON_MODULES)
     databases = client.databases
     reported = set()
     databases.on_change = lambda _, physical: reported.add(physical)
