@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 
 from elastickv.config import BOOLEAN, NODE_ID, SINGLE_NODE_ID, STRING, UsageError, flag
 from elastickv.config.kinds import OPTIONAL_TIME
@@ -66,6 +66,11 @@ def _restore(call: Call[RestoreSettings]) -> None:
         raise UsageError("--asOf is empty; to read the archive as it is now, omit it")
     if settings.as_of and not locations.is_bucket(file):
         raise UsageError(f"--asOf needs an archive in a bucket with versioning, and {file} is not in a bucket")
+    if settings.as_of and settings.as_of > datetime.now(UTC):
+        raise UsageError(
+            f"--asOf is {settings.as_of.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC, which is in the future; name a time "
+            "before the objects were deleted or overwritten, with its time zone"
+        )
     if settings.only_list and (settings.until or settings.cluster_id):
         raise UsageError("--list shows all times of all clusters; omit --until and --cluster")
     if (settings.until or settings.only_list or settings.cluster_id) and not locations.is_archive(file):

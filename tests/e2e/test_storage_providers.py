@@ -1,6 +1,7 @@
 """The archive on two real servers, and behind a proxy that differs from them as providers document it."""
 
 import json
+import re
 import time
 from contextlib import closing, suppress
 from datetime import UTC, datetime
@@ -8,10 +9,12 @@ from datetime import UTC, datetime
 import pytest
 from botocore.exceptions import ClientError
 
+from elastickv.config import UsageError
 from elastickv.storage.codec import Corruption
 from elastickv.tools.archive import archive
 from elastickv.tools.backups import bucket_writer, encryption, restore_points, s3
 from elastickv.tools.backups.archive import Status
+from elastickv.tools.backups.store import Displaced
 from elastickv.tools.restore import restore
 from tests.ansible.plugins import run_module
 from tests.kit import object_storage
@@ -19,6 +22,7 @@ from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, emp
 from tests.kit.object_storage import KEYS, VERSIONED, cheap_key, client_of, lock_objects, policy_of_the_manual
 
 FORMER = "f" * 32
+TIME = r"\d{4}-\d\d-\d\d [\d:.]+ UTC"
 
 
 def create_versioned(client, bucket):
@@ -100,7 +104,46 @@ def test_the_archive_survives_the_keys_of_a_node(versioned, monkeypatch, capsys)
     assert [(one["last_ms"], one["damage"]) for one in json.loads(lines[0])["ranges"]] == [(20_000, "")]
     assert {method for method, _ in versioned.proxy.requests} == {"GET"}
     assert restore([versioned.location, "--list", "--asOf", "2020-01-01"], {}, print) == 1
-    assert "was not an archive at that time" in capsys.readouterr().err
+    history = f"key.age was written at {TIME}, overwritten at {TIME}, deleted at {TIME}"
+    assert re.search(f"was not an archive at 2020-01-01 00:00:00.000 UTC: {history}", capsys.readouterr().err)
+
+
+def delete_all(place):
+    client = place.server.client
+    for one in client.list_objects_v2(Bucket=VERSIONED, Prefix=f"{place.prefix}/")["Contents"]:
+        client.delete_object(Bucket=VERSIONED, Key=one["Key"])
+
+
+def test_a_new_archive_does_not_hide_that_an_earlier_one_was_deleted(versioned, monkeypatch, caplog):
+    monkeypatch.setattr(bucket_writer, "_CONFIRM_SECONDS", 0)
+    warning = f"an earlier archive was deleted here at {TIME}.* --list --asOf TIME"
+    assert not re.search(warning, str(checked(versioned)["warnings"]))
+    writer = versioned.begun()
+    delete_all(versioned)
+    for _ in range(2):  # the thread that renews the lock may be the first to notice
+        with pytest.raises(Displaced, match=r"objects of the archive .* were deleted; .*--asOf"):
+            append(writer, 11)
+    for _ in range(2):
+        assert re.search(warning, str(checked(versioned)["warnings"]))
+    append(versioned.begun(), 11)
+    caplog.clear()
+    assert versioned.restored() == (b"value", [entry(11)])
+    assert re.search(warning, caplog.text)
+
+
+def test_an_overwritten_archive_is_named_as_such(versioned, capsys):
+    writer = versioned.begun()
+    for name in ("key.age", f"clusters/{CLUSTER}/head"):
+        versioned.server.client.put_object(Bucket=VERSIONED, Key=f"{versioned.prefix}/{name}", Body=b"junk")
+    with pytest.raises(Displaced, match="were overwritten"):
+        writer.note(Status(10, 10, 20_000))
+    assert restore([versioned.location, "--list"], {}, print) == 1
+    assert re.search(f"key.age is damaged: .*, overwritten at {TIME}; .*--asOf TIME", capsys.readouterr().err)
+
+
+def test_a_time_in_the_future_is_refused(place):
+    with pytest.raises(UsageError, match="--asOf is 2999-01-01 00:30:00 UTC, which is in the future"):
+        restore([place.location, "--list", "--asOf", "2999-01-01 01:30 +01:00"], {}, print)
 
 
 def test_a_policy_that_the_server_applies_only_to_single_deletions_is_noticed(seaweedfs, monkeypatch):
@@ -128,7 +171,10 @@ def test_the_lifecycle_rule_that_is_suggested_is_accepted_and_a_harmful_one_is_r
         assert (found["object_lock"], found["keys_delete_versions"], len(found["warnings"])) == (False, True, 2)
         expiring = {"ID": "month", "Status": "Enabled", "Expiration": {"Days": 30}}
         set_rules(found["missing_lifecycle_rule"], expiring | {"Filter": {"Prefix": "logs/"}})
-        assert checked(place)["missing_lifecycle_rule"] is None
+        accepted = checked(place)
+        assert (accepted["missing_lifecycle_rule"], len(accepted["warnings"])) == (None, 1)
+        set_rules(found["missing_lifecycle_rule"] | {"NoncurrentVersionExpiration": {"NoncurrentDays": 1}})
+        assert "removes old versions after 1 day," in checked(place)["warnings"][-1]
         set_rules(expiring | {"Filter": {"Prefix": ""}})
         assert "the lifecycle rule 'month' deletes current objects" in refusal(place, capsys)
         minio.client.delete_bucket_lifecycle(Bucket=VERSIONED)
@@ -261,8 +307,6 @@ def test_the_playbooks_see_the_clusters_and_a_deletion_without_the_password(vers
     assert (survey()["clusters"], survey()["deleted"], survey()["error"]) == ({}, 0, "")
     append(versioned.begun(), 11)
     assert survey()["clusters"] == {CLUSTER: pytest.approx(time.time(), abs=120)}
-    client = versioned.server.client
-    for one in client.list_objects_v2(Bucket=VERSIONED, Prefix=f"{versioned.prefix}/")["Contents"]:
-        client.delete_object(Bucket=VERSIONED, Key=one["Key"])
+    delete_all(versioned)
     assert (survey()["clusters"], survey()["deleted"]) == ({}, pytest.approx(time.time(), abs=120))
     assert versioned.store().prepare(), "the recovered cluster begins a new archive"

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from elastickv.tools.backups.key_history import KeyHistory
 from elastickv.tools.backups.s3 import Conflict, Objects, Refused, Unsupported
 
 NONCURRENT_DAYS: Final = 7
@@ -100,6 +101,8 @@ def examine(objects: Objects) -> Findings:
                 f"{objects.text} cannot hold an archive: {_named(rule)} deletes current objects, and nothing can be "
                 "restored when the key is gone. Limit the rule to another prefix; the archiver deletes its old objects"
             )
+    if deletion := KeyHistory(objects).deletion():
+        found.warnings.append(deletion)
     found.warnings += _about_cold_storage(rules)
     if lifecycle is None:
         found.warnings.append(
@@ -116,6 +119,7 @@ def examine(objects: Objects) -> Findings:
             "these access keys can delete old versions, so whoever has them can destroy the archive; deny "
             f"s3:DeleteObjectVersion, or use Object Lock ({_MANUAL})"
         )
+    found.warnings += _about_short_retention(rules)
     if missing := _missing_actions(rules):
         found.missing_lifecycle_rule = {
             "ID": "elastickv",
@@ -184,6 +188,16 @@ def _about_cold_storage(rules: Sequence[Rule]) -> Iterator[str]:
             yield (
                 f"{_named(rule)} moves objects to {cold[0]}, where a restore cannot read them; "
                 "STANDARD_IA and GLACIER_IR can be read at once"
+            )
+
+
+def _about_short_retention(rules: Sequence[Rule]) -> Iterator[str]:
+    for rule in rules:
+        days = rule.get("NoncurrentVersionExpiration", {}).get("NoncurrentDays")
+        if days is not None and days < NONCURRENT_DAYS:
+            yield (
+                f"{_named(rule)} removes old versions after {days} {'day' if days == 1 else 'days'}, so a deleted "
+                f"archive can only be brought back for so long; set NoncurrentDays to {NONCURRENT_DAYS} or more"
             )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import re
 import secrets
 import time
@@ -22,11 +23,16 @@ from elastickv.tools.backups.bucket_timeline import (
     timeline_numbers,
 )
 from elastickv.tools.backups.bucket_writer import BucketWriter
-from elastickv.tools.backups.encryption import KEY, Encrypted
+from elastickv.tools.backups.encryption import KEY, DamagedKey, Encrypted, WrongPassword
+from elastickv.tools.backups.key_history import KeyHistory
+from elastickv.tools.backups.restore_points import time_text
 from elastickv.tools.backups.s3 import Location, Objects
 from elastickv.tools.backups.s3_history import PastObjects
 from elastickv.tools.backups.store import Displaced
 
+_log = logging.getLogger(__name__)
+
+_AS_OF: Final = "`elastickv restore --asOf TIME` reads the archive as it was before"
 _LOCK_SECONDS: Final = 12.0
 """The lock has expired when another process has seen the same head, and no report to the cluster, for this time."""
 _PART_OF_ARCHIVE: Final = re.compile(rf"(.*?)(?:/{CLUSTERS}([0-9a-f]{{32}})(?:/(\d+))?)?/*", re.DOTALL)
@@ -44,7 +50,7 @@ class BucketStore:
         root, self._only_cluster, self._only_number = found.groups("")
         self.location = location
         parsed, self._passwords = Location.parse(root), encryption.passwords_in(environment)
-        self._is_past = as_of_ms is not None
+        self._as_of_ms = as_of_ms
         self._objects = (
             Objects(parsed, root, environment) if as_of_ms is None else PastObjects(parsed, root, environment, as_of_ms)
         )
@@ -55,6 +61,8 @@ class BucketStore:
 
     def timelines(self) -> list[BucketTimeline]:
         bucket = self._open()
+        if self._as_of_ms is None:
+            self._warn_of_deletion()
 
         def head(cluster_id: str) -> Head:
             return read_head(bucket, cluster_id)[0]
@@ -79,6 +87,7 @@ class BucketStore:
                 raise FileNotFoundError(
                     f"{self._objects.text} has lost its {KEY}; bring it back, or use another prefix"
                 ) from None
+        self._warn_of_deletion()
         encryption.create_key(self._objects, self._passwords[0])
         return self._open().fingerprint
 
@@ -121,11 +130,26 @@ class BucketStore:
             try:
                 self._opened = Encrypted(self._objects, self._passwords)
             except FileNotFoundError:
-                text = (
-                    f"was not an archive at that time, or the bucket has not kept the versions: there is no {KEY}"
-                    if self._is_past
-                    else f"is not an archive: it has no {KEY}; if it was deleted from a bucket with versioning, "
-                    "`elastickv restore --asOf TIME` reads the archive as it was before"
-                )
-                raise FileNotFoundError(f"{self._objects.text} {text}") from None
+                raise FileNotFoundError(self._why_no_key()) from None
+            except (DamagedKey, WrongPassword) as error:
+                history = KeyHistory(self._objects)
+                if len(history.changes) > 1:
+                    raise type(error)(f"{error}; {history}; {_AS_OF}") from None
+                if isinstance(error, DamagedKey):
+                    raise DamagedKey(f"{error}; if it was overwritten in a bucket with versioning, {_AS_OF}") from None
+                raise
         return self._opened
+
+    def _why_no_key(self) -> str:
+        location, history = self._objects.text, KeyHistory(self._objects)
+        if self._as_of_ms is not None:
+            return f"{location} was not an archive at {time_text(self._as_of_ms)}: {history}"
+        if history.changes:
+            return f"{location} is not an archive any more: {history}; {_AS_OF}"
+        return (
+            f"{location} is not an archive: it has no {KEY}; if it was deleted from a bucket with versioning, {_AS_OF}"
+        )
+
+    def _warn_of_deletion(self) -> None:
+        if warning := KeyHistory(self._objects).deletion():
+            _log.warning("%s", warning)

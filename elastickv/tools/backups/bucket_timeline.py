@@ -38,6 +38,8 @@ CLUSTERS: Final = "clusters/"
 PART_BYTES: Final = 8 << 20
 FIRST_FORMAT: Final = 3
 """The first format with archives in buckets."""
+UNKNOWN_WRITER: Final = "unknown"
+"""The writer of a head that cannot be decrypted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +63,7 @@ def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
     except FileNotFoundError:
         return Head(), ""
     if data is None:
-        return Head("unknown"), version
+        return Head(UNKNOWN_WRITER), version
     record = load_object(data, f"{bucket.objects.text}/{name}")
     statuses = {int(key): Status.of(one) for key, one in record["timelines"].items()}
     return Head(record["writer"], statuses, record["version"]), version

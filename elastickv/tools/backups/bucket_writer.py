@@ -30,6 +30,7 @@ from elastickv.tools.backups.archive import Status
 from elastickv.tools.backups.bucket_timeline import (
     CLUSTERS,
     PART_BYTES,
+    UNKNOWN_WRITER,
     BucketTimeline,
     Entries,
     Head,
@@ -77,6 +78,7 @@ class BucketWriter(Writer):
         if self._is_quiet:
             self.idle_seconds, self.note_seconds, self.check_seconds = _IDLE_SECONDS, _STATUS_SECONDS, _STATUS_SECONDS
         self._closed = threading.Event()
+        self._why_displaced = f"another process has taken over the archive of cluster {cluster_id}"
         self._pruning: tuple[float, float] | None = None
         self._unmerged = _MERGE_COUNT  # the process before may have left some
         self._write_head(head)
@@ -179,7 +181,7 @@ class BucketWriter(Writer):
         now = time.monotonic()
         has_paused = now > max(self._appended_at, self._confirmed_at) + _RENEW_SECONDS
         if has_paused or now > self._confirmed_at + _CONFIRM_SECONDS:
-            if read_head(self._bucket, self._cluster_id)[0].writer != self._head.writer:
+            if self._read_head()[0].writer != self._head.writer:
                 self._give_up()
             self._confirmed_at = now
 
@@ -201,7 +203,7 @@ class BucketWriter(Writer):
             try:
                 self._version = self._bucket.put(f"{CLUSTERS}{self._cluster_id}/head", head.encode(), self._version)
             except Conflict:
-                found, self._version = read_head(self._bucket, self._cluster_id)
+                found, self._version = self._read_head()
                 if found.writer != self._head.writer:  # otherwise, only the answer to a request was lost
                     break
             else:
@@ -211,9 +213,19 @@ class BucketWriter(Writer):
                 return
         self._give_up()
 
+    def _read_head(self) -> tuple[Head, str]:
+        head, version = read_head(self._bucket, self._cluster_id)
+        # No archiver deletes the head, or writes one that cannot be decrypted.
+        if not version or head.writer == UNKNOWN_WRITER:
+            self._why_displaced = (
+                f"objects of the archive {self._bucket.objects.text} were {'overwritten' if version else 'deleted'}; "
+                "in a bucket with versioning, `elastickv restore --asOf TIME` reads it as it was before"
+            )
+        return head, version
+
     def _give_up(self) -> NoReturn:
         self._closed.set()
-        raise Displaced(f"another process has taken over the archive of cluster {self._cluster_id}")
+        raise Displaced(self._why_displaced)
 
     # cleaning up
 

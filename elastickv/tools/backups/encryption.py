@@ -40,6 +40,14 @@ _PATIENCE_SECONDS: Final = 60.0
 """A long transfer goes on if the server is back within this time."""
 
 
+class DamagedKey(PermissionError):
+    pass
+
+
+class WrongPassword(PermissionError):
+    pass
+
+
 def passwords_in(environment: Mapping[str, str]) -> list[str]:
     """Return the password, and those that the archive may still have. Raises UsageError."""
     text, file = environment.get(_PASSWORD, "").strip(), environment.get(f"{_PASSWORD}_FILE", "")
@@ -117,8 +125,8 @@ def _open_key(objects: Objects, data: bytes, passwords: Sequence[str]) -> tuple[
         else:
             raise PermissionError(f"this machine is too slow or too busy to open {objects.text}/{KEY}: {reason}")
         if reason != "Decryption failed":
-            raise PermissionError(f"{objects.text}/{KEY} is damaged: {reason}")
-    raise PermissionError(f"the password does not open the archive {objects.text}")
+            raise DamagedKey(f"{objects.text}/{KEY} is damaged: {reason}")
+    raise WrongPassword(f"the password does not open the archive {objects.text}")
 
 
 class Encrypted:

@@ -176,6 +176,11 @@ class Objects:
         pages = self._pages("ListObjectsV2", folder, Delimiter="/")
         return [one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ())]
 
+    def versions(self, folder: str, after: str = "") -> list[Mapping[str, Any]]:
+        """Like `below`, but return all versions and delete markers, as botocore describes them."""
+        pages = self._pages("ListObjectVersions", folder, **({"KeyMarker": self.prefix + after} if after else {}))
+        return [one for page in pages for one in (*page.get("Versions", ()), *page.get("DeleteMarkers", ()))]
+
     def request(self, operation: str, name: str = "", **options: Any) -> Mapping[str, Any]:
         """Call an operation of S3 for an object, or without a name for the bucket."""
         if name:

@@ -39,13 +39,11 @@ class PastObjects(Objects):
 
     def _existing(self, folder: str, after: str) -> Iterator[Listed]:
         newest: dict[str, Mapping[str, Any]] = {}
-        start = {"KeyMarker": self.prefix + after} if after else {}
-        for page in self._pages("ListObjectVersions", folder, **start):
-            # The newest version of a name comes first. Of a version and a deletion in one second, the version counts.
-            for one in (*page.get("Versions", ()), *page.get("DeleteMarkers", ())):
-                known = newest.get(one["Key"])
-                if one["LastModified"].timestamp() <= self._time and (known is None or _order(one) > _order(known)):
-                    newest[one["Key"]] = one
+        # The newest version of a name comes first. Of a version and a deletion in one second, the version counts.
+        for one in self.versions(folder, after):
+            known = newest.get(one["Key"])
+            if one["LastModified"].timestamp() <= self._time and (known is None or _order(one) > _order(known)):
+                newest[one["Key"]] = one
         for key, one in newest.items():
             if "Size" in one:
                 name = key.removeprefix(self.prefix)
