@@ -54,6 +54,9 @@ _NAME_OF_A_SECRET = re.compile("(pass|password|secret|token|credentials|key|key_
 _TRIMMED = ("dynamo_credentials", "grpc_tokens", "metrics_token", "backup_environment")
 """The roles remove a line end from these."""
 
+_EXAMPLE = re.compile("change-(me|me-too|this-(token|too|password|id|key))")
+"""The secrets in the files vault.yml.example."""
+
 _NO_TOKEN = "elastickv_metrics_address {} is not on loopback, so the node needs elastickv_metrics_token; set it"
 
 
@@ -172,8 +175,9 @@ def secret_problems(own: Any) -> list[str]:
 
 
 def secret_warnings(own: Any) -> list[str]:
-    """Find secrets that may not be what their owner has typed. Earlier releases accepted them, so they still work."""
-    found = []
+    """Find secrets that may not be what their owner has typed, or that everybody knows. Earlier releases accepted
+    them, so they still work."""
+    found = list(_copied_from_example(own))
     for name in (*_SECRETS, *_WITH_SECRETS):
         whole = own.get(f"elastickv_{name}")
         if name == "grpc_tokens" and isinstance(whole, Mapping):
@@ -184,6 +188,15 @@ def secret_warnings(own: Any) -> list[str]:
                 place = f"{key} in " if name in _WITH_SECRETS else "" if is_one(whole) else "an entry of "
                 found += [f"{place}elastickv_{name} {why}"] if why else []
     return list(dict.fromkeys(found))
+
+
+def _copied_from_example(own: Any) -> Iterator[str]:
+    """A former password is left out, because a cluster needs it to get rid of the example."""
+    for name in ("redis_password", *_SECRETS, *_WITH_SECRETS):
+        whole = own.get(f"elastickv_{name}") or ""
+        texts = [text for entry in _entries(whole) for text in entry]
+        if "previous" not in name and any(_EXAMPLE.fullmatch(str(text).strip()) for text in texts):
+            yield f"elastickv_{name} has a secret from vault.yml.example, which everybody knows; replace it"
 
 
 def _entries(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:

@@ -1,5 +1,10 @@
 ---
-# Copy this inventory, change the addresses and the bucket, and create vault.yml. Then run site.yml, backup.yml and monitoring.yml.
+# Copy this inventory, and change:
+# - the addresses in hosts.yml and in ../elastickv_endpoint/main.yml
+# - the SSH user in ../all/main.yml
+# - the image, the networks and the bucket below; the admin networks must contain the controller
+# - the receiver of the alerts in ../elastickv_monitoring/main.yml
+# Create vault.yml from vault.yml.example. Then run site.yml, backup.yml and monitoring.yml.
 elastickv_image_source: registry
 elastickv_image: registry.example.com/elastickv@sha256:0000000000000000000000000000000000000000000000000000000000000000
 
@@ -11,6 +16,10 @@ elastickv_firewall_admin_networks: [10.0.0.0/28]
 elastickv_firewall_client_networks: [10.0.1.0/24]
 elastickv_firewall_monitoring_networks: [10.0.2.9/32]
 elastickv_metrics_address: "{{ ansible_host }}:9090"
+
+# The containers keep running while Docker is restarted or upgraded.
+elastickv_docker_engine_options:
+  live-restore: true
 
 # A stopping node tells the endpoint in time.
 elastickv_drain_seconds: 2
