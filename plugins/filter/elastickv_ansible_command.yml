@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the beginning of a command that runs a playbook as this one was run, from any directory.
   options:
     _input:
-      description: C(inventories) in the description.
+      description: The input, C(inventories), is a list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ inventories | elastickv.cluster.elastickv_ansible_command }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

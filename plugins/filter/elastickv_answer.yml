@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, nodes
   options:
     _input:
-      description: C(results) in the description.
+      description: The input, C(results), is a list of dictionaries.
       type: list
       required: true
     nodes:
-      description: C(nodes) in the description.
+      description: A list of dictionaries.
       type: list
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ results | elastickv.cluster.elastickv_answer(nodes) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the absolute C(path) of the archive, and the C(sha256) that it should have.
   options:
     _input:
-      description: C(path) in the description.
+      description: The input, C(path), is a string.
       type: str
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ path | elastickv.cluster.elastickv_archive }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary of strings.
     type: dict

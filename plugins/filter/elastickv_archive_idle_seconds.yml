@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Return how long it takes until a cluster that still runs, but is idle, has written to the archive again.
   options:
     _input:
-      description: C(archive) in the description.
-      type: raw
+      description: The input, C(archive), is a dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ archive | elastickv.cluster.elastickv_archive_idle_seconds }}
 RETURN:
   _value:
-    description: See the description.
+    description: A whole number.
     type: int

@@ -9,17 +9,17 @@ DOCUMENTATION:
   positional: _input, repository
   options:
     _input:
-      description: C(archive) in the description.
-      type: raw
+      description: The input, C(archive), is a dictionary.
+      type: dict
       required: true
     repository:
-      description: C(repository) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ archive | elastickv.cluster.elastickv_backup_obstacles(repository) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Return the IDs of the nodes that do not answer or have a problem.
   options:
     _input:
-      description: C(status) in the description.
-      type: raw
+      description: The input, C(status), is a dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ status | elastickv.cluster.elastickv_broken }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Read a size as Docker does, such as 2g, 2GB or 2 GiB. An empty text is 0.
   options:
     _input:
-      description: C(text) in the description.
+      description: The input, C(text), is a value of any type.
       type: raw
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ text | elastickv.cluster.elastickv_bytes }}
 RETURN:
   _value:
-    description: See the description.
+    description: A whole number.
     type: int

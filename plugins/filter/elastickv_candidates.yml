@@ -10,19 +10,19 @@ DOCUMENTATION:
   positional: _input, last, avoid, facts
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
     last:
-      description: C(last) in the description.
+      description: A string.
       type: str
       required: true
     avoid:
-      description: C(avoid) in the description.
+      description: A list of strings.
       type: list
       required: true
     facts:
-      description: C(facts) in the description.
+      description: A dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -30,5 +30,5 @@ EXAMPLES: |
     {{ nodes | elastickv.cluster.elastickv_candidates(last, avoid, facts) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of dictionaries.
     type: list

@@ -9,27 +9,29 @@ DOCUMENTATION:
   positional: _input, nodes, tls, bootstrap, process
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
     nodes:
-      description: C(nodes) in the description.
+      description: A list of dictionaries.
       type: list
       required: true
     tls:
-      description: C(tls) in the description.
+      description: A string.
       type: str
       required: true
     bootstrap:
-      description: C(bootstrap) in the description.
+      description: True or false.
       type: bool
+      default: false
     process:
-      description: C(process) in the description.
+      description: True or false.
       type: bool
+      default: false
 EXAMPLES: |
   result: >-
     {{ node | elastickv.cluster.elastickv_command(nodes, tls) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -11,22 +11,25 @@ DOCUMENTATION:
       C(former) has the IDs of the clusters that are known to be former ones.
   options:
     _input:
-      description: C(evidence) in the description.
+      description: The input, C(evidence), is a list of dictionaries.
       type: list
       required: true
     scale:
-      description: C(scale) in the description.
+      description: True or false.
       type: bool
+      default: false
     replace:
-      description: C(replace) in the description.
+      description: A string, or a list of strings.
       type: raw
+      default: []
     former:
-      description: C(former) in the description.
+      description: A list of strings.
       type: list
+      default: []
 EXAMPLES: |
   result: >-
     {{ evidence | elastickv.cluster.elastickv_decide }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

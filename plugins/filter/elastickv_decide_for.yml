@@ -11,32 +11,33 @@ DOCUMENTATION:
   positional: _input, facts, status, scale, replace, restore_step
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
     facts:
-      description: C(facts) in the description.
+      description: A dictionary.
       type: dict
       required: true
     status:
-      description: C(status) in the description.
+      description: A dictionary.
       type: dict
       required: true
     scale:
-      description: C(scale) in the description.
+      description: True or false.
       type: bool
       required: true
     replace:
-      description: C(replace) in the description.
+      description: A value of any type.
       type: raw
       required: true
     restore_step:
-      description: C(restore_step) in the description.
+      description: A string.
       type: str
+      default: ''
 EXAMPLES: |
   result: >-
     {{ nodes | elastickv.cluster.elastickv_decide_for(facts, status, scale, replace) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

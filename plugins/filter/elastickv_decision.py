@@ -48,9 +48,13 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_evidence imp
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
 
-FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT, UNKNOWN = (
-    "FRESH", "RUNNING", "STOPPED", "PARTIAL", "INTERRUPTED", "CONFLICT", "UNKNOWN",
-)  # fmt: skip
+FRESH = "FRESH"
+RUNNING = "RUNNING"
+STOPPED = "STOPPED"
+PARTIAL = "PARTIAL"
+INTERRUPTED = "INTERRUPTED"
+CONFLICT = "CONFLICT"
+UNKNOWN = "UNKNOWN"
 RESTORING = "RESTORING"
 MEANINGS = {
     RESTORING: "a restore did not finish",

@@ -9,28 +9,29 @@ DOCUMENTATION:
   positional: _input, hosts, chosen, beyond_quorum, learners
   options:
     _input:
-      description: C(stopped) in the description.
+      description: The input, C(stopped), is a list of strings.
       type: list
       required: true
     hosts:
-      description: C(hosts) in the description.
+      description: A list of strings.
       type: list
       required: true
     chosen:
-      description: C(chosen) in the description.
+      description: A list of strings.
       type: list
       required: true
     beyond_quorum:
-      description: C(beyond_quorum) in the description.
+      description: True or false.
       type: bool
       required: true
     learners:
-      description: C(learners) in the description.
+      description: A list of strings.
       type: list
+      default: []
 EXAMPLES: |
   result: >-
     {{ stopped | elastickv.cluster.elastickv_drill_problem(hosts, chosen, beyond_quorum) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

@@ -10,27 +10,29 @@ DOCUMENTATION:
   positional: _input, groups, hostvars, joining, leaving
   options:
     _input:
-      description: C(host) in the description.
+      description: The input, C(host), is a string.
       type: str
       required: true
     groups:
-      description: C(groups) in the description.
-      type: raw
+      description: A dictionary of lists of strings.
+      type: dict
       required: true
     hostvars:
-      description: C(hostvars) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
     joining:
-      description: C(joining) in the description.
+      description: A list of strings.
       type: list
+      default: []
     leaving:
-      description: C(leaving) in the description.
+      description: A list of strings.
       type: list
+      default: []
 EXAMPLES: |
   result: >-
     {{ host | elastickv.cluster.elastickv_endpoint(groups, hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

@@ -9,17 +9,17 @@ DOCUMENTATION:
   positional: _input, hostvars
   options:
     _input:
-      description: C(groups) in the description.
-      type: raw
+      description: The input, C(groups), is a dictionary of lists of strings.
+      type: dict
       required: true
     hostvars:
-      description: C(hostvars) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ groups | elastickv.cluster.elastickv_endpoint_addresses(hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,21 +9,21 @@ DOCUMENTATION:
   positional: _input, groups, hostvars
   options:
     _input:
-      description: C(clients_on) in the description.
+      description: The input, C(clients_on), is a string.
       type: str
       required: true
     groups:
-      description: C(groups) in the description.
-      type: raw
+      description: A dictionary of lists of strings.
+      type: dict
       required: true
     hostvars:
-      description: C(hostvars) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ clients_on | elastickv.cluster.elastickv_endpoint_proof_address(groups, hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

@@ -9,21 +9,21 @@ DOCUMENTATION:
   positional: _input, groups, hostvars
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     groups:
-      description: C(groups) in the description.
-      type: raw
+      description: A dictionary of lists of strings.
+      type: dict
       required: true
     hostvars:
-      description: C(hostvars) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ hosts | elastickv.cluster.elastickv_endpoint_urls(groups, hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,7 +9,7 @@ DOCUMENTATION:
     - Return the C(packages) to install, the text of new C(options) for daemon.json, and whether to C(start) Docker.
   options:
     _input:
-      description: C(seen) in the description.
+      description: The input, C(seen), is a dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -17,5 +17,5 @@ EXAMPLES: |
     {{ seen | elastickv.cluster.elastickv_engine_plan }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

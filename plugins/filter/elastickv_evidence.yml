@@ -10,19 +10,19 @@ DOCUMENTATION:
   positional: _input, hostvars, reports, visited
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     reports:
-      description: C(reports) in the description.
+      description: A list of dictionaries.
       type: list
       required: true
     visited:
-      description: C(visited) in the description.
+      description: A list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -30,5 +30,5 @@ EXAMPLES: |
     {{ hosts | elastickv.cluster.elastickv_evidence(hostvars, reports, visited) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list.
     type: list

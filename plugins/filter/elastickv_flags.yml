@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, settings
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
     settings:
-      description: C(settings) in the description.
+      description: A dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ node | elastickv.cluster.elastickv_flags(settings) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, files
   options:
     _input:
-      description: C(before) in the description.
+      description: The input, C(before), is a dictionary of strings.
       type: dict
       required: true
     files:
-      description: C(files) in the description.
+      description: A dictionary of strings.
       type: dict
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ before | elastickv.cluster.elastickv_former_secrets(files) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Show a problem that several hosts have in one line. Each text begins with its host and a colon.
   options:
     _input:
-      description: C(texts) in the description.
+      description: The input, C(texts), is a list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ texts | elastickv.cluster.elastickv_grouped }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

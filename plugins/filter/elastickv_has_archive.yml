@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, sha256
   options:
     _input:
-      description: C(seen) in the description.
+      description: The input, C(seen), is a dictionary.
       type: dict
       required: true
     sha256:
-      description: C(sha256) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ seen | elastickv.cluster.elastickv_has_archive(sha256) }}
 RETURN:
   _value:
-    description: See the description.
+    description: True or false.
     type: bool

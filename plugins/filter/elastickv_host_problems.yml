@@ -9,24 +9,25 @@ DOCUMENTATION:
   positional: _input, seen, limits, window
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
     seen:
-      description: C(seen) in the description.
+      description: A dictionary.
       type: dict
       required: true
     limits:
-      description: C(limits) in the description.
+      description: A dictionary.
       type: dict
       required: true
     window:
-      description: C(window) in the description.
+      description: A list of numbers.
       type: list
+      default: []
 EXAMPLES: |
   result: >-
     {{ node | elastickv.cluster.elastickv_host_problems(seen, limits) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, name
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary of dictionaries.
+      type: dict
       required: true
     name:
-      description: C(name) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ facts | elastickv.cluster.elastickv_image_differences(name) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Return why the image cannot be delivered, before anything is copied.
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary of dictionaries.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ facts | elastickv.cluster.elastickv_image_problems }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Report whether an archive is in object storage, and not in a directory.
   options:
     _input:
-      description: C(archive) in the description.
+      description: The input, C(archive), is a value of any type.
       type: raw
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ archive | elastickv.cluster.elastickv_in_bucket }}
 RETURN:
   _value:
-    description: See the description.
+    description: True or false.
     type: bool

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, cluster_id
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary.
+      type: dict
       required: true
     cluster_id:
-      description: C(cluster_id) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ facts | elastickv.cluster.elastickv_inherited_record(cluster_id) }}
 RETURN:
   _value:
-    description: See the description.
-    type: raw
+    description: A dictionary.
+    type: dict

@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Report whether the hosts have a rehearsed copy of another cluster, whose backups they must not touch.
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ facts | elastickv.cluster.elastickv_is_rehearsal }}
 RETURN:
   _value:
-    description: See the description.
+    description: True or false.
     type: bool

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the variables of all roles. Any other variable that begins with elastickv_ is a mistake.
   options:
     _input:
-      description: C(roles) in the description.
+      description: The input, C(roles), is a string.
       type: str
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ roles | elastickv.cluster.elastickv_known }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the IDs of the members that do not vote now, from a result of elastickv_info.
   options:
     _input:
-      description: C(status) in the description.
+      description: The input, C(status), is a dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ status | elastickv.cluster.elastickv_learner_ids }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,7 +9,7 @@ DOCUMENTATION:
       if it exists nowhere, it is in the current directory.
   options:
     _input:
-      description: C(path) in the description.
+      description: The input, C(path), is a value of any type.
       type: raw
       required: true
 EXAMPLES: |
@@ -17,5 +17,5 @@ EXAMPLES: |
     {{ path | elastickv.cluster.elastickv_local_path }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

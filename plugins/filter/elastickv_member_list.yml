@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the value of --raftBootstrapMembers. Learners are added when the cluster exists.
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ nodes | elastickv.cluster.elastickv_member_list }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

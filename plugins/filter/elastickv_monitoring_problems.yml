@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, hostvars
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ hosts | elastickv.cluster.elastickv_monitoring_problems(hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, facts
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
     facts:
-      description: C(facts) in the description.
+      description: A dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ nodes | elastickv.cluster.elastickv_name_problems(facts) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

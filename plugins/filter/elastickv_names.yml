@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the entries of a list, or of a text with commas, as C(-e name=n1,n2) and INI files pass them.
   options:
     _input:
-      description: C(text) in the description.
+      description: The input, C(text), is a value of any type.
       type: raw
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ text | elastickv.cluster.elastickv_names }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

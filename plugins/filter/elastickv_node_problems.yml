@@ -9,20 +9,20 @@ DOCUMENTATION:
   positional: _input, hostvars, resolve
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     resolve:
-      description: C(resolve) in the description.
+      description: A Python function, or none.
       type: raw
 EXAMPLES: |
   result: >-
     {{ hosts | elastickv.cluster.elastickv_node_problems(hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

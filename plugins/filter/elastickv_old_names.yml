@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, advice
   options:
     _input:
-      description: C(used) in the description.
+      description: The input, C(used), is a list of strings.
       type: list
       required: true
     advice:
-      description: C(advice) in the description.
+      description: A dictionary of strings.
       type: dict
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ used | elastickv.cluster.elastickv_old_names(advice) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

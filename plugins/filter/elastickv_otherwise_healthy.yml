@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Return whether all problems of the cluster, if it has any, are about nodes that do not answer.
   options:
     _input:
-      description: C(status) in the description.
-      type: raw
+      description: The input, C(status), is a dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ status | elastickv.cluster.elastickv_otherwise_healthy }}
 RETURN:
   _value:
-    description: See the description.
+    description: True or false.
     type: bool

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, given
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary.
+      type: dict
       required: true
     given:
-      description: C(given) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ facts | elastickv.cluster.elastickv_own_cluster(given) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the connections between the hosts that fail. C(facts) are the results of elastickv_host, by host.
   options:
     _input:
-      description: C(facts) in the description.
+      description: The input, C(facts), is a dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ facts | elastickv.cluster.elastickv_peer_problems }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

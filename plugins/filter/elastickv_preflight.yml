@@ -9,15 +9,15 @@ DOCUMENTATION:
   positional: _input, seen, decision
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
     seen:
-      description: C(seen) in the description.
+      description: A dictionary.
       type: dict
       required: true
     decision:
-      description: C(decision) in the description.
+      description: A dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -25,5 +25,5 @@ EXAMPLES: |
     {{ node | elastickv.cluster.elastickv_preflight(seen, decision) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

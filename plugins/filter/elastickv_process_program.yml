@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, tls
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
     tls:
-      description: C(tls) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ node | elastickv.cluster.elastickv_process_program(tls) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

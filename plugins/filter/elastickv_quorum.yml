@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the size of a majority.
   options:
     _input:
-      description: C(count) in the description.
+      description: The input, C(count), is a whole number.
       type: int
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ count | elastickv.cluster.elastickv_quorum }}
 RETURN:
   _value:
-    description: See the description.
+    description: A whole number.
     type: int

@@ -9,19 +9,21 @@ DOCUMENTATION:
   positional: _input, api, door
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
     api:
-      description: C(api) in the description.
+      description: A string.
       type: str
+      default: ''
     door:
-      description: C(door) in the description.
+      description: A string.
       type: str
+      default: ''
 EXAMPLES: |
   result: >-
     {{ nodes | elastickv.cluster.elastickv_raft_map }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

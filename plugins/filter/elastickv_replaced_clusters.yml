@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Return the clusters whose data a restore has replaced on these hosts.
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ facts | elastickv.cluster.elastickv_replaced_clusters }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the option C(settings) of the module elastickv_restic for the present host.
   options:
     _input:
-      description: C(_host) in the description.
+      description: The input, C(host), is a string.
       type: str
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ host | elastickv.cluster.elastickv_restic_settings }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

@@ -11,28 +11,29 @@ DOCUMENTATION:
   positional: _input, request, status, excluded, chosen
   options:
     _input:
-      description: C(facts) in the description.
-      type: raw
+      description: The input, C(facts), is a dictionary.
+      type: dict
       required: true
     request:
-      description: C(request) in the description.
+      description: A dictionary.
       type: dict
       required: true
     status:
-      description: C(status) in the description.
+      description: A dictionary.
       type: dict
       required: true
     excluded:
-      description: C(excluded) in the description.
+      description: A list of strings.
       type: list
       required: true
     chosen:
-      description: C(chosen) in the description.
+      description: A list of dictionaries.
       type: list
+      default: []
 EXAMPLES: |
   result: >-
     {{ facts | elastickv.cluster.elastickv_restore_check(request, status, excluded) }}
 RETURN:
   _value:
-    description: See the description.
-    type: raw
+    description: A dictionary.
+    type: dict

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, ansible
   options:
     _input:
-      description: C(record) in the description.
+      description: The input, C(record), is a dictionary.
       type: dict
       required: true
     ansible:
-      description: C(ansible) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ record | elastickv.cluster.elastickv_restore_continuation(ansible) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

@@ -9,23 +9,23 @@ DOCUMENTATION:
   positional: _input, facts, request, source, began
   options:
     _input:
-      description: C(made) in the description.
+      description: The input, C(made), is a dictionary.
       type: dict
       required: true
     facts:
-      description: C(facts) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
     request:
-      description: C(request) in the description.
+      description: A dictionary.
       type: dict
       required: true
     source:
-      description: C(source) in the description.
+      description: A dictionary.
       type: dict
       required: true
     began:
-      description: C(began) in the description.
+      description: A number.
       type: float
       required: true
 EXAMPLES: |
@@ -33,5 +33,5 @@ EXAMPLES: |
     {{ made | elastickv.cluster.elastickv_restore_record(facts, request, source, began) }}
 RETURN:
   _value:
-    description: See the description.
-    type: raw
+    description: A dictionary.
+    type: dict

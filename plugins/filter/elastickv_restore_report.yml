@@ -9,24 +9,25 @@ DOCUMENTATION:
   positional: _input, excluded, config_path, own_backups
   options:
     _input:
-      description: C(record) in the description.
+      description: The input, C(record), is a dictionary.
       type: dict
       required: true
     excluded:
-      description: C(excluded) in the description.
+      description: A list of strings.
       type: list
       required: true
     config_path:
-      description: C(config_path) in the description.
+      description: A string.
       type: str
       required: true
     own_backups:
-      description: C(own_backups) in the description.
+      description: True or false.
       type: bool
+      default: true
 EXAMPLES: |
   result: >-
     {{ record | elastickv.cluster.elastickv_restore_report(excluded, config_path) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -11,23 +11,25 @@ DOCUMENTATION:
   positional: _input, hostvars, excluded
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     excluded:
-      description: C(excluded) in the description.
+      description: A list of dictionaries.
       type: list
+      default: []
     healthy:
-      description: C(healthy) in the description.
+      description: True or false.
       type: bool
+      default: false
 EXAMPLES: |
   result: >-
     {{ nodes | elastickv.cluster.elastickv_running(hostvars) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of dictionaries.
     type: list

@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the C(problems) and the C(warnings) of all secrets of the present host.
   options:
     _input:
-      description: C(_host) in the description.
+      description: The input, C(host), is a string.
       type: str
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ host | elastickv.cluster.elastickv_secret_findings }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary of lists of strings.
     type: dict

@@ -10,7 +10,7 @@ DOCUMENTATION:
       of a file for clients, C(passwords_oldest_first).
   options:
     _input:
-      description: C(directory) in the description.
+      description: The input, C(directory), is a string.
       type: str
       required: true
 EXAMPLES: |
@@ -18,5 +18,5 @@ EXAMPLES: |
     {{ directory | elastickv.cluster.elastickv_secrets }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, wanted
   options:
     _input:
-      description: C(listed) in the description.
+      description: The input, C(listed), is a dictionary.
       type: dict
       required: true
     wanted:
-      description: C(wanted) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ listed | elastickv.cluster.elastickv_snapshot(wanted) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

@@ -14,7 +14,9 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore impo
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
 
-NODE, ARCHIVE, BACKUP = "node", "archive", "backup"
+NODE = "node"
+ARCHIVE = "archive"
+BACKUP = "backup"
 _CLOCK_SECONDS = 5
 """How much the clock of a lost machine may have been ahead."""
 

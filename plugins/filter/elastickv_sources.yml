@@ -13,40 +13,43 @@ DOCUMENTATION:
   positional: _input, hostvars, inspected, checked, archived, listed, request, began, learners
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     inspected:
-      description: C(inspected) in the description.
+      description: A string.
       type: str
       required: true
     checked:
-      description: C(checked) in the description.
+      description: A string.
       type: str
       required: true
     archived:
-      description: C(archived) in the description.
+      description: A string.
       type: str
+      default: ''
     listed:
-      description: C(listed) in the description.
+      description: A string.
       type: str
+      default: ''
     request:
-      description: C(request) in the description.
+      description: A dictionary, or none.
       type: raw
     began:
-      description: C(began) in the description.
+      description: A number.
       type: float
     learners:
-      description: C(learners) in the description.
+      description: A list of strings.
       type: list
+      default: []
 EXAMPLES: |
   result: >-
     {{ hosts | elastickv.cluster.elastickv_sources(hostvars, inspected, checked) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

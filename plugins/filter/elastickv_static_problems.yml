@@ -9,24 +9,24 @@ DOCUMENTATION:
   positional: _input, hostvars, known, resolve
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     known:
-      description: C(known) in the description.
+      description: A list of strings.
       type: list
       required: true
     resolve:
-      description: C(resolve) in the description.
+      description: A Python function.
       type: raw
 EXAMPLES: |
   result: >-
     {{ hosts | elastickv.cluster.elastickv_static_problems(hostvars, known) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,16 +9,16 @@ DOCUMENTATION:
   positional: _input, hostvars
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary, or none.
       type: raw
 EXAMPLES: |
   result: >-
     {{ hosts | elastickv.cluster.elastickv_static_warnings }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

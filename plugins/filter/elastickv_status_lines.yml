@@ -11,23 +11,24 @@ DOCUMENTATION:
   positional: _input, containers, hosts, facts
   options:
     _input:
-      description: C(status) in the description.
+      description: The input, C(status), is a list of strings.
       type: list
       required: true
     containers:
-      description: C(containers) in the description.
+      description: A dictionary of strings.
       type: dict
       required: true
     hosts:
-      description: C(hosts) in the description.
+      description: A list of dictionaries.
       type: list
+      default: []
     facts:
-      description: C(facts) in the description.
+      description: A dictionary, or none.
       type: raw
 EXAMPLES: |
   result: >-
     {{ status | elastickv.cluster.elastickv_status_lines(containers) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,16 +9,16 @@ DOCUMENTATION:
   positional: _input, containers
   options:
     _input:
-      description: C(info) in the description.
+      description: The input, C(info), is a dictionary.
       type: dict
       required: true
     containers:
-      description: C(containers) in the description.
+      description: A dictionary of strings, or none.
       type: raw
 EXAMPLES: |
   result: >-
     {{ info | elastickv.cluster.elastickv_status_table }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

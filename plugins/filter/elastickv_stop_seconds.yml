@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return how long Docker must wait for a stopping node, which first drains and then needs C(to_end) seconds.
   options:
     _input:
-      description: C(to_end) in the description.
+      description: The input, C(to_end), is a whole number.
       type: int
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ to_end | elastickv.cluster.elastickv_stop_seconds }}
 RETURN:
   _value:
-    description: See the description.
+    description: A whole number.
     type: int

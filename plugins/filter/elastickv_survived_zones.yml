@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return the zones without which the voters still have a majority.
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ nodes | elastickv.cluster.elastickv_survived_zones }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

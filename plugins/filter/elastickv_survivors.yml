@@ -9,19 +9,19 @@ DOCUMENTATION:
   positional: _input, hostvars, inspected, checked
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     inspected:
-      description: C(inspected) in the description.
+      description: A string.
       type: str
       required: true
     checked:
-      description: C(checked) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -29,5 +29,5 @@ EXAMPLES: |
     {{ hosts | elastickv.cluster.elastickv_survivors(hostvars, inspected, checked) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary.
     type: dict

@@ -9,7 +9,7 @@ DOCUMENTATION:
     - Return the values as a program expects them in flags and in its environment, whatever YAML has made of them.
   options:
     _input:
-      description: C(values) in the description.
+      description: The input, C(values), is a dictionary.
       type: dict
       required: true
 EXAMPLES: |
@@ -17,5 +17,5 @@ EXAMPLES: |
     {{ values | elastickv.cluster.elastickv_texts }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary of strings.
     type: dict

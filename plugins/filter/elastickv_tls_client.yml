@@ -8,13 +8,13 @@ DOCUMENTATION:
     - Return the options of C(docker run) with which subcommands of elastickv use the certificate of this node.
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ node | elastickv.cluster.elastickv_tls_client }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,16 +9,17 @@ DOCUMENTATION:
   positional: _input, directory
   options:
     _input:
-      description: C(node) in the description.
-      type: raw
+      description: The input, C(node), is a dictionary.
+      type: dict
       required: true
     directory:
-      description: C(directory) in the description.
+      description: A string.
       type: str
+      default: /run/tls
 EXAMPLES: |
   result: >-
     {{ node | elastickv.cluster.elastickv_tls_environment }}
 RETURN:
   _value:
-    description: See the description.
+    description: A dictionary of strings.
     type: dict

@@ -10,15 +10,15 @@ DOCUMENTATION:
   positional: _input, facts, wanted
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     facts:
-      description: C(facts) in the description.
+      description: A dictionary.
       type: dict
       required: true
     wanted:
-      description: C(wanted) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -26,5 +26,5 @@ EXAMPLES: |
     {{ hosts | elastickv.cluster.elastickv_tls_plan(facts, wanted) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of dictionaries of strings.
     type: list

@@ -9,15 +9,15 @@ DOCUMENTATION:
   positional: _input, tls, required
   options:
     _input:
-      description: C(steps) in the description.
+      description: The input, C(steps), is a list of dictionaries of strings.
       type: list
       required: true
     tls:
-      description: C(tls) in the description.
+      description: True or false.
       type: bool
       required: true
     required:
-      description: C(required) in the description.
+      description: True or false.
       type: bool
       required: true
 EXAMPLES: |
@@ -25,5 +25,5 @@ EXAMPLES: |
     {{ steps | elastickv.cluster.elastickv_tls_refusals(tls, required) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

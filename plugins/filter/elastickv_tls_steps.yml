@@ -9,15 +9,15 @@ DOCUMENTATION:
   positional: _input, hostvars, wanted
   options:
     _input:
-      description: C(hosts) in the description.
+      description: The input, C(hosts), is a list of strings.
       type: list
       required: true
     hostvars:
-      description: C(hostvars) in the description.
+      description: A dictionary.
       type: dict
       required: true
     wanted:
-      description: C(wanted) in the description.
+      description: A string.
       type: str
       required: true
 EXAMPLES: |
@@ -25,5 +25,5 @@ EXAMPLES: |
     {{ hosts | elastickv.cluster.elastickv_tls_steps(hostvars, wanted) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of dictionaries of strings.
     type: list

@@ -10,7 +10,8 @@ from typing import Any
 DEFAULTS = {"elastickv_raft_port": 50051, "elastickv_redis_port": 6379, "elastickv_dynamo_port": 8000}
 """Copies of the defaults in roles/elastickv/defaults, for hosts that are not part of the play. A test compares them."""
 
-TRUE, FALSE = ("true", "yes", "on", "1"), ("false", "no", "off", "0")
+TRUE = ("true", "yes", "on", "1")
+FALSE = ("false", "no", "off", "0")
 """What Ansible's filter `bool` understands. Its check of arguments accepts more."""
 
 Node = dict[str, Any]

@@ -9,17 +9,17 @@ DOCUMENTATION:
   positional: _input, status
   options:
     _input:
-      description: C(nodes) in the description.
+      description: The input, C(nodes), is a list of dictionaries.
       type: list
       required: true
     status:
-      description: C(status) in the description.
-      type: raw
+      description: A dictionary.
+      type: dict
       required: true
 EXAMPLES: |
   result: >-
     {{ nodes | elastickv.cluster.elastickv_turns(status) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of dictionaries.
     type: list

@@ -10,19 +10,19 @@ DOCUMENTATION:
   positional: _input, has_password, previous, excluded
   options:
     _input:
-      description: C(keys) in the description.
+      description: The input, C(keys), is a list of strings.
       type: list
       required: true
     has_password:
-      description: C(has_password) in the description.
+      description: True or false.
       type: bool
       required: true
     previous:
-      description: C(previous) in the description.
+      description: A whole number.
       type: int
       required: true
     excluded:
-      description: C(excluded) in the description.
+      description: A list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -30,5 +30,5 @@ EXAMPLES: |
     {{ keys | elastickv.cluster.elastickv_valid_credentials(has_password, previous, excluded) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

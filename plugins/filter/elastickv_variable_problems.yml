@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, old_names
   options:
     _input:
-      description: C(used) in the description.
+      description: The input, C(used), is a list of strings.
       type: list
       required: true
     old_names:
-      description: C(old_names) in the description.
+      description: A list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ used | elastickv.cluster.elastickv_variable_problems(old_names) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A list of strings.
     type: list

@@ -9,15 +9,15 @@ DOCUMENTATION:
   positional: _input, nodes, hosts
   options:
     _input:
-      description: C(answers) in the description.
+      description: The input, C(answers), is a list of dictionaries.
       type: list
       required: true
     nodes:
-      description: C(nodes) in the description.
+      description: A list of dictionaries.
       type: list
       required: true
     hosts:
-      description: C(hosts) in the description.
+      description: A list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -25,5 +25,5 @@ EXAMPLES: |
     {{ answers | elastickv.cluster.elastickv_verify_problem(nodes, hosts) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

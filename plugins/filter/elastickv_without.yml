@@ -9,11 +9,11 @@ DOCUMENTATION:
   positional: _input, stopped
   options:
     _input:
-      description: C(status) in the description.
-      type: raw
+      description: The input, C(status), is a dictionary.
+      type: dict
       required: true
     stopped:
-      description: C(stopped) in the description.
+      description: A list of strings.
       type: list
       required: true
 EXAMPLES: |
@@ -21,5 +21,5 @@ EXAMPLES: |
     {{ status | elastickv.cluster.elastickv_without(stopped) }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

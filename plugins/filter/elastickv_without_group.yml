@@ -8,7 +8,7 @@ DOCUMENTATION:
     - Return a host pattern that matches only if the inventory has no host in the group elastickv.
   options:
     _input:
-      description: C(groups) in the description.
+      description: The input, C(groups), is a dictionary of lists of strings.
       type: dict
       required: true
 EXAMPLES: |
@@ -16,5 +16,5 @@ EXAMPLES: |
     {{ groups | elastickv.cluster.elastickv_without_group }}
 RETURN:
   _value:
-    description: See the description.
+    description: A string.
     type: str

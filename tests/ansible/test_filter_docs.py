@@ -21,3 +21,12 @@ def test_ansible_doc_shows_each_filter(tmp_path):
     done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=True)
     shown = json.loads(done.stdout)
     assert [name for name in names if not shown.get(name, {}).get("doc", {}).get("description")] == []
+    assert b"WARNING" not in done.stderr
+
+
+def test_the_texts_come_from_the_signature():
+    found = filter_docs.description("elastickv_raft_map", filter_docs.all_filters()["elastickv_raft_map"])
+    options = found["DOCUMENTATION"]["options"]
+    assert options["_input"]["description"] == "The input, C(nodes), is a list of dictionaries."
+    assert options["api"] == {"description": "A string.", "type": "str", "default": ""}
+    assert found["RETURN"]["_value"] == {"description": "A string.", "type": "str"}
