@@ -47,10 +47,12 @@ def _new_member(document: Document, path: Path) -> list[Location]:
     keys = path.query.keys
     if keys is None:
         raise _NOT_STATIC
+    parent = follow(document, document.root(), keys[:-1])
+    if parent is None or type_of(parent[1]) != (ARRAY if type(keys[-1]) is int else OBJECT):
+        return []
     if type(keys[-1]) is int:
         raise _NO_SUCH_INDEX
-    parent = follow(document, document.root(), keys[:-1])
-    return [(*parent[0], keys[-1])] if parent is not None and type_of(parent[1]) == OBJECT else []
+    return [(*parent[0], keys[-1])]
 
 
 def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool, may_replace: bool) -> bool:
