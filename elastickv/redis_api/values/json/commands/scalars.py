@@ -51,7 +51,9 @@ def _calculate(call: Call, operation: Callable[[Any, Any], Any]) -> Reply:
 
     results = edit_each(document, path, _NUMBERS, calculate, "a number")
     save(call, document)
-    return results if call.protocol == 3 else encode(one_or_all(path, results))
+    if call.protocol == 3:
+        return results[-1:] if path.legacy else results
+    return encode(one_or_all(path, results))
 
 
 @manual("""
