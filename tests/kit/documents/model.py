@@ -62,6 +62,11 @@ def _integer(word):
     return int(word)
 
 
+def _nearest(index, array):
+    """An index that is out of range stands for the first or the last element."""
+    return max(0, min(index + len(array) * (index < 0), len(array) - 1))
+
+
 def _replaced(root, place, value):
     if not place:
         return deepcopy(value)
@@ -184,10 +189,11 @@ class Draft:
         return self._read(key, path, ANY, lambda value: len(dumps(value)))
 
     def json_arrindex(self, key, word, text, start=b"0", stop=b"0"):
-        wanted, searched = loads(text), slice(_integer(start), _integer(stop) or None)
+        wanted, start, stop = loads(text), _integer(start), _integer(stop)
 
         def index(array):
-            return next((at for at in range(len(array))[searched] if equal(array[at], wanted, exactly=True)), -1)
+            searched = range(len(array))[_nearest(start, array) : stop or None]
+            return next((at for at in searched if equal(array[at], wanted, exactly=True)), -1)
 
         return self._read(key, Path(word), [list], index)
 
@@ -220,7 +226,7 @@ class Draft:
 
     def _put(self, key, path, value, combine=lambda old, new: new, condition=None):
         if key not in self.data:
-            require(not path.steps, "new objects must be created at the root")
+            require(not path.steps or condition == b"XX", "new objects must be created at the root")
             return None if condition == b"XX" else self._store(key, value) or "OK"
         root = self._load(key)
         places = path.places(root)
@@ -252,7 +258,7 @@ class Draft:
     def json_mset(self, *words):
         require(len(words) % 3 == 0, "wrong number of arguments")
         triples = [(words[at], Path(words[at + 1]), loads(words[at + 2])) for at in range(0, len(words), 3)]
-        self.valid = all(self._put(*triple) for triple in triples)
+        self.valid = None not in [self._put(*triple) for triple in triples]
         return "OK" if self.valid else None
 
     def json_merge(self, key, word, text):
@@ -317,14 +323,14 @@ class Draft:
         return self._change_array(key, word, insert)
 
     def json_arrtrim(self, key, word, start, stop):
-        kept = slice(_integer(start), _integer(stop) + 1 or None)
-        return self._change_array(key, word, lambda array: array[kept])
+        start, stop = _integer(start), _integer(stop)
+        return self._change_array(key, word, lambda array: array[start : _nearest(stop, array) + 1])
 
     def json_arrpop(self, key, word=b".", index=b"-1"):
         index = _integer(index)
 
         def pop(array):
-            return array, dumps(array.pop(max(-len(array), min(index, len(array) - 1)))) if array else None
+            return array, dumps(array.pop(_nearest(index, array))) if array else None
 
         return self._change(key, Path(word), [list], pop)
 

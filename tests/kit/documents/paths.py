@@ -76,6 +76,8 @@ def _follow(step, root, place):
 def _holds(left, sign, right):
     if sign in ("==", "!="):
         return equal(left, right, exactly=False) == (sign == "==")
+    if sign in ("<=", ">=") and equal(left, right, exactly=False):
+        return True  # for all types, as in RFC 9535
     strings = isinstance(left, str) and isinstance(right, str)
     if sign in _ORDERS:
         return (strings or (is_number(left) and is_number(right))) and _ORDERS[sign](left, right)
