@@ -3,10 +3,12 @@
 import pytest
 
 from elastickv.redis_api.commands import COMMANDS
+from tests.kit.clients.examples import TURN_ON_MODULES
 
 
 @pytest.mark.parametrize("name", sorted(COMMANDS.keys() - {"exec"}))
 def test_arity(redis, name):
+    redis.run(*TURN_ON_MODULES)
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     arity = COMMANDS[name].arity
     if abs(arity) > 1:

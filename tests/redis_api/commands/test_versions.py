@@ -68,7 +68,7 @@ def test_the_zone_of_the_node() -> None:
 @pytest.mark.parametrize(
     ("command", "reason"),
     [
-        ("JSON.GET a $", b"JSON documents"),
+        ("JSON.GET a $", b"json-and-search yes"),
         ("ft._list", b"search indexes"),
         ("BF.ADD a b", b"Bloom filters"),
         ("TS.GET a", b"time series"),

@@ -1,7 +1,8 @@
-"""JSON documents (docs/decisions/0120-json-documents.md).
+"""JSON documents (docs/decisions/0122-json-documents.md).
 
 commands                  JSON.SET, JSON.GET and the others
 kind                      DUMP, RESTORE, MEMORY USAGE and the tools
+pieces                    the commands with which `import` and `undo` write a large document
 selection                 what a path such as `$.users[0].name` selects
 path_syntax, patterns     parse paths, and their regular expressions
 precision                 rounds arrays of floats
