@@ -21,6 +21,7 @@ CHANNEL = "conda-forge"
 PACKAGES = {
     "go": "go-nocgo=1.26",  # only `make bench` installs it, to build a current etcd
     "grpcurl": "grpcurl=1.9.3",  # the version of the guide
+    "kvrocks": "kvrocks=2.14",  # only the benchmark of JSON installs it
     "minio": "minio-server=2025.01.20.14.49.07",  # only for x86-64
     "node": "nodejs=24",
     "npm": "nodejs=24",

@@ -85,7 +85,7 @@ def _write_keys(endpoint: Endpoint) -> None:
         client.execute_command("ACL", "SETUSER", USER, "on", f">{PASSWORD}", *RULES)
 
 
-def _redis_benchmark(options: Sequence[str], endpoint: Endpoint, requests: int) -> Latency:
+def redis_benchmark(options: Sequence[str], endpoint: Endpoint, requests: int) -> Latency:
     host, port = endpoint.address
     command = [program("redis-benchmark"), "-h", host, "-p", str(port), "-n", str(requests), "--csv"]
     if endpoint.authority:
@@ -105,7 +105,7 @@ def command(name: str, clients: int = CLIENTS, *, pipeline: int = 1, secured: bo
         name,
         clients,
         clients * pipeline,
-        lambda endpoint: partial(_redis_benchmark, options, endpoint),
+        lambda endpoint: partial(redis_benchmark, options, endpoint),
         _write_keys,
         secured=secured,
     )

@@ -47,6 +47,9 @@ class Target:
     settle: Callable[[], None] = lambda: None
     """Waits until the server has done all the work that the requests have caused."""
 
+    def cpu_seconds(self) -> float:
+        return sum(map(cpu_seconds, self.pids))
+
 
 @dataclass(frozen=True, slots=True)
 class Server:
