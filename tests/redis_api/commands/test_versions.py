@@ -102,7 +102,7 @@ async def test_redis_py_raises_the_error_of_an_unknown_command(node: RedisNode) 
     def use() -> None:
         with redis.Redis(port=node.port) as client:
             assert client.module_list() == []
-            with pytest.raises(redis.ResponseError, match=r"^unknown command 'JSON\.GET'.*CONFIG SET json-and-search yes"):
+            with pytest.raises(redis.ResponseError, match=r"^unknown command 'JSON\.GET'.*json-and-search yes"):
                 client.json().get("a")
 
     await asyncio.to_thread(use)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import itemgetter
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
@@ -45,6 +46,13 @@ def select(document: Document, query: Query) -> Iterator[Match]:
         return _Selection(document).all(query)
     found = follow(document, document.root(), query.keys)
     return iter(() if found is None else (found,))
+
+
+def first_value(document: Document, query: Query) -> Any:
+    """The value of the first match, or MISSING."""
+    for _, value in select(document, query):
+        return value
+    return MISSING
 
 
 def follow(document: Document, value: Any, keys: list[Any]) -> Match | None:
@@ -149,7 +157,7 @@ class _Selection:
             return iter((operand,))
         start = self._document.root() if operand.from_root else value
         if operand.keys is None:
-            return (one for _, one in self._matches(operand, start))
+            return map(itemgetter(1), self._matches(operand, start))
         self._spend(len(operand.keys))
         found = follow(self._document, start, operand.keys)
         return iter(() if found is None else (found[1],))

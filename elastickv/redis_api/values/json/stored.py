@@ -97,7 +97,8 @@ class Values:
         return self.open(self.parts.members(u64(id))[key - start])
 
     def elements(self, array: Any, indexes: range) -> Iterator[tuple[int, Any]]:
-        pairs = ((index, array[index]) for index in indexes) if type(array) is list else array.elements(indexes)
+        is_plain = type(array) is list
+        pairs = zip(indexes, map(array.__getitem__, indexes), strict=True) if is_plain else array.elements(indexes)
         for index, element in pairs:
             self.parts.work(1)
             yield index, self.open(element)

@@ -26,7 +26,7 @@ from elastickv.redis_api.values.json.document import Document, inline_text
 from elastickv.redis_api.values.json.kind import KIND
 from elastickv.redis_api.values.json.parts import BYTES_PER_STEP
 from elastickv.redis_api.values.json.path_syntax import Path, parse_path
-from elastickv.redis_api.values.json.selection import select
+from elastickv.redis_api.values.json.selection import first_value, select
 from elastickv.redis_api.values.json.stored import ARRAY, BOOLEAN, MISSING, OBJECT, STRING, length_of, type_of
 from elastickv.redis_api.values.json.text import encode
 from elastickv.redis_api.values.records import RecordType
@@ -36,6 +36,13 @@ _LAYOUT: Final = (b"INDENT", b"NEWLINE", b"SPACE")
 _BRACKETS: Final = {ARRAY: (b"[", b"]"), OBJECT: (b"{", b"}")}
 _ITEM_BYTES: Final = 64
 """What an item of a reply takes in memory besides its text."""
+
+
+def _first(document: Document, path: Path) -> Any:
+    value = first_value(document, path.query)
+    if value is MISSING:
+        raise no_such_path(path)
+    return value
 
 
 class _Text:
@@ -87,10 +94,7 @@ class _Text:
         elif not legacy:
             self._container(ARRAY, select(self._document, path.query), level)
         else:
-            for _, value in select(self._document, path.query):
-                self.value(value, level)
-                return
-            raise no_such_path(path)
+            self.value(_first(self._document, path), level)
 
     def value(self, value: Any, level: int) -> None:
         kind = type_of(value)
@@ -185,7 +189,7 @@ def json_mget(call: Call) -> Reply:
         document = Document(call.db, record)
         text = _Text(call, document, {}, size)
         if path.legacy and not path.is_root:
-            value = next((value for _, value in select(document, path.query)), MISSING)
+            value = first_value(document, path.query)
             if value is not MISSING:
                 text.value(value, 0)
         else:
@@ -247,11 +251,9 @@ def json_resp(call: Call) -> Reply:
     if document is None:
         return None
     items = _Items(call, document)
-    if not path.legacy:
-        return [items.resp(value) for _, value in select(document, path.query)]
-    for _, value in select(document, path.query):
-        return items.resp(value)
-    raise no_such_path(path)
+    if path.legacy:
+        return items.resp(_first(document, path))
+    return [items.resp(value) for _, value in select(document, path.query)]
 
 
 @manual("""
@@ -267,8 +269,10 @@ def json_type(call: Call) -> Reply:
     document = read(call, call.argv[1])
     reply: Reply = None
     if document is not None:
-        names = (type_of(value).encode() for _, value in select(document, path.query))
-        reply = next(names, None) if path.legacy else list(names)
+        if not path.legacy:
+            reply = [type_of(value).encode() for _, value in select(document, path.query)]
+        elif (value := first_value(document, path.query)) is not MISSING:
+            reply = type_of(value).encode()
     return [reply] if call.protocol == 3 else reply
 
 
@@ -341,12 +345,9 @@ def json_debug_memory(call: Call) -> Reply:
     document = read(call, call.argv[2])
     if document is None:
         return 0 if path.legacy else []
-    sizes = (_size_of(document, value) for _, value in select(document, path.query))
-    if not path.legacy:
-        return list(sizes)
-    for size in sizes:
-        return size
-    raise no_such_path(path)
+    if path.legacy:
+        return _size_of(document, _first(document, path))
+    return [_size_of(document, value) for _, value in select(document, path.query)]
 
 
 def _size_of(document: Document, value: Any) -> int:
