@@ -42,15 +42,20 @@ class Kind:
         following: Following | None = None,
         format_version: int = 1,
         module: str = "",
+        browsing: tuple[bytes, ...] = (),
     ) -> None:
-        """`commands` add elements, count them, and read a few; the last has the arguments that follow its key. `forms`
-        are the RDB types of Redis, and of Valkey unless it has others. `format_version` is the first with this type.
-        `module` is the module that has the type in Redis (`table.modules`)."""
+        """`commands` add elements, count them, and read a few; the last has the arguments that follow its key. A type
+        that has no such count leaves it empty, and has its own `pieces` and `count_request`.
+
+        `forms` are the RDB types of Redis, and of Valkey unless it has others. `format_version` is the first with this
+        type. `module` is the module that has the type in Redis (`table.modules`). `browsing` names further reads that
+        the console needs."""
         self.add_command, self.length_command, read = commands
         self.read_command = read.split()
         self.following = following or Following()
         self.format_version = format_version
         self.module = module
+        self.browsing = browsing
         self._forms = forms
         self._valkey_forms = valkey_forms or forms
 
@@ -163,6 +168,10 @@ class Kind:
     def pieces(self, value: Encoded) -> Iterator[Piece]:
         """The commands that write the value to a key that does not exist."""
         return _pieces(self, value)
+
+    def count_request(self, key: bytes) -> list[bytes]:
+        """The command that returns how many elements the `pieces` have added."""
+        return [self.length_command, key]
 
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
         """Whether two servers that have executed the same commands may have these values."""

@@ -36,6 +36,8 @@ class Following(NamedTuple):
     resume: str = ""
     """A script that subtracts ARGV[1] from the postponed deadlines of elements in KEYS, from the cursor ARGV[2] on. It
     does a limited amount of work, and returns how many keys are done, and the cursor within the next one."""
+    rewritten_from_valkey: Mapping[bytes, Callable[[list[bytes]], list[list[bytes]]]] = {}
+    """Like `rewritten`, for commands that have another effect in Valkey."""
 
 
 class Encoded(NamedTuple):

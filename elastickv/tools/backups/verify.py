@@ -25,8 +25,8 @@ from elastickv.dynamodb_api.model.signature import sign
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.metadata import access_keys
 from elastickv.raft.types import Entry
-from elastickv.redis_api.values.kinds import KINDS
-from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.table import modules
+from elastickv.redis_api.values.kinds import KINDS, TYPE_OF_REPLY
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
@@ -138,9 +138,13 @@ def _read_redis(client: redis.Redis) -> dict[str, int]:
     """Read some keys of each type, in any database."""
     found: Counter[str] = Counter()
     for number, key in enumerate(_keys(client)):
-        name = cast(bytes, client.type(key)).decode()
-        if name != "none" and found[name] < _KEYS_OF_EACH_TYPE:
-            command, *arguments = KINDS[RecordType[name.upper()]].read_command
+        reply = cast(bytes, client.type(key))
+        type = None if reply == b"none" else TYPE_OF_REPLY[reply]
+        if type is not None and found[name := type.name.lower()] < _KEYS_OF_EACH_TYPE:
+            kind = KINDS[type]
+            if kind.module:  # its keys stay while it is turned off; this only changes the copy
+                client.config_set(modules.SETTING, "yes")
+            command, *arguments = kind.read_command
             client.execute_command(command, key, *arguments)  # type: ignore[no-untyped-call]
             found[name] += 1
         if number > _KEYS_TO_SEARCH:

@@ -90,11 +90,11 @@ def most_bytes(cluster: redis.Redis) -> int | None:
     return int(answer[1]) if isinstance(answer, list) and answer else None
 
 
-def scan(client: redis.Redis, database: int) -> Iterator[list[bytes]]:
-    """Yield the names of all keys, in batches."""
+def scan(client: redis.Redis, database: int, *options: str) -> Iterator[list[bytes]]:
+    """Yield the names of all keys, in batches. `options` are those of SCAN."""
     cursor = -1
     while cursor:
-        ((cursor, names),) = ask(client, database, [("SCAN", max(cursor, 0), "COUNT", _KEYS_PER_SCAN)])
+        ((cursor, names),) = ask(client, database, [("SCAN", max(cursor, 0), "COUNT", _KEYS_PER_SCAN, *options)])
         yield names
 
 

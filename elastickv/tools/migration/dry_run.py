@@ -19,6 +19,7 @@ from elastickv.tools.migration.pieces import Pieces
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Function, Key, LargeKey, RdbReader, Refused
 from elastickv.tools.migration.source import Server, Shards
+from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import cause_of
 
 _DEFAULT_MOST_BYTES: Final = 32 << 20
@@ -67,6 +68,9 @@ class _Examination:
         self._names: list[bytes] = []
         self._database = 0
         self._libraries: set[bytes] = set()
+        self._turned_off = TurnedOff(cluster)
+        self._types: set[RecordType] = set()
+        """Those that were found so far."""
 
     def _problem(self, text: str) -> None:
         self.problems += 1
@@ -87,6 +91,10 @@ class _Examination:
         if isinstance(key, Refused):
             self._problem(str(key))
         elif self._has_database(key.database):
+            if key.type not in self._types:
+                self._types.add(key.type)
+                if problem := self._turned_off.problem(key.database, key.name, key.type):
+                    self._problem(problem)
             if cause := self._cause(key if isinstance(key, LargeKey) else LargeKey.of(key)):
                 self._problem(f"the key {key_text(key.name)} of database {key.database} would not fit: {cause}")
             if key.database != self._database or len(self._names) >= _KEYS_PER_BATCH:

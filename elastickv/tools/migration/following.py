@@ -53,7 +53,8 @@ class Follower:
                 self.copied = True
                 # A replica passes on the stream of its primary, which does not begin with SELECT.
                 select = [b"SELECT", rdb.fields.get(b"repl-stream-db", b"0")]
-                self.forwarding.run(chain([(select, replication.offset)], replication.commands()))
+                commands = chain([(select, replication.offset)], replication.commands())
+                self.forwarding.run(commands, from_valkey=b"valkey-ver" in rdb.fields)
         except redis.RedisError as error:
             self._error = TransferError(f"the cluster cannot be written to: {error}")
         except TimeoutError:

@@ -57,7 +57,7 @@ class Forwarding:
             self._stopped = True
             self._changed.notify()
 
-    def run(self, commands: Iterable[tuple[list[bytes], int]]) -> None:
+    def run(self, commands: Iterable[tuple[list[bytes], int]], *, from_valkey: bool = False) -> None:
         """Send commands, which come with the positions of their ends, until `stop` or a failure."""
         connection: Any = self._cluster.connection_pool.get_connection()
         reader = threading.Thread(target=self._read_replies, args=[connection], name="replies", daemon=True)
@@ -70,7 +70,7 @@ class Forwarding:
                         self._changed.wait()
                 if self._stopped or self.failure:
                     return
-                translated = for_clients(self._translated(words))
+                translated = for_clients(self._translated(words), from_valkey=from_valkey)
                 connection.send_packed_command([encode_command(with_postponed_expiry(each)) for each in translated])
                 for _ in translated[1:]:
                     self._sent.put((words[:2], start))
@@ -94,7 +94,7 @@ class Forwarding:
         if name in (b"CLUSTER", b"TRIMSLOTS"):
             command = b" ".join(words[:2]).decode(errors="replace")
             raise TransferError(f"the source has moved or emptied slots ({command}), but they must not change")
-        if what := _OF_NEW_TYPES.get(name, "a JSON document" if name.startswith(b"JSON.") else ""):
+        if what := _OF_NEW_TYPES.get(name):
             raise TransferError(f"the key {key_text(words[1])} is now {what}, which is not supported")
         if self._one_of_several and name in (b"FLUSHALL", b"FLUSHDB"):
             raise TransferError(f"{name.decode()} on one shard would delete the keys of all shards in the cluster")

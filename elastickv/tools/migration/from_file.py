@@ -20,6 +20,7 @@ from elastickv.tools.migration.comparison import Comparison, libraries
 from elastickv.tools.migration.databases import LARGEST_SAMPLED, SAMPLE_BYTES, SAMPLE_KEYS, ask, census, read
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Item, Key, LargeKey, RdbReader
+from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import KeyWriter
 
 
@@ -27,6 +28,7 @@ def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) 
     """Raises TransferError, redis.RedisError, OSError and ValueError."""
     progress, contents, writer = Progress(show), _Contents(), KeyWriter(cluster, replace=replace)
     with _opened(path) as file:
+        TurnedOff(cluster).check_file(file)
         reader = RdbReader(file)
         for done in writer.write(contents.noting(reader.items())):
             progress(f"{done} keys copied")

@@ -19,6 +19,7 @@ from elastickv.tools.migration.following import Follower, Following
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Key
 from elastickv.tools.migration.source import Server, Shards
+from elastickv.tools.migration.turned_off import TurnedOff
 
 StopRequests = Callable[[], Callable[[], bool]]
 """After this call, the operator can ask for the end. Its result reports whether that has happened."""
@@ -39,6 +40,9 @@ def import_server(cluster: redis.Redis, given: Server, show: Show, requests: Sto
         for server in shards.servers:
             stack.callback(server.close)
         shards.check()
+        turned_off = TurnedOff(cluster)
+        for server in shards.servers:
+            turned_off.check_server(server)
         if len(shards.servers) > 1:
             show(f"copying {len(shards.servers)} shards of a Redis Cluster: {', '.join(map(str, shards.servers))}")
         before = census(cluster)

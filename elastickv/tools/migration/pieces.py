@@ -1,4 +1,4 @@
-"""Turns a collection or a string of any size into commands that each write a small piece of it."""
+"""Turns a value of any size into commands that each write a small piece of it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Pieces:
         self._kind = KINDS[key.type]
         self._value = Encoded(key.name, key.kind, key.size, key.reader, 2 * most_bytes)
         self._postpone_expiry = postpone_expiry
-        self.length_command = [self._kind.length_command, key.name]
+        self.length_command = self._kind.count_request(key.name)
         self.elements = 0
         """How many the commands so far have added."""
         self.expiring = 0

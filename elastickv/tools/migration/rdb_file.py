@@ -29,6 +29,8 @@ _LONGEST_NAME: Final = 64 << 20
 """Of a key, and the code of a library."""
 _LONGEST_EMPTY: Final = 64
 _MOST_FIELDS: Final = 100
+_EMPTY_AUX_BYTES: Final = 5
+"""The modules of Redis Stack write a count of 0 if they have no data. A field for the phase and an end surround it."""
 
 
 class _Code(IntEnum):
@@ -57,6 +59,10 @@ class Key(NamedTuple):
     """As returned by DUMP."""
     expires_ms: int
     """Unix time; 0 when the key does not expire."""
+
+    @property
+    def type(self) -> RecordType:
+        return rdb_values.type_of(self.payload[0], rdb.version_of(self.payload) >= rdb.VALKEY_VERSION)
 
 
 class Function(NamedTuple):
@@ -215,10 +221,10 @@ class RdbReader:
                         raise rdb.BadFormat("a range of slots is invalid")
                     self.arriving_slots.update(range(first, last + 1))
             case _Code.MODULE_AUX:
-                module = rdb_foreign.module_name(reader)
-                if len(self._modules) < _MOST_FIELDS:
-                    self._modules.add(module)
+                module, start = rdb_foreign.module_name(reader), reader.at
                 rdb_foreign.skip_fields(reader)
+                if reader.at - start > _EMPTY_AUX_BYTES and len(self._modules) < _MOST_FIELDS:
+                    self._modules.add(module)
             case _Code.DRAFT_FUNCTION:
                 raise rdb.BadFormat("it has a function in the format of a release candidate of Redis 7.0")
 
@@ -237,7 +243,10 @@ class RdbReader:
         else:
             reader.room, reader.string_bytes = rdb.MAX_STRING, 0
             self._recording.keep()
-            KINDS[rdb_values.type_of(kind, reader.valkey)].skip(kind, reader)
+            try:
+                KINDS[rdb_values.type_of(kind, reader.valkey)].skip(kind, reader)
+            except rdb_foreign.Unsupported as error:  # the value of another module, which was read to its end
+                refused = str(error)
             value, size = self._recording.kept(), reader.string_bytes
             if refused:
                 item = Refused(database, name, refused)

@@ -17,6 +17,8 @@ import redis
 from elastickv.files import writing
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
+from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.comparison import Comparison, difference, libraries
 from elastickv.tools.migration.databases import Census, Count, census, read, sample, scan
@@ -35,6 +37,7 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
     code = libraries(cluster)
     written: Counter[int] = Counter()
     lasting: Counter[int] = Counter()
+    types: Counter[RecordType] = Counter()
     written_code = []
     with (
         closing(_Watched(cluster, sample(cluster, before.counts))) as watched,
@@ -52,6 +55,7 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
                 continue
             written[each.database] += 1
             lasting[each.database] += not each.expires_ms
+            types[each.type] += 1
             watched.note(each)
             if progress.due():
                 show(f"{written.total()} keys written, of about {total}")
@@ -61,6 +65,10 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
         _compare_counts(before, census(cluster), written, None if fields_expire else lasting, comparison)
         watched.compare(comparison)
         comparison.conclude(show)
+    for type, count in types.items():
+        if KINDS[type].module:
+            name = KINDS[type].type_name(type).decode()
+            show(f"{count} keys have the type {name}; only a server with a module for it can load the file")
     show(f"{written.total()} keys written to {path}")
 
 

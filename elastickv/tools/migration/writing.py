@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import redis
 
-from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.codecs import rdb, rdb_foreign
 from elastickv.redis_api.values.pieces import PIECE_BYTES
 from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.migration.databases import ask, most_bytes
@@ -148,6 +148,8 @@ def cause_of(error: rdb.BadFormat, most: int) -> str:
     """Say why a value cannot be decoded."""
     if isinstance(error, rdb.TooLarge):
         return f"an element has more than the {most} bytes that are allowed ({_LIMIT})"
+    if isinstance(error, rdb_foreign.Unsupported):
+        return f"it is {error}, which is not supported"
     return f"its value is damaged{f': {error}' if str(error) else ''}"
 
 

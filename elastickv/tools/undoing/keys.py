@@ -25,6 +25,7 @@ from elastickv.redis_api.values.string import strings
 from elastickv.tools.migration.databases import ask, counts_in
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey
+from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import KeyWriter, not_written
 from elastickv.tools.undoing.past import Past
 from elastickv.tools.undoing.patience import patiently
@@ -62,6 +63,11 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
         what = "" if selection.pattern == b"*" else f" that matches {key_text(selection.pattern)}"
         others = ", ".join(map(str, then)) or "none"
         raise TransferError(f"{past} had no key{where}{what}; the databases with keys were: {others}")
+    patiently(partial(TurnedOff, cluster), _is_temporary).check_keys(
+        (number, name, record.type)
+        for number in chosen
+        for name, record in key_scans.records(then[number], matches=matches)
+    )
     if replace and selection.database is None:
         info: Any = patiently(partial(cluster.info, "keyspace"), _is_temporary)
         chosen = sorted({*chosen, *counts_in(info)})

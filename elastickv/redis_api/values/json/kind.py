@@ -5,7 +5,7 @@ In RDB, a document is a value of the module type ReJSON-RL (`rdb_foreign`), whos
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 import orjson
@@ -17,7 +17,9 @@ from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.json.document import Document
 from elastickv.redis_api.values.json.parts import BYTES_PER_STEP
+from elastickv.redis_api.values.json.pieces import FOLLOWING, document_pieces
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind
+from elastickv.redis_api.values.pieces import Encoded, Piece
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record, RecordType
 
@@ -67,6 +69,14 @@ class JsonKind(Kind):
         rdb_foreign.skip_fields(reader)
         return text
 
+    def pieces(self, value: Encoded) -> Iterator[Piece]:
+        reader = value.reader()
+        reader.room = max(rdb.MAX_STRING, 2 * value.size)
+        return document_pieces(value.name, self.restore(value.kind, reader, reader.room))
+
+    def count_request(self, key: bytes) -> list[bytes]:
+        return [b"JSON.DEBUG", b"MEMORY", key]
+
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
         return bool(one == other or _normal(one) == _normal(other))
 
@@ -96,8 +106,10 @@ def _normal(text: bytes) -> bytes:
 
 
 KIND: Final = JsonKind(
-    (b"JSON.SET", b"JSON.TYPE", b"JSON.GET"),
+    (b"JSON.SET", b"", b"JSON.TYPE $"),
     {rdb_foreign.MODULE: ("", None)},
+    following=FOLLOWING,
     format_version=Since.JSON,
     module=modules.JSON,
+    browsing=(b"JSON.GET", b"JSON.OBJKEYS", b"JSON.OBJLEN", b"JSON.ARRLEN", b"JSON.STRLEN"),
 )
