@@ -28,6 +28,7 @@ from elastickv.metadata.reports import read_report, reports_in, summary_of
 from elastickv.observability import audit
 from elastickv.observability.http import Answer, Request
 from elastickv.pb import console_pb2 as pb
+from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.kinds import KINDS
 
 log = logging.getLogger(__name__)
@@ -40,11 +41,18 @@ TYPES: Final = {
     "svg": "image/svg+xml",
 }
 _REDIS_TYPES: Final = {
-    type.name.lower(): {"length": kind.length_command.decode(), "read": [word.decode() for word in kind.read_command]}
+    kind.type_name(type).decode(): {
+        "name": type.name.lower(),
+        "length": kind.length_command.decode(),
+        "read": [word.decode() for word in kind.read_command],
+    }
     for type, kind in KINDS.items()
 }
+"""By the reply to TYPE."""
 REDIS_COMMANDS: Final = {"dbsize", "memory|usage", "object|encoding", "pttl", "scan", "type"} | {
-    name.decode().lower() for kind in KINDS.values() for name in (kind.length_command, kind.read_command[0])
+    name.decode().lower()
+    for kind in KINDS.values()
+    for name in filter(None, (kind.length_command, kind.read_command[0], *kind.browsing))
 }
 """What the page needs to show keys. None of them changes anything, and the page limits how much each returns."""
 DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "DescribeTimeToLive", "Query", "Scan"))
@@ -220,7 +228,10 @@ class Console:
         if len(commands) > MOST_COMMANDS:
             raise ApiError(f"more than {MOST_COMMANDS} commands")
         for argv in commands:
-            name = session.link.find_route(argv).name
+            try:
+                name = session.link.find_route(argv).name
+            except RedisError as error:  # also a command that a setting has turned off
+                raise ApiError(error.text.decode(errors="replace")) from None
             if name not in REDIS_COMMANDS:
                 raise ApiError(f"{name.upper()} is not available in the console")
         database = str(int(parameters["database"])).encode()

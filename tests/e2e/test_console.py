@@ -270,6 +270,60 @@ def test_more_elements(page: Page) -> None:
     expect(value.get_by_text("element 149", exact=True)).to_be_visible()
 
 
+def test_a_document_is_a_tree_that_is_read_in_parts(page: Page, cluster: LocalCluster) -> None:
+    document = {
+        HOSTILE: {'Zoë\'s "notes"\n': HOSTILE},
+        "largest": (1 << 64) - 1,
+        "nothing": None,
+        "rows": [{"id": number, "text": "x" * 900} for number in range(1000)],
+        "long": "é" * 300_000,
+        "wide": dict.fromkeys(range(20_001), True),
+    }
+    received: list[int] = []
+
+    def measure(route: Route) -> None:
+        response = route.fetch()
+        received.append(len(response.body()))
+        route.fulfill(response=response)
+
+    with cluster.nodes[0].redis(password=PASSWORD, db=3) as client:
+        client.config_set("json-and-search", "yes")
+        client.json().set("document", "$", document)
+        page.route("**/api/redis", measure)
+        open_page(page, "redis/3")
+        page.get_by_label("Type").select_option(label="json")
+        page.locator(".list a").filter(has=page.get_by_text("json", exact=True)).click()
+        tree = page.locator(".tree")
+        expect(tree).to_contain_text("largest: 18446744073709551615")
+        expect(tree).to_contain_text("nothing: null")
+        tree.get_by_role("button", name=HOSTILE).press("Enter")
+        expect(tree).to_contain_text(f'Zoë\'s "notes"\\n: {HOSTILE}')
+
+        rows = tree.get_by_role("button", name="rows: array, 1,000 elements")
+        rows.click()
+        elements = tree.get_by_role("button", name="object, 2 members")
+        expect(elements).to_have_count(100)
+        tree.get_by_role("button", name="More").click()
+        elements.nth(199).click()
+        expect(tree).to_contain_text("id: 199")
+        rows.click()
+        expect(elements).to_have_count(0)
+
+        tree.get_by_role("button", name="wide").click()
+        for name, shown in (("20000", "20000: true"), ("other", "other: does not exist")):
+            tree.get_by_label("Name of a member").fill(name)
+            page.keyboard.press("Enter")
+            expect(tree).to_contain_text(shown)
+        assert sum(received) < 20_000
+        tree.get_by_role("button", name="Show").click()
+        expect(tree).to_contain_text("ééé")
+
+        client.config_set("json-and-search", "no")
+        page.get_by_role("button", name="Read again").click()
+        expect(page.locator("section.value")).to_contain_text("CONFIG SET json-and-search yes")
+        client.delete("document")
+
+
 def test_a_value_that_is_too_large(page: Page, cluster: LocalCluster) -> None:
     """The session continues, on the leader and on followers."""
     with cluster.nodes[0].redis(password=PASSWORD, db=1) as client:

@@ -4,7 +4,7 @@ import {html, nothing} from "./vendor/lit-html.js";
 import {ask, call, redis} from "./api.js";
 import {failure, loader, table, waiting} from "./parts.js";
 import {age, count, encoded, plural, readable, size} from "./format.js";
-import {value} from "./redis_value.js";
+import {typeName, value} from "./redis_value.js";
 
 const SCANNED = 500;        // keys that one SCAN looks at
 const LISTED = 100;         // keys that are added to the list at once
@@ -102,7 +102,7 @@ function filters(app, database) {
   };
   return html`<form class="filters" @submit=${change} @change=${change}>
     <input class="whole" type="search" name="text" aria-label="Search keys" placeholder="Part of a name, or user:*:cart" autocapitalize="off" spellcheck="false">
-    <select name="type" aria-label="Type"><option value="">All types</option>${Object.keys(app.state.redis_types).map((type) => html`<option>${type}</option>`)}</select>
+    <select name="type" aria-label="Type"><option value="">All types</option>${Object.keys(app.state.redis_types).map((type) => html`<option value=${type}>${typeName(app, type)}</option>`)}</select>
     <label title="Database">DB <input type="number" name="number" min="0" value=${database}></label>
   </form>`;
 }
@@ -122,7 +122,7 @@ function keys(app, selected) {
   return html`
     <ul class="list" @keydown=${move}>${found.map(({name, type, ttl, bytes}) => html`<li>
       <a href=${address(database, name)} aria-current=${name === selected ? "true" : nothing}>
-        <span class="type">${type}</span><bdi>${readable(name)}</bdi>
+        <span class="type">${typeName(app, type)}</span><bdi>${readable(name)}</bdi>
         <small>${ttl > 0 ? html`<span title="Expires in ${age(ttl / 1000)}">◷</span>` : nothing} ${bytes === null ? "" : size(bytes)}</small></a></li>`)}</ul>
     ${error ? failure(error) : nothing}
     ${busy ? html`<p class="soft">Searching …</p>`
@@ -168,7 +168,7 @@ function largeKeys(app, database) {
       ${own ? html`<span class="soft">${plural(own.seen, "key")} measured</span>` : nothing}</div>
     ${own?.error ? failure(own.error) : nothing}
     ${own?.found.length ? table(["Key", "Type", ["Size", "number"]], own.found.map(({name, type, bytes}) =>
-      [html`<a href=${address(database, name)}><bdi>${readable(name)}</bdi></a>`, type, size(bytes ?? 0)]), {cards: false}) : nothing}
+      [html`<a href=${address(database, name)}><bdi>${readable(name)}</bdi></a>`, typeName(app, type), size(bytes ?? 0)]), {cards: false}) : nothing}
   </section>`;
 }
 

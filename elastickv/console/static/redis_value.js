@@ -4,6 +4,7 @@ import {html, nothing} from "./vendor/lit-html.js";
 import {ask, redis} from "./api.js";
 import {failure, table, waiting} from "./parts.js";
 import {age, count, decoded, hex, moment, plural, readable, size} from "./format.js";
+import {openDocument, tree} from "./redis_document.js";
 
 const TEXT_BYTES = 65536;
 const ELEMENTS = 100;
@@ -45,6 +46,9 @@ const READERS = {
   },
 };
 
+/** The short name for a reply to TYPE: json for ReJSON-RL. */
+export const typeName = (app, type) => app.state.redis_types[type]?.name ?? type;
+
 /** Any other type shows the reply to the command that the node names for it. */
 function readerOf(app, type) {
   const [name, ...rest] = app.state.redis_types[type].read;
@@ -61,8 +65,12 @@ async function open(app, database, key) {
       ["type", key], ["pttl", key], ["memory", "usage", key], ["object", "encoding", key]);
     if (type.error) throw new Error(type.error);
     Object.assign(own, {type, ttl, bytes, encoding, readAt: Date.now()});
-    if (type !== "none") {
-      own.length = await ask(database, app.state.redis_types[type].length, key);
+    if (typeName(app, type) === "json") {
+      own.next = null;
+      own.root = await openDocument(app, database, key);
+    } else if (type !== "none") {
+      const counting = app.state.redis_types[type].length;
+      if (counting) own.length = await ask(database, counting, key);
       await more(app, own);
     }
   } catch (error) {
@@ -88,23 +96,28 @@ async function more(app, own) {
 
 export function value(app, database, key) {
   if (shown?.database !== database || shown.key !== key) open(app, database, key);
-  const {type, ttl, bytes, encoding, length, parts, next, busy, error, readAt} = shown;
+  const {type, ttl, bytes, encoding, length, parts, next, busy, error, readAt, root} = shown;
   const again = () => { open(app, database, key); };
   const fact = (name, text) => html`<div><dt>${name}</dt><dd>${text}</dd></div>`;
   const elements = {string: "byte", hash: "field", stream: "entry"}[type] ?? "element";
+  const content = () => {
+    if (typeName(app, type) === "json") return root ? tree(root) : nothing;
+    if (type === "string") return text(app, parts.join(""));
+    return table(readerOf(app, type).heads, parts.map((row) =>
+      row.map((cell) => (typeof cell === "string" ? html`<bdi class="data">${readable(cell, true)}</bdi>` : count(cell)))), {cards: false});
+  };
   return html`<h2 class="key"><bdi>${readable(key)}</bdi></h2>
     ${error ? failure(error) : nothing}
     ${type === "none" ? html`<p>This key does not exist, or has expired.</p>` : type ? html`
       <dl class="facts">
-        ${fact("Type", html`<span class="type ${type}">${type}</span>`)}
+        ${fact("Type", html`<span class="type ${type}">${typeName(app, type)}</span>`)}
         ${length === undefined ? nothing : fact("Length", plural(length, elements, elements === "entry" ? "entries" : undefined))}
         ${bytes > 0 ? fact("Size", size(bytes)) : nothing}
         ${fact("Expires", ttl > 0 ? html`<span title=${moment((readAt + ttl) / 1000)}>in ${age(ttl / 1000)}</span>` : "never")}
         ${encoding?.error ? nothing : fact("Encoding", encoding)}
         <button @click=${again}>Read again</button>
       </dl>
-      ${type === "string" ? text(app, parts.join("")) : table(readerOf(app, type).heads, parts.map((row) =>
-        row.map((cell) => (typeof cell === "string" ? html`<bdi class="data">${readable(cell, true)}</bdi>` : count(cell)))), {cards: false})}
+      ${content()}
       ${!busy && next !== null && !error ? html`<button @click=${() => more(app, shown)}>More</button>` : nothing}` : nothing}
     ${busy ? waiting : nothing}`;
 }
