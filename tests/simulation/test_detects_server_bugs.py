@@ -23,6 +23,8 @@ from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.tracking import Tracking, TrackingOptions
 from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.values.database import Databases
+from elastickv.redis_api.values.json.arrays import StoredArray
+from elastickv.redis_api.values.json.parts import Parts
 from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
 
@@ -168,6 +170,29 @@ def every_node_counts_its_clients_from_the_same_number(monkeypatch):
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
+
+
+@inject(14, "documents")
+def an_array_in_parts_does_not_count_the_new_elements_of_a_run(monkeypatch):
+    original = StoredArray.replace
+
+    def replace(array, index, runs):
+        if len(runs) != 1 or not len(array) or runs[0][0] != array.run_at(index).id:
+            original(array, index, runs)
+
+    monkeypatch.setattr(StoredArray, "replace", replace)
+
+
+@inject(634, "documents")
+def a_refused_command_has_already_written_parts_of_its_document(monkeypatch):
+    original = Parts.put
+
+    def put(parts, key, data):
+        original(parts, key, data)
+        if parts.incarnation:
+            parts.write()
+
+    monkeypatch.setattr(Parts, "put", put)
 
 
 # -- the test ---------------------------------------------------------------------------------------------------------

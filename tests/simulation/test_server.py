@@ -32,6 +32,7 @@ def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
         counts.update(outcome.counts)
         commands.update(outcome.commands)
     assert len(commands) > 120
+    assert sum(name.startswith("json.") for name in commands) > 15
     assert all(counts[f"request: {kind}"] for kind in ("multi", "watch", "scripts", "large", "wait", "examples")), (
         counts
     )

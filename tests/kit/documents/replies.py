@@ -5,12 +5,14 @@ import re
 from tests.kit.documents.texts import Refused
 
 WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value"
+ANY_ERROR = b"-ERR of the model: "
+"""The beginning of all other errors."""
 
 
 def encode(reply, protocol):
     """A `str` is a simple string, and `bytes` are a bulk string."""
     if isinstance(reply, Refused):
-        return b"-%b\r\n" % (WRONG_TYPE if str(reply) == WRONG_TYPE else f"ERR {str(reply)!a}").encode()
+        return f"-{reply}\r\n".encode() if str(reply) == WRONG_TYPE else b"%b%a\r\n" % (ANY_ERROR, str(reply))
     if isinstance(reply, list):
         return b"*%d\r\n" % len(reply) + b"".join(encode(one, protocol) for one in reply)
     if isinstance(reply, float):

@@ -4,6 +4,7 @@ The nodes report when they execute a request. The judge orders the requests by t
 respects real time, and replays them on a real Valkey. All replies, and the data at the end, must be equal.
 
     commands        random commands, examples, transactions and scripts
+    documents       the commands for JSON documents, and the model that stands in for the real server
     clients         the kinds of clients, and what they send
     caching         the clients with CLIENT TRACKING
     administration  the client that lists and closes others
@@ -23,6 +24,7 @@ What cannot simply be compared:
 |---|---|
 | TTL, EXPIRETIME and their relatives | Equal, apart from the length of a run and the difference between the clocks. |
 | RANDOMKEY, SRANDMEMBER, HRANDFIELD, ZRANDMEMBER | By the number of elements. |
+| JSON commands | By the model in `tests.kit.documents`. Errors may have any text. |
 | Idle times of consumers and pending entries | Not compared. |
 | A blocking command whose time is up | It has had no effect. |
 | Deadlines that pass during a run, XADD with *, XREAD BLOCK with $ | Left out; the other kinds of runs have them. |

@@ -2,18 +2,20 @@
 
 Besides the keys of the generators, they use some whose types never change, so that no write goes unnoticed: the
 counters `from`, `to` and `ends`, the string `text`, the hash `fields`, the lists `jobs` and `done`, the sorted set
-`ranks`, the stream `events`, and the strings `large0` to `large5`.
+`ranks`, the stream `events`, the document `json`, and the strings `large0` to `large5`.
 """
 
 from __future__ import annotations
 
+import asyncio
 from itertools import chain
 from typing import TYPE_CHECKING
 
 from tests.conformance.words import Words, key
-from tests.kit.clients.resp import decode, words
+from tests.kit.clients.resp import OK, decode, words
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.server import documents
 from tests.kit.sim.server.commands import LOADED, SMALL_ENCODINGS, Script, hungry_body, load_library, parse
 from tests.kit.sim.server.connection import Connection
 from tests.kit.sim.server.history import Request
@@ -30,6 +32,7 @@ READ_OF = {
     b"text": "GET text",
     b"fields": "HGETALL fields",
     b"jobs": "LRANGE jobs 0 -1",
+    documents.HOT_KEY: "JSON.GET json $.log",
 }
 CHANGE_OF = {
     b"from": "DECRBY from {}",
@@ -37,6 +40,7 @@ CHANGE_OF = {
     b"text": "SETRANGE text 20 {:03}",
     b"fields": "HINCRBY fields f1 {}",
     b"jobs": "RPUSH jobs {}",
+    documents.HOT_KEY: "JSON.ARRAPPEND json $.log {}",
 }
 FINAL_READS = {
     Server.VALKEY: ("DUMP KEY", "PEXPIRETIME KEY"),
@@ -234,7 +238,19 @@ class Client:
             commands += [load_library(0), words("SCRIPT", "LOAD", LOADED)]
         if "large" in self._features:
             commands.append(words("SET", "large0", self._large_value()))
+        if self._commands.documents:
+            await self._turn_on_documents()
+            commands += self._commands.documents.preparation()
         await self.connection.send(*map(Request, commands))
+
+    async def _turn_on_documents(self) -> None:
+        while not await self.connection.send(request := Request(documents.TURN_ON)) or request.reply != OK:
+            await asyncio.sleep(0.05)
+            self.connection = Connection(self._cluster, await self._cluster.serving())
+        # A follower knows the commands only after it has applied the setting.
+        for node in self._cluster.nodes.values():
+            while node.running and not node.process.redis.state.routes.has_modules:  # noqa: ASYNC110
+                await asyncio.sleep(0.001)
 
     async def change_once(self) -> bool:
         """Return whether the write was executed."""
@@ -242,6 +258,10 @@ class Client:
 
     async def subscribe(self) -> None:
         await self.connection.send(Request(parse("HELLO 3")), Request(parse("SUBSCRIBE news")))
+
+    def _final_reads(self, name: bytes) -> tuple[str, ...]:
+        is_document = name in (documents.HOT_KEY, *documents.KEYS)
+        return documents.FINAL_READS if is_document else FINAL_READS[self._cluster.server]
 
     async def read_everything(self) -> bool:
         """Add all data to the history. Return False if the node could not answer."""
@@ -253,7 +273,7 @@ class Client:
             reads = [
                 Request([name if word == b"KEY" else word for word in parse(read)])
                 for name in decode(keys.reply)
-                for read in FINAL_READS[self._cluster.server]
+                for read in self._final_reads(name)
             ]
             if reads and not await self.connection.send(*reads):
                 return False

@@ -17,6 +17,7 @@ from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
 from tests.kit.sim.server.commands import ROOMY_BYTES, Commands
+from tests.kit.sim.server.documents import HOT_KEY, DocumentCommands
 from tests.kit.sim.server.faults import FAULTS, AimedFaults
 from tests.kit.sim.server.history import History
 from tests.kit.sim.server.journals import DynamoDB, Journals, TransactionalKV, check_journals
@@ -45,6 +46,8 @@ FEATURES = {
     "grpc": 0.12,
 }
 """What clients may do, with the share of the seeds in which they do it."""
+DOCUMENT_SEEDS = range(1_000_000, 2_000_000)
+"""All of these have JSON documents, and each tenth of the others."""
 EXCHANGES = 24
 """How often the clients of a run send something, all together."""
 QUIET_SECONDS = 8.0
@@ -69,6 +72,9 @@ class ServerCluster(ShortRun):
         rng = Random(f"server/{seed}")
         super().__init__(seed, draw(rng), rng)
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
+        documents = DocumentCommands(seed) if seed % 10 == 4 or seed in DOCUMENT_SEEDS else None
+        if documents:  # they need the newest format
+            self.features = [*(name for name in self.features if name != "format 1"), "documents"]
         if "format 1" in self.features:  # it forwards these over gRPC
             self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
         elif seed % 10 == 7:  # not drawn, so that a new example does not change the other seeds
@@ -87,15 +93,17 @@ class ServerCluster(ShortRun):
         self.connects_redis_servers = any(one in self.features for one in ("tracking", "messages", "format 1"))
         self.server = Server.REDIS_8 if rng.random() < 0.08 and "format 1" not in self.features else Server.VALKEY
         """The reference. Some commands are only in Redis."""
-        self.commands = Commands(rng, self.server, self.entry_bytes, "format 1" in self.features)
-        self.hot_keys = rng.sample(list(READ_OF), rng.randint(1, 3))
+        self.commands = Commands(rng, self.server, self.entry_bytes, "format 1" in self.features, documents)
+        self.hot_keys = rng.sample([name for name in READ_OF if name != HOT_KEY], rng.randint(1, 3))
+        if documents:
+            self.hot_keys[0] = HOT_KEY
         self.wait = rng.choice(WAITS)
         self.history = History()
         self.aimed_faults = AimedFaults(self)
         self._journals: list[Journals] = [DynamoDB(self)] * ("dynamodb" in self.features)
         if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
             self._journals.append(TransactionalKV(self))
-        self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 else []
+        self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 and not documents else []
         """These nodes run an earlier release."""
         self._clients: list[Client] = []
         self._exchanges_left = EXCHANGES

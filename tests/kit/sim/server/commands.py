@@ -11,6 +11,7 @@ from tests.conformance.words import Words
 from tests.kit.clients.examples import comparable_examples, on_own_keys
 from tests.kit.clients.resp import words
 from tests.kit.references.redis_server import Server
+from tests.kit.sim.server.documents import DocumentCommands
 
 BODY = b"""local replies, at = {}, 2
 while ARGV[at] do
@@ -33,8 +34,8 @@ SMALL_ENCODINGS = {name: value for group in GROUPS.values() for name, value in g
 ROOMY_BYTES = 1 << 20
 """A limit of entries that no request reaches. A HyperLogLog is larger than the other limits."""
 MOST_COMMAND_BYTES = 1000
-_ONLY_ALONE = (b"SORT", b"SORT_RO", b"SCAN", b"HSCAN", b"SSCAN", b"ZSCAN")
-"""They fail on only one server for some arguments, or need `Group.correctives`."""
+_ONLY_ALONE = (b"SORT", b"SORT_RO", b"SCAN", b"HSCAN", b"SSCAN", b"ZSCAN", b"JSON.RESP")
+"""They fail on only one server for some arguments, need `Group.correctives`, or have integers that Lua rounds."""
 
 
 def parse(text: str) -> Words:
@@ -66,8 +67,11 @@ def load_library(version: int) -> Words:
 class Commands:
     """The commands of one seed. Most are of two groups, so that they meet values of their own types."""
 
-    def __init__(self, rng: Random, server: Server, entry_bytes: int, format_1: bool) -> None:
+    def __init__(
+        self, rng: Random, server: Server, entry_bytes: int, format_1: bool, documents: DocumentCommands | None
+    ) -> None:
         self._rng, self._server = rng, server
+        self.documents = documents
         roomy = entry_bytes >= ROOMY_BYTES
         self._groups = [group for group in groups_of(server) if roomy or group is not GROUPS["hyperloglog"]]
         if format_1:
@@ -78,7 +82,10 @@ class Commands:
         rng = self._rng
         while True:
             group = rng.choice(self._topics if rng.random() < 0.9 else self._groups)
-            argv = command(rng, group) if may_be_malformed else rng.choice(group.makers)(rng)
+            if self.documents and rng.random() < 0.75:
+                argv = self.documents.draw(may_be_malformed=may_be_malformed)
+            else:
+                argv = command(rng, group) if may_be_malformed else rng.choice(group.makers)(rng)
             # What XREAD and XREADGROUP do when they begin to wait is not reported.
             if sum(map(len, argv)) <= MOST_COMMAND_BYTES and b"BLOCK" not in argv and b"block" not in argv:
                 return argv

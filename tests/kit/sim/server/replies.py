@@ -7,6 +7,7 @@ import time
 from tests.conformance.differential import Rules
 from tests.conformance.words import Words
 from tests.kit.clients.resp import decode
+from tests.kit.documents.replies import ANY_ERROR, agree
 from tests.kit.sim.loop import EPOCH_SECONDS
 from tests.kit.sim.server.commands import Script
 
@@ -100,9 +101,13 @@ class Comparison:
         name = argv[0].upper()
         if name == b"PUBLISH":
             return ours[0] == theirs[0]  # the real server has no subscribers
+        if name.startswith(b"JSON."):
+            return agree(argv, ours, theirs)
         if ours == theirs or self._rules.excused(argv, ours, theirs):
             return True
         if isinstance(argv, Script):
+            if ours.startswith(b"-") and theirs.startswith(ANY_ERROR):
+                return agree(argv, ours, theirs)
             if ours.startswith(b"-"):
                 return ours.split()[0] == theirs.split()[0]  # the texts of these errors are those of Redis
             return self.all_same(argv.commands, elements(ours), elements(theirs))
