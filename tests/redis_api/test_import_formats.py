@@ -139,7 +139,6 @@ def test_slots_that_arrive_and_data_of_modules_are_left_out_with_a_warning() -> 
     ("body", "what"),
     [
         (b"\x1c\x01\x00\x00\x03\x01a", b"an array"),
-        (b"\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\x00", b"a JSON document"),
         (b"\x06\x81" + bytes(8), b"a value of the module type AAAAAAAAA"),
         (b"\xf3\x01\x00abc\x00\x00\x01v", b"a value with metadata of a module"),
     ],

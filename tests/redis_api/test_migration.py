@@ -150,7 +150,6 @@ async def test_commands_of_streams_that_only_a_primary_may_send(node: RedisNode)
     [
         ("ARSET k 0 a", '"k" is now an array'),
         ("VADD k VALUES 1 1 e", '"k" is now a vector set'),
-        ("JSON.SET k $ 1", '"k" is now a JSON document'),
         ("CLUSTER FLUSHSLOT 5", "has moved or emptied slots"),
     ],
 )

@@ -3,6 +3,7 @@
 import pytest
 
 from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.values.json.kind import KIND
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clients.socket_client import connected
@@ -129,3 +130,8 @@ async def test_the_setting_is_for_all_nodes(cluster):
         await one.ask("JSON.SET key $ [1]", "+OK")
         await eventually(lambda: cluster.nodes["n3"].server.router.has_modules)
         await other.ask("JSON.ARRLEN key", ":1")
+
+
+def test_compare_accepts_what_servers_write_differently():
+    assert KIND.same(b'{"a":2,"b":"\\u00e4"}', '{"b":"ä","a":2.0}'.encode(), 0)
+    assert not KIND.same(b"[1]", b"[true]", 0)

@@ -5,10 +5,9 @@ In RDB, a document is a value of the module type ReJSON-RL (`rdb_foreign`), whos
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
-
-import orjson
 
 from elastickv.formats import Since
 from elastickv.redis_api.codecs import rdb, rdb_foreign
@@ -100,9 +99,11 @@ def _begin(reader: Reader) -> None:
         raise rdb.BadFormat("a JSON document has no text")
 
 
-def _normal(text: bytes) -> bytes:
-    """Servers differ in the order of members after a deletion, and in how they write numbers and escape sequences."""
-    return orjson.dumps(orjson.loads(text), option=orjson.OPT_SORT_KEYS)
+def _normal(text: bytes) -> Any:
+    """Servers differ in the order of members after a deletion, and in how they write numbers and escape sequences.
+
+    Numbers become tuples, so that 1 equals 1.0, but not true."""
+    return json.loads(text, parse_int=lambda digits: (int(digits),), parse_float=lambda digits: (float(digits),))
 
 
 KIND: Final = JsonKind(
