@@ -167,6 +167,8 @@ class Thresholds:
     """The average number of members in a bucket of a large JSON object."""
     document_decoded_parts: int = _threshold(32, least=1)
     """So many parts of a document stay decoded during a command."""
+    document_packed_locations: int = _threshold(1024, least=1)
+    """So many matches of a JSON path, or their results, are encoded together."""
     cleared_records: int = _threshold(1000, least=2)
     """One step of housekeeping removes so many expired keys, or records of deleted ones."""
     cleared_hashes: int = _threshold(200, least=1)

@@ -14,6 +14,7 @@ import tempfile
 import time
 from contextlib import contextmanager
 from functools import partial
+from itertools import product
 from pathlib import Path
 from random import Random
 from statistics import median
@@ -114,16 +115,15 @@ def rates():
             )
 
 
-def edits(count=400):
-    """Each edit changes a member of a random row."""
+def edits(count=800):
+    """Each edit changes a member of a random row. Without a pipeline, its commit is most of its cost."""
     rng = Random(1)
     shapes = {"array": (rows, "$.rows[{}].score"), "object": (named, "$.user{}.score")}
     documents = {(shape, size): make(size) for shape, (make, _) in shapes.items() for size in (1000, 10 * MB)}
 
-    def edit_all(send, shape, size):
-        for _ in range(count):
-            path = shapes[shape][1].format(rng.randrange(documents[shape, size][1]))
-            assert send("JSON.SET", f"{shape}:{size}", path, rng.randrange(1000))
+    def edit(shape, size):
+        path = shapes[shape][1].format(rng.randrange(documents[shape, size][1]))
+        return ["JSON.SET", f"{shape}:{size}", path, rng.randrange(1000)]
 
     with running_node() as node:
         client = Client(node)
@@ -131,25 +131,31 @@ def edits(count=400):
         for (shape, size), (text, _) in documents.items():
             client.send(["JSON.SET", f"{shape}:{size}", "$", text])
             before = node.counters(settle=True)[0]
-            edit_all(lambda *command: client.send(command), shape, size)
-            written[shape, size] = (node.counters()[0] - before) / count
+            for _ in range(100):
+                client.send(edit(shape, size))
+            written[shape, size] = (node.counters()[0] - before) / 100
     with three_nodes() as cluster:
         target = cluster.target(load("PING"), False)
         with target.endpoint.redis() as client:
             for (shape, size), (text, _) in documents.items():
                 client.execute_command("JSON.SET", f"{shape}:{size}", "$", text)
 
-            def cpu(shape, size):
+            def cpu(shape, size, depth):
                 target.settle()
                 before = target.cpu_seconds()
-                edit_all(client.execute_command, shape, size)
+                for _ in range(count // depth):
+                    with client.pipeline(transaction=False) as pipeline:
+                        for _ in range(depth):
+                            pipeline.execute_command(*edit(shape, size))
+                        assert all(pipeline.execute())
                 target.settle()
                 return (target.cpu_seconds() - before) / count
 
-            for shape in shapes:
-                found = [(cpu(shape, 10 * MB), cpu(shape, 1000)) for _ in range(ROUNDS)]
+            for shape, depth in product(shapes, (1, 16)):
+                found = [(cpu(shape, 10 * MB, depth), cpu(shape, 1000, depth)) for _ in range(ROUNDS)]
                 print(
-                    f"one member in an {shape} of 10 MB: {median(large for large, _ in found) * 1e6:.0f} µs,"
+                    f"one member in an {shape} of 10 MB, in pipelines of {depth}:"
+                    f" {median(large for large, _ in found) * 1e6:.0f} µs,"
                     f" {median(large / small for large, small in found):.1f} times that of 1 KB;"
                     f" {written[shape, 10 * MB]:,.0f} bytes in the log"
                 )

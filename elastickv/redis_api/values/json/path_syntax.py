@@ -37,6 +37,8 @@ class Query:
         is_static = len(keys) == len(steps) and all(type(key) in (str, int) for key in keys)
         self.keys: list[Any] | None = keys if is_static else None
         """The names and indexes, if the steps consist of nothing else."""
+        self.may_overlap = any(step.descends or len(step.selectors) > 1 for step in steps)
+        """Whether a value may match twice, or be inside of another match."""
 
 
 class Condition:

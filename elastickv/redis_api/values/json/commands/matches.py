@@ -12,6 +12,7 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.json.document import Document, Location
 from elastickv.redis_api.values.json.kind import KIND
+from elastickv.redis_api.values.json.locations import Locations
 from elastickv.redis_api.values.json.path_syntax import Path, parse_path
 from elastickv.redis_api.values.json.selection import select
 from elastickv.redis_api.values.json.stored import type_of
@@ -87,43 +88,19 @@ def edit_each(
 ) -> list[Any]:
     """Edit the matches of the wanted types. Returns the results in the order of the matches, with None for the other
     types. A legacy path leaves those out, and needs at least one match that is `what`."""
-    locations = [location if type_of(value) in wanted else None for location, value in select(document, path.query)]
-    if path.legacy:
-        locations = [location for location in locations if location is not None]
-        if not locations:
-            raise RedisError(b"ERR Path '%b' does not exist or not %b" % (path.shown(), what.encode()))
-    results: list[Any] = [None] * len(locations)
-    for at, location in deepest_first(document, locations):
-        results[at] = edit(location)
+    results: list[Any] = []
+    locations = Locations(document.values.parts)
+    for location, value in select(document, path.query):
+        if type_of(value) in wanted:
+            locations.add(location, len(results))
+        elif path.legacy:
+            continue
+        results.append(None)
+    if path.legacy and not results:
+        raise RedisError(b"ERR Path '%b' does not exist or not %b" % (path.shown(), what.encode()))
+    for number, location in locations.deepest_first():
+        results[number] = edit(location)
     return results
-
-
-def deepest_first(document: Document, locations: Collection[Location | None]) -> list[tuple[int, Location]]:
-    """Number the locations, and order them so that no edit moves or removes the place of a later one."""
-    by_depth: dict[int, list[tuple[int, Location]]] = {}
-    for at, location in enumerate(locations):
-        if location is not None:
-            document.values.parts.work(1)
-            by_depth.setdefault(len(location), []).append((at, location))
-    return [one for depth in sorted(by_depth, reverse=True) for one in by_depth[depth]]
-
-
-def outermost(document: Document, locations: list[Location]) -> list[Location]:
-    """Leave out repetitions, and the locations that are inside of others."""
-    if len(locations) < 2:
-        return locations
-    work = document.values.parts.work
-    distinct: dict[Location, None] = {}
-    for location in locations:
-        work(1)
-        distinct[location] = None
-    depths = sorted(set(map(len, distinct)))
-    found = []
-    for location in distinct:
-        work(len(depths))
-        if not any(location[:depth] in distinct for depth in depths if depth < len(location)):
-            found.append(location)
-    return found
 
 
 def one_or_all(path: Path, results: list[Any]) -> Reply:

@@ -27,6 +27,7 @@ from elastickv.redis_api.values.json.document import Location, argument
 from elastickv.redis_api.values.json.path_syntax import parse_path
 from elastickv.redis_api.values.json.stored import BOOLEAN, INTEGER, NUMBER, STRING, length_of, type_of
 from elastickv.redis_api.values.json.text import encode
+from elastickv.thresholds import THRESHOLDS
 
 _NUMBERS: Final = (INTEGER, NUMBER)
 _OVERFLOW: Final = RedisError(b"ERR numeric overflow")
@@ -53,7 +54,13 @@ def _calculate(call: Call, operation: Callable[[Any, Any], Any]) -> Reply:
     save(call, document)
     if call.protocol == 3:
         return results[-1:] if path.legacy else results
-    return encode(one_or_all(path, results))
+    if path.legacy:
+        return encode(results[-1])
+    pieces, size = [], THRESHOLDS.document_packed_locations
+    for at in range(0, len(results), size):
+        pieces.append(encode(results[at : at + size])[1:-1])
+        call.view.pause()
+    return b"[%b]" % b",".join(pieces)
 
 
 @manual("""

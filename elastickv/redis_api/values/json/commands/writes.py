@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from itertools import groupby
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
@@ -13,16 +15,15 @@ from elastickv.redis_api.table.registry import Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.json.commands.matches import (
     command,
-    deepest_first,
     existing,
     growing,
     optional_path,
-    outermost,
     save,
     shrinking,
     to_edit,
 )
 from elastickv.redis_api.values.json.document import Document, Location, argument
+from elastickv.redis_api.values.json.locations import Locations
 from elastickv.redis_api.values.json.path_syntax import Path, parse_path
 from elastickv.redis_api.values.json.precision import ROUNDINGS, with_precision
 from elastickv.redis_api.values.json.selection import follow, select
@@ -30,6 +31,7 @@ from elastickv.redis_api.values.json.stored import ARRAY, INTEGER, NUMBER, OBJEC
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 
 _OF_SET: Final = Syntax("NX | XX", "FPHA type")
+_CLEARED: Final[dict[str, Callable[[], Any]]] = {ARRAY: list, OBJECT: dict, INTEGER: int, NUMBER: int}
 _ONLY_ROOT: Final = RedisError(b"ERR new objects must be created at the root")
 _NOT_STATIC: Final = RedisError(
     b"ERR wrong static path: the path matches nothing, and only a path of single names and indexes can add a member"
@@ -38,21 +40,29 @@ _NO_SUCH_INDEX: Final = RedisError(b"ERR index out of bounds")
 _NO_SUCH_TYPE: Final = RedisError(b"ERR the type of FPHA must be FP16, BF16, FP32 or FP64")
 
 
-def _locations(document: Document, path: Path) -> list[Location]:
-    return [location for location, _ in select(document, path.query)]
+def _locations(document: Document, path: Path, wanted: Callable[[Any], bool] | None = None) -> Locations:
+    locations = Locations(document.values.parts)
+    for location, value in select(document, path.query):
+        if wanted is None or wanted(value):
+            locations.add(location)
+    return locations
 
 
-def _new_member(document: Document, path: Path) -> list[Location]:
+def _outermost(locations: Locations, path: Path) -> Locations:
+    return locations.outermost() if path.query.may_overlap else locations
+
+
+def _new_member(document: Document, path: Path) -> Location | None:
     """The place that a path without a match adds to an object, if that object exists."""
     keys = path.query.keys
     if keys is None:
         raise _NOT_STATIC
     parent = follow(document, document.root(), keys[:-1])
     if parent is None or type_of(parent[1]) != (ARRAY if type(keys[-1]) is int else OBJECT):
-        return []
+        return None
     if type(keys[-1]) is int:
         raise _NO_SUCH_INDEX
-    return [(*parent[0], keys[-1])]
+    return (*parent[0], keys[-1])
 
 
 def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool, may_replace: bool) -> bool:
@@ -60,19 +70,19 @@ def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool,
     if path.is_root and (may_replace if document.exists else may_add):
         document.replace(text)
         return True
-    locations: list[Location] = []
     if not document.exists:
         if may_add:
             raise _ONLY_ROOT
     elif found := _locations(document, path):
-        locations = outermost(document, found) if may_replace else []
-    elif may_add:
-        locations = _new_member(document, path)
-    for location in locations:
-        document.set(location, document.parse(text, len(location)))
-    if not locations:
-        argument(call.db, text)  # invalid JSON is an error all the same
-    return bool(locations)
+        if may_replace:
+            for _, location in _outermost(found, path).deepest_first():
+                document.set(location, document.parse(text, len(location)))
+            return True
+    elif may_add and (new := _new_member(document, path)):
+        document.set(new, document.parse(text, len(new)))
+        return True
+    argument(call.db, text)  # invalid JSON is an error all the same
+    return False
 
 
 @manual("""
@@ -155,10 +165,9 @@ def json_merge(call: Call) -> Reply:
     _, key, path_text, text = call.argv
     path = parse_path(path_text)
     document = to_edit(call, key)
-    locations = _locations(document, path) if document.exists else []
-    if locations:
+    if document.exists and (locations := _locations(document, path)):
         patch = argument(call.db, text)
-        for _, location in deepest_first(document, locations):
+        for _, location in locations.deepest_first():
             document.merge(location, patch, patch.root())
     elif not _set(call, document, path, text, True, True):
         return None
@@ -197,12 +206,10 @@ def json_del(call: Call) -> Reply:
 
 
 def _delete(call: Call, document: Document, path: Path) -> int:
-    locations = outermost(document, _locations(document, path))
-    by_parent: dict[Location, list[Any]] = {}
-    for _, location in deepest_first(document, locations):
-        document.values.parts.work(1)
-        by_parent.setdefault(location[:-1], []).append(location[-1])
-    for parent, keys in by_parent.items():
+    locations = _outermost(_locations(document, path), path)
+    # A selection finds all matches within one parent in a row.
+    for parent, matches in groupby(locations.deepest_first(), lambda match: match[1][:-1]):
+        keys: list[Any] = [location[-1] for _, location in matches]
         document.delete(parent, paced_sorted(call.view, keys, reverse=True) if type(keys[0]) is int else keys)
     return len(locations)
 
@@ -218,13 +225,8 @@ def _delete(call: Call, document: Document, path: Path) -> int:
 def json_clear(call: Call) -> Reply:
     path = optional_path(call, 2, 3)
     document = existing(call)
-    kinds = {
-        location: kind
-        for location, value in select(document, path.query)
-        if (kind := type_of(value)) in (ARRAY, OBJECT, INTEGER, NUMBER) and value
-    }
-    locations = outermost(document, list(kinds))
-    for location in locations:
-        document.set(location, [] if kinds[location] == ARRAY else {} if kinds[location] == OBJECT else 0)
+    locations = _outermost(_locations(document, path, lambda value: type_of(value) in _CLEARED and bool(value)), path)
+    for _, location in locations.deepest_first():
+        document.set(location, _CLEARED[type_of(document.at(location))]())
     save(call, document)
     return len(locations)
