@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import importlib
 import random
 import socket
@@ -93,7 +92,9 @@ def redis_benchmark(options: Sequence[str], endpoint: Endpoint, requests: int) -
     done = subprocess.run([*command, *options], capture_output=True, text=True, timeout=600)
     if done.returncode:
         raise RuntimeError(f"redis-benchmark failed: {done.stderr[-500:]}")
-    (row,) = csv.DictReader(done.stdout.splitlines())
+    # The first column has the command, whose quotes are not escaped.
+    names, values = (line.strip('"').split('","') for line in done.stdout.splitlines())
+    row = dict(zip(reversed(names), reversed(values), strict=False))
     return Latency(float(row["p50_latency_ms"]), float(row["p99_latency_ms"]))
 
 
