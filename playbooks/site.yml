@@ -75,6 +75,12 @@
       run_once: true
       tags: [processes, never]
 
+    - name: Apply the settings that the cluster stores
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_node
+        tasks_from: settings
+      tags: [node, processes]
+
     - name: Keep the timers for backups and the archive working
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_backup

@@ -22,6 +22,16 @@
       become: false
       run_once: true
 
+    - name: Check that each node has the JSON commands
+      ansible.builtin.command:
+        argv: "{{ molecule_redis_cli + ['-h', ansible_host, 'JSON.DEBUG', 'MEMORY', 'molecule:missing'] }}"
+      environment: "{{ molecule_environment }}"
+      register: molecule_json
+      changed_when: false
+      failed_when: molecule_json.stdout != '0'
+      delegate_to: localhost
+      become: false
+
     - name: Get the state of the cluster
       ansible.builtin.include_tasks: ../shared/tasks/state.yml
 

@@ -47,7 +47,8 @@ class Checkout:
     def make(self, *arguments: str) -> str:
         modules = os.pathsep.join([str(PROJECT), os.environ["PYTHONPATH"]])
         done = subprocess.run(
-            ["make", *arguments],
+            # After a change of the lock file, make would install this temporary directory into the real .venv.
+            ["make", "--assume-old=.venv/.cluster", *arguments],
             cwd=self.root,
             env={**os.environ, "DOCKER_HOST": "unix:///nowhere", "PYTHONPATH": modules, "NO_COLOR": "1"},
             stdin=subprocess.DEVNULL,
@@ -88,7 +89,8 @@ def test_a_cluster_of_processes(checkout: Checkout) -> None:
 
 
 def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
-    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens={"planted-reader": "read"})
+    tokens = {"planted-reader": "read"}
+    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens=tokens, json_and_search=True)
     assert "3 of 3 nodes answer" in checkout.make("cluster")
     authority = str(checkout.root / "inventories" / "local" / "authority" / "ca.crt")
 
@@ -105,15 +107,16 @@ def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
     assert b"the role read is needed" in raw_get().stderr
     assert raw_get("-H", "authorization: Bearer planted-reader").returncode == 0
 
-    checkout.configure(tls=True, redis_password="planted-new", grpc_tokens={"planted-reader": "read"})
+    checkout.configure(tls=True, redis_password="planted-new", grpc_tokens=tokens)
     checkout.make("cluster")
     assert redis("AUTH", "#planted-old").startswith("WRONGPASS")
     assert redis("-a", "planted-new", "GET", "kept") == "yes"
+    assert redis("-a", "planted-new", "JSON.SET", "document", "$", "1") == "OK"
     assert "planted" not in (checkout.root / "build" / "ansible.log").read_text()
 
 
 def test_the_old_targets_start_new_nodes_each_time(checkout: Checkout) -> None:
-    arguments = ("--assume-old=.venv/.cluster", f"BASE={NETWORK}21")
+    arguments = (f"BASE={NETWORK}21",)
     try:
         assert "make processes is an old name; use make cluster" in checkout.make("processes", *arguments)
         redis_cli(f"{NETWORK}21", 6379, "SET", "kept", "yes")

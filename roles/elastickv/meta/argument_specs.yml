@@ -91,6 +91,11 @@ argument_specs:
         description: >-
           Tokens of gRPC clients, each with its role, which is V(read), V(write) or V(admin); store them in a vault. When this is
           empty, everybody may use C(RawKV).
+      elastickv_json_and_search:
+        type: bool
+        description: >-
+          Whether the whole cluster has the JSON commands (docs/json.md). No node is restarted for this. Without a value, the
+          cluster keeps its setting. After an upgrade from 0.3.0, V(true) needs C(elastickv finalize).
       elastickv_tls:
         type: bool
         default: false

@@ -19,6 +19,9 @@ argument_specs:
         type: str
         default: ""
         description: Memory limit of the container, such as V(2g). Empty is no limit.
+  settings:
+    short_description: Apply the settings that the running cluster stores
+    options: {}
   defrag:
     short_description: Return the space of deleted data to the file systems
     description: Runs C(elastickv defrag) for the nodes of the play, while clients use the cluster.
