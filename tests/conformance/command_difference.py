@@ -157,7 +157,11 @@ def difference() -> dict[str, list[str]]:
     reasons = {line: " ".join(entry["reason"].split()) for entry in listed for line in entry["lines"]}
     why = {Server.REDIS_8: "Redis 8 has these commands, and Valkey does not.", None: "These commands are our own."}
     for one in all_commands():
-        if not one.module and reference_of(one) in why and ("|" not in one.name or one.name.partition("|")[0] in theirs):
+        if (
+            not one.module
+            and reference_of(one) in why
+            and ("|" not in one.name or one.name.partition("|")[0] in theirs)
+        ):
             reasons[f"{one.name}: only here"] = why[reference_of(one)]
     refused = {}
     for name in sorted(ours.keys() & theirs.keys()):

@@ -129,7 +129,9 @@ def test_each_accepted_difference_is_in_the_manual() -> None:
 def test_a_reason_excuses_only_its_own_difference() -> None:
     comparison = Comparison()
     comparison.add("leader, alone: ACL LIST", "ACL LIST -> *[$user u on]", "ACL LIST -> *[$user u on alldbs]")
-    comparison.add("leader, alone: MODULE HELP", "MODULE HELP -> -ERR this server cannot load modules", "MODULE HELP -> *[]")
+    comparison.add(
+        "leader, alone: MODULE HELP", "MODULE HELP -> -ERR this server cannot load modules", "MODULE HELP -> *[]"
+    )
     assert (comparison.differences, len(comparison.used)) == ([], 2)
     comparison.add("leader, alone: ACL LIST", "ACL LIST -> *[$user u off]", "ACL LIST -> *[$user u on alldbs]")
     comparison.add("leader, alone: MODULE HELP", "MODULE HELP -> -ERR internal error", "MODULE HELP -> *[]")

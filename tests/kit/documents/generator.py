@@ -37,7 +37,7 @@ NUMBERS = (
 NOT_JSON = (
     b"", b" ", b"{", b"[1,]", b"[,1]", b"[1 2]", b'{"a"}', b'{"a":1,}', b"{a:1}", b"{1:2}", b"'a'", b'"a', b"01", b"1.",
     b".5", b"+1", b"-", b"1e", b"1e999", b"NaN", b"-Infinity", b"True", b"nul", b"1 2", b"[]]", b"[}", b'"\\x"',
-    b'"\n"', b'"\\ud800"', b'"\\udc00\\ud800"', b'"\\u12"', b'"\xff"', b'"\xed\xa0\x80"', b"\xef\xbb\xbf1",
+    b'"\n"', b'"\\ud800"', b'"\\udc00\\ud800"', b'"\\u12"', b'"\xff"', b'"\xed\xa0\x80"', b"1\xef\xbb\xbf",
     b"1\x00", b"\x0c1",
 )  # fmt: skip
 NOT_PATHS = (

@@ -32,9 +32,8 @@ def execute(data, argv, protocol):
         reply = getattr(draft, f"json_{name}")(*argv[1:])
     except Refused as error:
         return encode(error, protocol)
-    if draft.valid:
-        data.clear()
-        data.update(draft.data)
+    data.clear()
+    data.update(draft.data)
     return encode(reply, protocol)
 
 
@@ -129,7 +128,6 @@ class Draft:
 
     def __init__(self, data, protocol):
         self.data, self.protocol = data, protocol
-        self.valid = True
 
     def _load(self, key):
         require(key in self.data, "the key does not exist")
@@ -258,8 +256,9 @@ class Draft:
     def json_mset(self, *words):
         require(len(words) % 3 == 0, "wrong number of arguments")
         triples = [(words[at], Path(words[at + 1]), loads(words[at + 2])) for at in range(0, len(words), 3)]
-        self.valid = None not in [self._put(*triple) for triple in triples]
-        return "OK" if self.valid else None
+        for triple in triples:
+            require(self._put(*triple), "a parent is missing")
+        return "OK"
 
     def json_merge(self, key, word, text):
         return self._put(key, Path(word), loads(text), _merged)

@@ -40,10 +40,12 @@ def loads(text):
     """Unlike `json.loads`, this refuses NaN, infinity and half of a surrogate pair, and rounds huge integers."""
     try:
         # A member that a later one of the same name replaces must be valid, too.
-        unmerged = json.loads(text.decode(), parse_int=str, object_pairs_hook=lambda pairs: list(chain(*pairs)))
+        unmerged = json.loads(
+            text.decode("utf-8-sig"), parse_int=str, object_pairs_hook=lambda pairs: list(chain(*pairs))
+        )
         json.dumps(unmerged, ensure_ascii=False).encode()
         require(depth_of(unmerged) <= MOST_DEPTH, "the value is nested too deeply")
-        return json.loads(text.decode(), parse_int=_integer, parse_float=_float, parse_constant=_float)
+        return json.loads(text.decode("utf-8-sig"), parse_int=_integer, parse_float=_float, parse_constant=_float)
     except (ValueError, RecursionError) as error:
         raise Refused(f"this is not JSON: {error}") from None
 

@@ -45,6 +45,7 @@ def test_paths(shop, path, expected):
     [
         ("[1, 1.0, 1e2, 1e20, 1.5E-7, -0.0]", "[1,1.0,100.0,1e20,1.5e-7,-0.0]"),
         ("[18446744073709551615, 18446744073709551616]", "[18446744073709551615,1.8446744073709552e19]"),
+        ("\ufeff[1]\r\n", "[1]"),
         ('["1e+5,", 1e+50]', '["1e+5,",1e50]'),
         ('"\\u00e4\\ud83d\\ude00\\/\\u0001\\n 😀😀😀😀😀😀😀"', '"ä😀/\\u0001\\n 😀😀😀😀😀😀😀"'),
         (
@@ -89,6 +90,11 @@ def test_the_protocols_differ(shop):
         (("JSON.SET", "shop", "$.books[*].tags", "[" * 126 + "]" * 126), b"more than 128 levels"),
         (("JSON.SET", "shop", "$.books[*].new", "1"), b"wrong static path"),
         (("JSON.SET", "shop", "$.limit", "[70000.5]", "FPHA", "FP16"), b"out of range for FP16"),
+        (("JSON.SET", "shop", "$", b'"caf\xe9"'), b"at byte 5: the text has another encoding"),
+        (("JSON.SET", "shop", "$", "[1]".encode("utf-16")), b"is UTF-16"),
+        (("JSON.SET", "shop", "$", "[1,NaN]"), b"no NaN"),
+        (("JSON.ARRAPPEND", "shop", "$..tags", "fantasy"), b"strings need double quotes"),
+        (("JSON.MSET", "new", "$", "1", "shop", "$.x.y", "1"), b"path '$.x.y' does not exist in the key 'shop'"),
         (("JSON.SET", "new", "$.a", "1"), b"must be created at the root"),
         (("JSON.MSET", "shop", "$.limit", "1", "new", "$", "{"), b"invalid JSON"),
         (("JSON.MERGE", "shop", "$.books[0]", '{"a":' * 127 + "1" + "}" * 127), b"more than 128 levels"),
@@ -108,6 +114,17 @@ def test_a_refused_command_names_the_cause_and_changes_nothing(shop, command, ca
     before = dict(shop.store.engine.data)
     assert cause in shop.error(*command)
     assert shop.store.engine.data == before
+
+
+def test_a_long_filter_may_test_each_element(redis):
+    redis.run("JSON.SET", "key", "$", f"[{','.join(map(str, range(1500)))}]")
+    assert redis.run("JSON.GET", "key", f"$[?({' || '.join(f'@ == {-number}' for number in range(100))})]") == b"[0]"
+
+
+def test_the_limits_of_regular_expressions_are_those_of_the_manual(redis):
+    redis.run("JSON.SET", "key", "$", f'["{"x" * 100_000}"]')
+    assert redis.run("JSON.GET", "key", "$[?(@ =~ '^error \\d+')]") == b"[]"
+    assert b"at most 3336 bytes" in redis.error("JSON.GET", "key", "$[?(@ =~ '^\\pL+$')]")
 
 
 def test_a_regular_expression_cannot_take_long(redis):

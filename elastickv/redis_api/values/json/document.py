@@ -9,6 +9,7 @@ is encoded when an edit of another run follows. So many edits in one run cost li
 
 from __future__ import annotations
 
+from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable
 from struct import Struct
 from typing import Any, Final
@@ -120,7 +121,7 @@ class Document:
         self._parsed_bytes += min(len(text), largest_run())
         self._db.view.check_size(self._parsed_bytes)
         self.values.parts.work(1 + len(text) // BYTES_PER_STEP)
-        return split(self.values, text, depth)
+        return split(self.values, text.removeprefix(BOM_UTF8), depth)
 
     def replace(self, text: bytes) -> None:
         """Replace the root. The present parts are purged in the background."""

@@ -37,6 +37,8 @@ class Query:
         is_static = len(keys) == len(steps) and all(type(key) in (str, int) for key in keys)
         self.keys: list[Any] | None = keys if is_static else None
         """The names and indexes, if the steps consist of nothing else."""
+        self.conditions = 0
+        """Of a whole path, the number of comparisons and other conditions in all its filters."""
         self.may_overlap = any(step.descends or len(step.selectors) > 1 for step in steps)
         """Whether a value may match twice, or be inside of another match."""
 
@@ -95,7 +97,9 @@ def _parse(text: bytes) -> Path:
     steps += parser.steps()
     if parser.at < len(decoded):
         raise parser.error("'.' or '['")
-    return Path(text, Query(steps, True), legacy)
+    query = Query(steps, True)
+    query.conditions = parser.conditions
+    return Path(text, query, legacy)
 
 
 _cached: Final = lru_cache(maxsize=256)(_parse)
@@ -105,6 +109,7 @@ class _Parser:
     def __init__(self, text: str, at: int) -> None:
         self._text = text
         self.at = at
+        self.conditions = 0
         self._nesting = 0
 
     def error(self, expected: str) -> RedisError:
@@ -191,11 +196,12 @@ class _Parser:
         return conditions[0] if len(conditions) == 1 else Condition("&&", conditions)
 
     def _condition(self) -> Condition:
+        self.conditions += 1
         negated = self._take_after_spaces("!")
         if self._take_after_spaces("("):
             condition = self._any_of()
             if not self._take_after_spaces(")"):
-                raise self.error("')'")
+                raise self.error("')', '&&', '||' or one of the comparisons ==, !=, <, <=, >, >= and =~")
         else:
             left = self._operand()
             self._match(_SPACES)

@@ -27,8 +27,8 @@ MOST_MATCHES: Final = 1_000_000
 FREE_STEPS: Final = 100_000
 STEPS_PER_BYTE: Final = 4
 MOST_STEPS: Final = 20_000_000
-"""A path may take FREE_STEPS and STEPS_PER_BYTE for each byte of the document, but not more than this. That is enough
-to visit each value a few times, and too little for `$..*..*..*`."""
+"""A path may take FREE_STEPS, and for each byte of the document STEPS_PER_BYTE and one for each condition, but not more
+than this. That is enough to visit and test each value a few times, and too little for `$..*..*..*`."""
 
 _TOO_MANY: Final = RedisError(b"ERR the path matches more than %d values" % MOST_MATCHES)
 _TOO_COSTLY: Final = b"ERR the path needs more than the %d steps that are allowed for this document"
@@ -43,7 +43,7 @@ _Visit = tuple[int, Location, Any]
 def select(document: Document, query: Query) -> Iterator[Match]:
     """Yield the matches with their open values. The document must not change meanwhile."""
     if query.keys is None:
-        return _Selection(document).all(query)
+        return _Selection(document, query.conditions).all(query)
     found = follow(document, document.root(), query.keys)
     return iter(() if found is None else (found,))
 
@@ -71,10 +71,10 @@ def follow(document: Document, value: Any, keys: list[Any]) -> Match | None:
 
 
 class _Selection:
-    def __init__(self, document: Document) -> None:
+    def __init__(self, document: Document, conditions: int) -> None:
         self._document = document
         self._values = document.values
-        self._allowed = min(FREE_STEPS + STEPS_PER_BYTE * document.size_bytes, MOST_STEPS)
+        self._allowed = min(FREE_STEPS + (STEPS_PER_BYTE + conditions) * document.size_bytes, MOST_STEPS)
         self._spent = 0
 
     def all(self, query: Query) -> Iterator[Match]:

@@ -11,6 +11,7 @@ JSON.GET finds them without parsing.
 
 from __future__ import annotations
 
+import codecs
 import re
 import secrets
 from typing import Any, Final
@@ -31,6 +32,7 @@ STRING: Final = rb'"(?>(?:[^"\\]++|\\.)*)"'
 """The pattern of a string."""
 _has_exponent: Final = re.compile(rb"e\+[0-9]+(?:[,\]}]|$)").search
 _STRING_OR_EXPONENT: Final = re.compile(rb"(%b|e)\+?" % STRING)
+_UTF_16_MARKS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _ONE_KIND_OF_BRACKETS: Final = bytes.maketrans(b"{}", b"[]")
 _OTHER_BYTES: Final = bytes(set(range(256)) - set(b'"[]{}'))
 
@@ -49,11 +51,24 @@ def parse(text: bytes, depth: int = 0, position: int = 0) -> Any:
     except orjson.JSONDecodeError as error:
         if _is_deeper(text, MOST_DEPTH - depth):
             raise TOO_DEEP from None
-        before = text.decode("utf-8", "replace")[: error.pos]
-        raise invalid(error.msg, position + len(before.encode())) from None
+        raise _explained(text, error, position) from None
     if _is_deeper(text, MOST_DEPTH - depth):
         raise TOO_DEEP
     return value
+
+
+def _explained(text: bytes, error: orjson.JSONDecodeError, position: int) -> RedisError:
+    try:
+        decoded = text.decode()
+    except UnicodeDecodeError as wrong:
+        reason = "the text is UTF-16" if text.startswith(_UTF_16_MARKS) else "the text has another encoding"
+        return invalid(f"{reason}, but must be UTF-8", position + wrong.start)
+    reason, rest = error.msg, decoded[error.pos : error.pos + 20]
+    if rest.startswith(("NaN", "Infinity", "-Infinity")):
+        reason = "JSON has no NaN or Infinity"
+    elif reason.startswith(("unexpected character", "invalid literal")) and (rest[:1].isalpha() or rest[:1] == "'"):
+        reason += "; strings need double quotes"
+    return invalid(reason, position + len(decoded[: error.pos].encode()))
 
 
 def _is_deeper(text: bytes, levels: int) -> bool:

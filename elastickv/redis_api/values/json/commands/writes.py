@@ -36,6 +36,7 @@ _ONLY_ROOT: Final = RedisError(b"ERR new objects must be created at the root")
 _NOT_STATIC: Final = RedisError(
     b"ERR wrong static path: the path matches nothing, and only a path of single names and indexes can add a member"
 )
+_NO_PARENT: Final = b"ERR the parent of the path '%b' does not exist in the key '%b'; nothing was set"
 _NO_SUCH_INDEX: Final = RedisError(b"ERR index out of bounds")
 _NO_SUCH_TYPE: Final = RedisError(b"ERR the type of FPHA must be FP16, BF16, FP32 or FP64")
 
@@ -137,15 +138,13 @@ def json_mset(call: Call) -> Reply:
     if len(argv) % 3 != 1:
         raise wrong_arity("json.mset")
     documents: dict[bytes, Document] = {}
-    all_set = True
     for at in call.view.paced(range(1, len(argv), 3)):
         key, path, text = argv[at : at + 3]
         if key not in documents:
             documents[key] = to_edit(call, key)
         call.view.step(len(path))
-        all_set &= _set(call, documents[key], parse_path(path), text, True, True)
-    if not all_set:
-        return None
+        if not _set(call, documents[key], parse_path(path), text, True, True):
+            raise RedisError(_NO_PARENT % (path[:256], key[:128]))
     call.view.check_size(sum([document.finish(key) for key, document in call.view.paced(documents.items())]))
     for key, document in documents.items():
         document.save(key)
