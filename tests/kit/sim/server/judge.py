@@ -62,7 +62,7 @@ class Judge:
             order = in_order(filter(None, (choices.get(request, some[0]) for request, some in options.items())))
             objection = self._replay(order)
             if objection is None:
-                self._executed = [one.request for one in order]
+                self._executed = [one.request for one in order] + self._only_published(options)
                 return
             if first is None or objection.progress > first.progress:
                 first = objection
@@ -73,6 +73,11 @@ class Judge:
                 break
             untried.sort(key=lambda each: each[0])
         raise Violation(str(first))
+
+    def _only_published(self, options: dict[Request, list[Execution | None]]) -> list[Request]:
+        """Requests whose reply is lost, and which were executed but wrote nothing. They may have sent messages."""
+        lost = [request for request, some in options.items() if request.unknown and some == [None]]
+        return [request for request in lost if surviving(request, self._committed)]
 
     def _options(self, request: Request) -> list[Execution | None]:
         """Return the executions of which one has counted, the likeliest first. None stands for no effect."""
