@@ -2,7 +2,7 @@
 
 rates   JSON.SET and JSON.GET of 1 KB on three nodes, beside SET and GET, and beside Kvrocks with synced writes
 edits   the CPU time of three nodes for changing one member of 10 MB and of 1 KB, and the bytes in the log
-pauses  how long commands hold the event loop, with documents of 30 MB
+pauses  how long commands hold the event loops of three nodes, with documents of 30 MB
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from tests.bench.comparing.loads import CLIENTS, Endpoint, Load, redis_benchmark
 from tests.bench.comparing.measuring import Meter
 from tests.bench.comparing.servers import Server, Target, running_cluster
 from tests.bench.growth.redis_cases import Client
-from tests.bench.growth.servers import running_node
+from tests.bench.growth.servers import running_node, running_nodes
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.ports import free_port, fresh_network
 
@@ -167,21 +167,26 @@ def pauses():
         "object": (lambda: named(29 * MB)[0], "$.*.score"),
         "string": (lambda: orjson.dumps({"text": "a line\n" * (30 * MB // 8)}), "$.text"),
     }
-    with running_node() as node:
-        client = Client(node)
+    with running_nodes() as nodes:
+        client = Client(nodes[0])
         for key, (make, path) in documents.items():
             commands = [
                 *(["JSON.SET", key, "$", make()], ["JSON.GET", key], ["JSON.GET", key, path], ["DUMP", key]),
                 *(["JSON.NUMINCRBY", key, path, 1], ["COPY", key, "copy"], ["JSON.CLEAR", key], ["DEL", "copy"]),
             ]
             for command in commands:
-                node.settle()
-                before = node.cpu_seconds()
-                client.send(command)
-                spent = node.cpu_seconds() - before
-                pause = node.counters(settle=True)[1]
+                for node in nodes:
+                    node.settle()
+                before = nodes[0].cpu_seconds()
+                client.send(command, ["WAIT", 2, 0])
+                spent = nodes[0].cpu_seconds() - before
+                of_leader, *others = (1000 * node.counters(settle=True)[1] for node in nodes)
                 title = " ".join(word for word in command[:3] if isinstance(word, str))
-                print(f"{title:40} CPU {spent * 1000:7.1f} ms, longest pause {pause * 1000:5.1f} ms", flush=True)
+                print(
+                    f"{title:40} CPU {spent * 1000:7.1f} ms, longest pause {of_leader:5.1f} ms,"
+                    f" on a follower {max(others):5.1f} ms",
+                    flush=True,
+                )
 
 
 def main():

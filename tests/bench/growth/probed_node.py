@@ -59,13 +59,16 @@ class ProbedNode(app.Node):
         if not answering.cancelled():
             answering.result()
 
+    def _follows(self) -> bool:
+        return not self.store.serving and self.store.leader() is not None
+
     async def _answer(self) -> None:
         reader, writer = await asyncio.open_connection(sock=socket.socket(fileno=int(sys.argv[1])))
-        await eventually(lambda: self.store.accepts_writes, timeout=60)
+        await eventually(lambda: self.store.accepts_writes or self._follows(), timeout=60)
         pauses, flushing = Pauses(), self.group.flushing
         while question := await reader.readline():
             if question == b"settle\n":
-                while await self.store.execute(lambda _: self.databases.purge(1000)):
+                while self.store.serving and await self.store.execute(lambda _: self.databases.purge(1000)):
                     await turns(1)
                 await flushing.flush()
                 await flushing._thread.run(lambda: None)  # after a flush, this thread returns memory to the system

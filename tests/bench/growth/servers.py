@@ -15,7 +15,7 @@ from pathlib import Path
 import redis
 
 from tests.kit.clients.examples import TURN_ON_MODULES
-from tests.kit.clusters.local_cluster import REPOSITORY
+from tests.kit.clusters.local_cluster import REPOSITORY, STEADY
 from tests.kit.ports import fresh_network
 from tests.kit.references.redis_server import Server, running_redis_server
 
@@ -62,29 +62,51 @@ class Node(Target):
 
 
 @contextmanager
-def running_node(*flags: str) -> Iterator[Node]:
-    """A cluster of one node. It flushes only in `settle` and when its memtable is full, so that runs are alike."""
-    host = fresh_network() + "1"
+def _probed(host: str, node_id: str, *flags: str) -> Iterator[Node]:
+    """It flushes only in `settle` and when its memtable is full, so that runs are alike."""
     ours, theirs = socket.socketpair()
     with ours, tempfile.TemporaryDirectory() as directory:
         command = [
             *(sys.executable, "-m", "tests.bench.growth.probed_node", str(theirs.fileno())),
             *("--address", f"{host}:50051", "--redisAddress", f"{host}:6379", "--dynamoAddress", f"{host}:8000"),
-            *("--raftId", "n1", "--raftDataDir", f"{directory}/data", "--raftBootstrap", "--metricsAddress", ""),
+            *("--raftId", node_id, "--raftDataDir", f"{directory}/data", "--metricsAddress", ""),
             *("--storageFlushInterval", "1m", "--logLevel", "error", "--auditLogFile", f"{directory}/audit.log"),
             *("--watchdogTimeout", "0"),  # it needs the same signal as the probe
         ]
         with theirs:
             process = subprocess.Popen([*command, *flags], pass_fds=[theirs.fileno()], cwd=REPOSITORY)
         try:
-            node = Node(process.pid, host, ours)
-            node.settle()
-            with redis.Redis(host) as client:
-                client.execute_command(*TURN_ON_MODULES)
-            yield node
+            yield Node(process.pid, host, ours)
         finally:
             process.kill()
             process.wait()
+
+
+def _prepared(leader: Node) -> Node:
+    leader.settle()
+    with redis.Redis(leader.host) as client:
+        client.execute_command(*TURN_ON_MODULES)
+    return leader
+
+
+@contextmanager
+def running_node(*flags: str) -> Iterator[Node]:
+    """A cluster of one node."""
+    with _probed(fresh_network() + "1", "n1", "--raftBootstrap", *flags) as node:
+        yield _prepared(node)
+
+
+@contextmanager
+def running_nodes() -> Iterator[list[Node]]:
+    """A cluster of three nodes, of which the first has created it and leads."""
+    network = fresh_network()
+    members = ",".join(f"n{number}={network}{number}:50051" for number in (1, 2, 3))
+    with (
+        _probed(network + "2", "n2", *STEADY) as second,
+        _probed(network + "3", "n3", *STEADY) as third,
+        _probed(network + "1", "n1", "--raftBootstrap", "--raftBootstrapMembers", members, *STEADY) as first,
+    ):
+        yield [_prepared(first), second, third]
 
 
 @contextmanager
