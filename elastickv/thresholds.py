@@ -251,6 +251,8 @@ class Thresholds:
     """So many writes are sorted or encoded in one step."""
     step_bytes: int = _threshold(1 << 20, least=16)
     """So much of a batch is encoded in one step."""
+    taken_field_bytes: int = _threshold(1024, least=1)
+    """Of a larger entry, one field for each so many bytes is decoded without protobuf, which saves a copy."""
     buffer_step_keys: int = _threshold(1024, least=1)
     """So many keys move to the write buffer in one step."""
     commit_bytes: int = _threshold(4 << 20, least=64)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from itertools import islice
+from itertools import chain, islice
 from typing import Final
 
 from elastickv.kv.batch import Batch, Receipts
@@ -20,6 +20,7 @@ from elastickv.thresholds import THRESHOLDS
 
 _PUT_VALUE_TAG: Final = 0x2A
 """Field 5, with a length."""
+_WITH_LENGTH: Final = 2
 
 
 @dataclass(slots=True)
@@ -129,14 +130,46 @@ def _value_header(size: int) -> bytes:
     return bytes(header)
 
 
+def _take_values(data: bytes, values: list[bytes]) -> bytes:
+    """Move the values of a large entry to this list, and return its other fields. The library would copy each value
+    twice. It is faster for many small fields, so it gets what is left after a few, and whatever is invalid."""
+    others: list[bytes] = []
+    copied = at = 0
+    for _ in range(len(data) // THRESHOLDS.taken_field_bytes):
+        start, end = _field_at(data, at)
+        if not end:
+            break
+        if data[at] == _PUT_VALUE_TAG:
+            others.append(data[copied:at])
+            values.append(data[start:end])
+            copied = end
+        at = end
+    return b"".join([*others, data[copied:]]) if values else data
+
+
+def _field_at(data: bytes, at: int) -> tuple[int, int]:
+    """Return where the content of a field begins and ends; (0, 0) unless it has a tag of one byte and a length."""
+    size = 0
+    if at < len(data) and data[at] & 0x87 == _WITH_LENGTH:
+        for start in range(at + 1, min(at + 6, len(data))):
+            size |= (data[start] & 0x7F) << 7 * (start - at - 1)
+            if data[start] < 0x80:
+                return (start + 1, start + 1 + size) if start + size < len(data) else (0, 0)
+    return 0, 0
+
+
 def decode(data: bytes) -> Effects:
     """Decode the data of a log entry. Raises ValueError when the data is invalid."""
     message = _Effects()
+    first_values: list[bytes] = []
+    if len(data) > THRESHOLDS.step_bytes:
+        data = _take_values(data, first_values)
     try:
         message.ParseFromString(data)
     except Exception as error:  # the base class of protobuf's DecodeError depends on the implementation
         raise ValueError(f"not an effects record: {error}") from error
-    puts: Puts = dict(zip(message.put_keys, message.put_values, strict=True))
+    values = chain(first_values, message.put_values) if first_values else message.put_values
+    puts: Puts = dict(zip(message.put_keys, values, strict=True))
     for key in message.deletes:
         puts[key] = None
     ranges = [

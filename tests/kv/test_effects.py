@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import Effects, Encoding, decode, encode
 from elastickv.kv.layers import Layer, Puts
+from tests.kit.thresholds import thresholds
 
 KEYS = st.binary(min_size=1, max_size=8)
 
@@ -57,3 +58,21 @@ def test_an_empty_batch_is_not_the_no_op_and_changes_nothing() -> None:
 def test_invalid_data_is_refused() -> None:
     with pytest.raises(ValueError, match="not an effects record"):
         decode(b"\xff\xff\xff")
+
+
+@pytest.mark.parametrize("field_bytes", [1, 40, 1000])
+def test_a_large_entry_is_decoded_like_a_small_one_also_when_it_is_damaged(field_bytes):
+    def outcome(data):
+        try:
+            return decode(data)
+        except ValueError:
+            return "invalid"
+
+    layer = Layer()
+    layer.puts = {b"key%d" % size: b"v" * size for size in (0, 1, 127, 128, 300)} | {b"deleted": None}
+    entry = encode(layer, 7)
+    entries = [entry[:end] for end in range(len(entry) + 1)]
+    entries += [entry[:at] + b"\xff" + entry[at + 1 :] for at in range(len(entry))]
+    expected = list(map(outcome, entries))
+    with thresholds(step_bytes=16, taken_field_bytes=field_bytes):
+        assert list(map(outcome, entries)) == expected
