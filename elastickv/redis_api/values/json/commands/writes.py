@@ -122,7 +122,7 @@ def json_set(call: Call) -> Reply:
 @manual("""
     JSON.MSET <triplet: key path value>...
     Sets values in several documents, all or none.
-    since: 8.0.0, complexity: that of JSON.SET for each value
+    since: 8.0.0, complexity: O(N) for each value, as for JSON.SET
     example: JSON.MSET json $.number 2 new{i} $ 1
     large: JSON.MSET [k{j} $ {j}]
 """)
@@ -184,7 +184,7 @@ def json_merge(call: Call) -> Reply:
 
     JSON.FORGET key [path]
     Is another name of JSON.DEL.
-    since: 8.0.0, complexity: that of JSON.DEL
+    since: 8.0.0, complexity: O(N), as for JSON.DEL
     example: JSON.FORGET json $.object.m{i}
     large: JSON.FORGET json $.object.*
 """)
