@@ -167,7 +167,7 @@ class _Parser:
         assert found is not None, "all parts of the pattern are optional"
         if not (found[1] or found[2]):
             raise self.error("an index, a slice, a name in quotes, '*' or a filter")
-        start, stop, step = [None if found[group] is None else int(found[group]) for group in (1, 3, 4)]
+        start, stop, step = [int(digits) if digits else None for digits in found.group(1, 3, 4)]
         if step is not None and step < 1:
             raise self.error("a slice with a positive step")
         self.at = found.end()
