@@ -9,6 +9,12 @@ import ssl
 from collections.abc import Mapping
 from typing import Any
 
+LOGIN_OPTIONS = {
+    "login_host": {"type": "str", "default": "localhost"},
+    "login_port": {"type": "int", "default": 6379},
+    "login_user": {"type": "str", "default": "default"},
+    "login_password": {"type": "str", "no_log": True},
+}
 TLS_OPTIONS: dict[str, Any] = {
     "ca_certs": {"type": "path"},
     "client_cert_file": {"type": "path"},

@@ -6,6 +6,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
+    LOGIN_OPTIONS,
     TLS_OPTIONS,
     Redis,
     RedisError,
@@ -80,10 +81,7 @@ def main() -> None:
         argument_spec={
             "name": {"type": "str", "required": True},
             "value": {"type": "str", "required": True},
-            "login_host": {"type": "str", "default": "localhost"},
-            "login_port": {"type": "int", "default": 6379},
-            "login_user": {"type": "str", "default": "default"},
-            "login_password": {"type": "str", "no_log": True},
+            **LOGIN_OPTIONS,
             **TLS_OPTIONS,
         },
         supports_check_mode=True,

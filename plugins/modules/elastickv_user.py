@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
+    LOGIN_OPTIONS,
     TLS_OPTIONS,
     Redis,
     RedisError,
@@ -225,10 +226,7 @@ def main() -> None:
             "keys": {"type": "list", "elements": "str"},
             "channels": {"type": "list", "elements": "str"},
             "commands": {"type": "list", "elements": "str"},
-            "login_host": {"type": "str", "default": "localhost"},
-            "login_port": {"type": "int", "default": 6379},
-            "login_user": {"type": "str", "default": "default"},
-            "login_password": {"type": "str", "no_log": True},
+            **LOGIN_OPTIONS,
             **TLS_OPTIONS,
         },
         supports_check_mode=True,

@@ -78,6 +78,7 @@ class TurnedOff:
             for database in counts_in(info):
                 with server.asking("SCAN") as client:
                     found = None
+                    # Nothing has been written yet, and without this check the import fails at its first document.
                     with suppress(redis.ResponseError, TransferError):
                         found = next(filter(None, scan(client, database, "TYPE", type_name)), None)
                 self.check_keys((database, name, type) for name in found or ())

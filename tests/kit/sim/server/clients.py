@@ -247,7 +247,7 @@ class Client:
         while not await self.connection.send(request := Request(documents.TURN_ON)) or request.reply != OK:
             await asyncio.sleep(0.05)
             self.connection = Connection(self._cluster, await self._cluster.serving())
-        # A follower knows the commands only after it has applied the setting.
+        # A follower knows the commands only after it has applied the setting. No event reports that, so poll.
         for node in self._cluster.nodes.values():
             while node.running and not node.process.redis.state.routes.has_modules:  # noqa: ASYNC110
                 await asyncio.sleep(0.001)
