@@ -18,6 +18,7 @@ from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.commands import COMMANDS
 from tests.ansible.plugins import filters, module
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.ports import fresh_network
 
 USER = module("elastickv_user")
 PATTERNS = st.lists(st.sampled_from(["a", "b*", "*", "%r~a", "%W~a", "%RW~b*", "%R~*", "~c", "%W~*"]), max_size=5)
@@ -49,7 +50,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     directory = tmp_path_factory.mktemp("cluster")
     (directory / "keys").write_text("AKIA old-secret\n")
     flags = ["--redisRequirePass=admin-secret", "--dynamoCredentialsFile", str(directory / "keys")]
-    with LocalCluster(directory, base="127.78.9.1", extra_flags=flags, nodes=1) as cluster:
+    with LocalCluster(directory, base=fresh_network() + "1", extra_flags=flags, nodes=1) as cluster:
         cluster.wait_until_ready()
         yield cluster.nodes[0]
 
