@@ -72,8 +72,8 @@ class Thresholds:
     tracked_at_once: int = _threshold(1 << 16, least=3)
     """After a read with more words, the client is told to drop all keys, because remembering them would take long."""
     watched_singly: int = _threshold(1 << 14, least=1)
-    """A client that watches or waits for more keys has them in one `KeySet`. This is the only threshold that clients
-    can notice: such a client does not keep its place among those that wait for the same key."""
+    """A client that watches or waits for more keys has them in one `KeySet`. Clients can notice this: such a client
+    does not keep its place among those that wait for the same key."""
     few_key_patterns: int = _threshold(32, least=0)
     """Up to this many patterns of a user are compared with a key one by one."""
     budget_steps: int = _threshold(16, least=1)
@@ -176,6 +176,45 @@ class Thresholds:
     cleared_bytes: int = _threshold(2 << 20, least=1)
     """A step that removes deleted data ends when it has read so much, because each value is copied."""
 
+    # search
+
+    block_rows: int = _threshold(256, least=1)
+    block_row_bytes: int = _threshold(512 << 10, least=1)
+    """A block is closed, and then sealed, when it has so many rows or bytes."""
+    recent_rows: int = _threshold(32, least=1)
+    """A query inverts fewer than this many rows again after each write."""
+    unsealed_blocks: int = _threshold(24, least=1)
+    """While an index has more closed blocks, writes wait."""
+    unmerged_segments: int = _threshold(48, least=1)
+    """While so many segments were sealed since the running merge began, sealing waits."""
+    merged_segments: int = _threshold(8, least=2)
+    """So many segments are merged into one, and so many blocks are sealed together at most."""
+    segment_documents: int = _threshold(1 << 16, least=8)
+    """No merge makes a larger segment. The stored format allows no more than the default."""
+    segment_bytes: int = _threshold(64 << 20, least=16 << 10)
+    merged_page_bytes: int = _threshold(4 << 20, least=1024)
+    """The largest pages of the merged segments together. The postings of one term are merged without a pause."""
+    segment_chunk_bytes: int = _threshold(16_320, least=64)
+    """The size of a segment's records, which fill four pages of LMDB. Each segment stores its own."""
+    page_terms: int = _threshold(1024, least=1)
+    page_postings: int = _threshold(16_384, least=1)
+    """The size of a page of a dictionary."""
+    text_piece_bytes: int = _threshold(64 << 10, least=1)
+    """So much of a text is split into words without a pause."""
+    vector_piece_numbers: int = _threshold(128 << 10, least=1)
+    """So many numbers of vectors are converted to floats at a time."""
+    code_page_bytes: int = _threshold(2 << 20, least=1)
+    """The codes of vectors are cached in such pages."""
+    signed_vectors: int = _threshold(1024, least=1)
+    """A segment with so many vectors of an HNSW field has their signs."""
+    candidates_per_result: int = _threshold(20, least=1)
+    """An approximate KNN looks at so many documents more closely. Clients can notice this, as they can with any index
+    of type HNSW."""
+    filled_documents: int = _threshold(64, least=1)
+    """So many existing documents are added to a new index in one step."""
+    search_jobs: int = _threshold(4, least=1)
+    """How many searches have a snapshot at the same time. They do not count as `reading_jobs`."""
+
     # DynamoDB and gRPC
 
     large_item_bytes: int = _threshold(16 << 10, least=0)
@@ -228,6 +267,9 @@ class Thresholds:
     """The members in all reservoirs. Each needs about 100 bytes."""
     cached_pattern_bytes: int = _threshold(1024, least=0)
     """Longer patterns are not cached, so that the cache stays small."""
+    search_cache_bytes: int = _threshold(512 << 20, least=0)
+    """The decoded parts of all search indexes."""
+    cached_definitions: int = _threshold(1024, least=1)
     cached_tables: int = _threshold(4096, least=1)
     cached_item_keys: int = _threshold(8192, least=1)
     cached_expressions: int = _threshold(2048, least=2)

@@ -35,6 +35,10 @@ class Shares:
         return self.total // 16
 
     @property
+    def search(self) -> int:
+        return self.total // 8
+
+    @property
     def process(self) -> int:
         """The rest is for the kernel's buffers and the page cache, and for what one step of a request takes."""
         return self.total * 3 // 4

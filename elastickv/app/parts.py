@@ -117,6 +117,7 @@ class Parts:
         self.redis = RedisServer(
             redis, facts, self.store, self.control, self.relay, self.transport, self.databases, clock
         )
+        self.redis.state.search_cache.share_bytes = shares.search
         self.dynamo = DynamoServer(
             settings.dynamo,
             self.store,

@@ -1,5 +1,7 @@
 """What ends a request halfway. Handlers never catch these."""
 
+from collections.abc import Callable
+
 
 class TooLong(BaseException):
     """Interrupts a request that is executed at once and has changed nothing. It starts again as a job (`kv.jobs`)."""
@@ -7,3 +9,12 @@ class TooLong(BaseException):
 
 class Aborted(BaseException):
     """Unwinds a job. Like TooLong it is no Exception, so that it cannot become the error reply of a single command."""
+
+
+class NotReady(TooLong):
+    """The request needs something that the leader is still building. Its job begins when `is_ready` returns True, or
+    after a while."""
+
+    def __init__(self, is_ready: Callable[[], bool]) -> None:
+        super().__init__()
+        self.is_ready = is_ready

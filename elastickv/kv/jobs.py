@@ -39,6 +39,7 @@ from elastickv.thresholds import THRESHOLDS
 log = logging.getLogger(__name__)
 
 NO_MEMORY: Final = "the request needs more memory than the node has left for clients; nothing was done"
+_POLL_SECONDS: Final = 0.02
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -48,6 +49,8 @@ class Job:
         self.jobs = jobs
         self.writes = writes
         self.leading = leading
+        self.searches = False
+        """Searches have places of their own, so that they and other long reads do not wait for each other."""
         self.result: object = None
         """What `work` has returned or raised."""
         self.fault: KvError | None = None
@@ -69,6 +72,10 @@ class Job:
 
     @abstractmethod
     def work(self, view: View) -> object: ...
+
+    def local_snapshot(self, store: Store) -> SnapshotView:
+        """The snapshot of a job that is not `leading`."""
+        return store.committed(self.pause)[0]
 
     def enter(self) -> None:
         """A slice begins. The view has the job's writes."""
@@ -159,6 +166,7 @@ class Jobs:
         self.budget = store.budget
         self.running: deque[Job] = deque()
         self.waiting: deque[Job] = deque()
+        self.waiting_searches: deque[Job] = deque()
         self.snapshots = 0
         """How many were taken."""
         self._store = store
@@ -187,8 +195,19 @@ class Jobs:
         self._schedule()
 
     def add(self, job: Job) -> None:
-        self.waiting.append(job)
+        (self.waiting_searches if job.searches else self.waiting).append(job)
         self._schedule()
+
+    def add_when(self, job: Job, is_ready: Callable[[], bool], seconds: float) -> None:
+        """`add` as soon as `is_ready` returns True, but after `seconds` at the latest."""
+        if seconds <= 0 or job.fault is not None or not self._store.serving or is_ready():
+            self.add(job)
+        else:
+            asyncio.get_running_loop().call_later(_POLL_SECONDS, self.add_when, job, is_ready, seconds - _POLL_SECONDS)
+
+    @property
+    def idle(self) -> bool:
+        return not (self.running or self.waiting or self.waiting_searches)
 
     async def wait_for_turn(self) -> None:
         """Wait until the caller may write, which it must do before its next await."""
@@ -197,7 +216,7 @@ class Jobs:
             await self._turns[-1]
 
     def abort_all(self, fault: KvError) -> None:
-        for job in (*self.running, *self.waiting):
+        for job in (*self.running, *self.waiting, *self.waiting_searches):
             if job.leading:
                 job.abort(fault)
 
@@ -206,7 +225,7 @@ class Jobs:
             self.writer.abort(KvError(Fault.NO_QUORUM, "earlier writes failed; nothing was done"))
 
     def _schedule(self) -> None:
-        if not self._scheduled and (self.running or self.waiting):
+        if not self._scheduled and not self.idle:
             self._scheduled = True
             self.schedule(self._work)
 
@@ -214,7 +233,7 @@ class Jobs:
         """Let the jobs take turns, for one slice."""
         end = self.stopwatch_ns() + THRESHOLDS.slice_ns
         try:
-            while self.running or self.waiting:
+            while not self.idle:
                 self._continue(self._next())
                 if self._give_turns() or self.stopwatch_ns() >= end:
                     break
@@ -224,10 +243,14 @@ class Jobs:
 
     def _next(self) -> Job:
         # A snapshot waits for the writer, because a key that the writer renews may expire meanwhile.
-        may_begin = bool(self.waiting) and self.writer is None
-        if may_begin and (self.waiting[0].writes or len(self.running) < THRESHOLDS.reading_jobs):
-            self.view.now_ms = self._clock.wall_ms()
-            return self.waiting.popleft()
+        if self.writer is None and (self.waiting or self.waiting_searches):
+            searches = len([job for job in self.running if job.searches])
+            if self.waiting and (self.waiting[0].writes or len(self.running) - searches < THRESHOLDS.reading_jobs):
+                self.view.now_ms = self._clock.wall_ms()
+                return self.waiting.popleft()
+            if self.waiting_searches and searches < THRESHOLDS.search_jobs:
+                self.view.now_ms = self._clock.wall_ms()
+                return self.waiting_searches.popleft()
         return self.running.popleft()
 
     def _give_turns(self) -> bool:
@@ -308,7 +331,7 @@ class Jobs:
         store = self._store
         self.snapshots += 1
         try:
-            job.snapshot = store.snapshot(job.pause) if job.leading else store.committed(job.pause)[0]
+            job.snapshot = store.snapshot(job.pause) if job.leading else job.local_snapshot(store)
         except KvError as error:
             job.abort(error)
             return

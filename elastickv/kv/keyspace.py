@@ -3,7 +3,8 @@
 Each package decides what follows its prefix. All prefixes are listed here, so that no two packages use the same one.
 
     R <generation:4> <hash:8> <key>              a Redis key's record (see redis_api.values.database)
-    E <incarnation:8> <subkey>                   an element of a split collection (see redis_api.values.collections)
+    E <incarnation:8> <subkey>                   an element of a split collection (see redis_api.values.collections),
+                                                 or a record of a search index (see redis_api.search.rows.layout)
     X <deadline ms:8> <the R key>                deadlines of whole keys, for expiry, eviction and the tools; no value
     F <deadline ms:8> <the R key>                the first deadline of the fields of each hash; no value
     D <kind:1> …                                 DynamoDB's catalog, items, indexes and streams (dynamodb_api.tables)

@@ -105,6 +105,11 @@ class Store(Protocol):
         node needs the disk space of the old data."""
         ...
 
+    def follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
+        """Like `snapshot`, for a read that `read_locally` has confirmed at `now_ms`. Raises NotServing if this node
+        cannot answer it any more."""
+        ...
+
     def settle(self) -> Ticket | None:
         """Return what the replies of the commands since the last call must wait for. Call it after the commands, before
         the next await."""

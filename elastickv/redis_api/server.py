@@ -35,6 +35,7 @@ from elastickv.redis_api.execution.required_password import RequiredPassword
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
+from elastickv.redis_api.index_upkeep import IndexUpkeep
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
@@ -75,6 +76,7 @@ class RedisServer:
         self._password = RequiredPassword(self.state, network)
         relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)
+        self.index_upkeep = IndexUpkeep(self.state, self.on_overload)
         self.on_users: Callable[[], None] = lambda: None
         """Called after each change of users or their passwords."""
         self._was_leader = False
@@ -107,6 +109,7 @@ class RedisServer:
         self.state.memory.start(self.hub.loop)
         self._peers.start()
         self._background = self.hub.loop.create_task(self.housekeeping.run(), name="Redis housekeeping")
+        self.index_upkeep.start()
         self._password.announce()
 
     def obstacles(self) -> list[str]:
@@ -128,13 +131,14 @@ class RedisServer:
         loop = self.hub.loop
         deadline = loop.time() + grace
         await cancel(self._background)
+        await self.index_upkeep.stop()
         if self._listener is not None:
             self._listener.close()
         clients = self.hub.clients
         await close_between_commands(clients, deadline)
         jobs = self.state.jobs
         jobs.abort_all(KvError(Fault.SHUTTING_DOWN, "the node stops; nothing was done"))
-        await until(lambda: not (jobs.running or jobs.waiting), loop.time() + LINGER_SECONDS)
+        await until(lambda: jobs.idle, loop.time() + LINGER_SECONDS)
         nodes = [session for session in clients.values() if session.forwarded_from]
         for session in list(clients.values()):
             if session.older_follower is not None:
@@ -178,7 +182,7 @@ class RedisServer:
 
     def on_overload(self) -> None:
         """Make commands wait while too many bytes are not committed or not freed, and continue them afterwards."""
-        if self.state.view.overloaded or self.state.budget.crowded:
+        if self.state.view.overloaded or self.state.sealing_is_behind or self.state.budget.crowded:
             self.state.some_wait = True
         elif self.hub.waiting:
             self.hub.loop.call_soon(self.hub.wake)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeVar
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
@@ -81,6 +81,14 @@ class GroupStore:
             raise KvError(Fault.SHUTTING_DOWN)
         view = SnapshotView(self._view, self._replica.engine.snapshot(), pause, committed=True)
         return view, partial(self._group.reserve.needs_space, self._replica.engine.size_bytes())
+
+    def follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
+        if not self._may_read() or self._replica.condition is Condition.UNCERTAIN:
+            raise NotServing("this node cannot answer reads now")
+        view = self.committed(pause)[0]
+        view.writable = False
+        view.now_ms = max(now_ms, milliseconds(view.last_timestamp) - view.corrections.lead_ms)
+        return view
 
     def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:
         self._replica.machine.observe(key, observer)

@@ -31,6 +31,7 @@ CATEGORIES: Final = (
     "transaction",
     "scripting",
     "json",
+    "search",
 )
 """In the order in which Redis lists them."""
 
@@ -49,6 +50,7 @@ _BY_GROUP: Final = {
     "geo": "geo",
     "scripting": "scripting",
     "json": "json",
+    "search": "search",
 }
 
 

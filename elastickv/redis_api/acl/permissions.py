@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import IntEnum
@@ -61,6 +62,7 @@ def text_in_exec(denial: Denial) -> bytes:
 
 
 _USES_DATA: Final = Flag.READONLY | Flag.WRITE | Flag.SCRIPT | Flag.READS_DATA
+_ENDS_WITH_STAR: Final = re.compile(rb"(?:[^\\\[]|\\.|\[(?:[^\\\]]|\\.)*\])*\*", re.DOTALL).fullmatch
 _WRITING: Final = frozenset(("INSERT", "DELETE", "UPDATE"))
 NAME_DATABASES: Final = frozenset(("flushall", "sync", "psync", "select", "swapdb", "move", "copy"))
 """Commands that may use other databases than the selected one."""
@@ -177,6 +179,28 @@ def may_read_any_key(user: User, command: Command, argv: Sequence[bytes], databa
         and may_run(selector, command, argv)
         and not _refused_key(selector, keys_with_access(command, argv))
         for selector in user.selectors
+    )
+
+
+def refused_prefix(
+    user: User, command: Command, argv: Sequence[bytes], database: int, prefixes: Sequence[bytes], needed: int
+) -> Denial | None:
+    """Return why the user may not run the command on all keys with these prefixes, as a search index has them."""
+    refused = prefixes[0]
+    for selector in user.selectors:
+        if (selector.databases is None or database in selector.databases) and may_run(selector, command, argv):
+            others = [prefix for prefix in prefixes if not _covers_prefix(selector, prefix, needed)]
+            if not others:
+                return None
+            refused = others[0]
+    return Denial(user.name, Denied.KEY, refused + b"*", command.name)
+
+
+def _covers_prefix(selector: Selector, prefix: bytes, needed: int) -> bool:
+    """A pattern that matches the prefix, and ends with a star that is not escaped, matches each longer key."""
+    return selector.all_keys or any(
+        selector.keys[pattern] & needed == needed and _ENDS_WITH_STAR(pattern)
+        for pattern in selector.key_patterns.matching(prefix)
     )
 
 

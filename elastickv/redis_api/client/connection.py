@@ -99,7 +99,7 @@ class Connection(asyncio.Protocol):
         self.forwarder: Forwarder = RelayForwarder(hub, self, output, self._rules, self._general_loop)
         self.input = Input(hub, self, output, self.forwarder)
         self._hot_loop = HotLoop(hub, session, output, commits, announcements, self.input.adjust_reading)
-        self._reads = ClientReads(hub, self, self._hot_loop)
+        self._reads = ClientReads(hub, self, self._hot_loop, self._general_loop)
         self._fast_path = True
         """New commands may go to the hot loop at once, because nothing is waiting before them. Set by `advance`."""
         self._closed_by_peer = False

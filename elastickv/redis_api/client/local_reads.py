@@ -1,7 +1,8 @@
 """The reads of one client that a follower answers itself, after a question to the leader (`kv.local_reads`).
 
-It does so if all waiting commands only read given keys, unless the leader must know of them: the client caches keys or
-has turned on NO-TOUCH. Otherwise the leader gets all of them at once.
+It does so if all waiting commands only read given keys or an index, unless the leader must know of them: the client
+caches keys or has turned on NO-TOUCH. Otherwise the leader gets all of them at once. A long search becomes a job here,
+and other long reads are forwarded.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import logging
 from functools import partial
 
+from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.owner import Owner
@@ -19,12 +21,15 @@ log = logging.getLogger(__name__)
 
 
 class ClientReads:
-    def __init__(self, hub: Hub, owner: Owner, hot_loop: HotLoop) -> None:
+    def __init__(self, hub: Hub, owner: Owner, hot_loop: HotLoop, general_loop: GeneralLoop) -> None:
         self._hub = hub
         self._owner = owner
         self._session = owner.session
         self._backlog = owner.backlog
         self._hot_loop = hot_loop
+        self._general_loop = general_loop
+        self._job_for: Words | None = None
+        """The last search that became a job. If it returns to the backlog, the job has met something for the leader."""
         self.waiting = 0
         """How many commands at the head of the backlog wait for the leader's answer."""
         self._question = 0
@@ -35,6 +40,8 @@ class ClientReads:
     def begin(self) -> bool:
         """Let the whole backlog wait for a question to the leader. Return False if it must be forwarded instead."""
         hub = self._hub
+        self.must_forward |= self._backlog[0] is self._job_for
+        self._job_for = None
         if self.must_forward or not self._may_read() or not hub.follower_reads.allowed:
             return False
         for argv in self._backlog:
@@ -75,8 +82,26 @@ class ClientReads:
             denied = not done and any(map(self._is_denied, first_commands(backlog, 1)))
             for _ in range(done):
                 backlog.popleft()
+            if not (done or denied) and self._begin_job():
+                return
         self.must_forward = not (done or denied)
         if backlog:
             self._owner.wake()
         else:
             self._owner.outbox_changed()
+
+    def _begin_job(self) -> bool:
+        """Continue with the first command as a job, if it is a search that has taken too long for the hot loop."""
+        call = self._session.call
+        argv = call.too_long
+        if argv is None or not self._backlog or argv is not self._backlog[0]:
+            return False
+        route = self._hub.router.readable.get(argv[0])
+        if route is None or not route.searches:
+            return False
+        self._job_for, call.is_confirmed = argv, True
+        try:
+            self._general_loop.run(argv)
+        finally:
+            call.is_confirmed = False
+        return True

@@ -1,5 +1,5 @@
-"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes or unsent messages, memory
-that is not freed yet; and which commands still run."""
+"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes, unsealed rows or unsent
+messages, memory that is not freed yet; and which commands still run."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
     if state.budget.crowded:
         hub.wait(client)
         return False
-    overloaded = state.view.overloaded and state.store.serving
+    overloaded = (state.view.overloaded or state.sealing_is_behind) and state.store.serving
     congested = state.pubsub.congested()
     state.some_wait = state.databases.in_job or state.pause.active or overloaded or bool(congested)
     route = hub.router.get(argv)

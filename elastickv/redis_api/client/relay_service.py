@@ -20,6 +20,7 @@ from elastickv.redis_api.client.forwarding.relay import (
     NO_TOUCH,
     OVER_OUTPUT_LIMIT,
     TRACKING,
+    USES_GLIDE,
     WATCHING,
 )
 from elastickv.redis_api.client.forwarding.transactions import QUEUED_COMMAND, queued_replies
@@ -38,7 +39,7 @@ from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.requester import Requester
-from elastickv.redis_api.execution.session import Block, Later, Session, Unfinished
+from elastickv.redis_api.execution.session import GLIDE, Block, Later, Session, Unfinished
 from elastickv.relay.frames import ANSWER, INTERIM, dropped
 from elastickv.relay.server import Follower, Incoming
 from elastickv.thresholds import THRESHOLDS
@@ -176,6 +177,7 @@ class RemoteClient(Requester):
         session.call.protocol = int(fields[3])
         session.no_touch = bool(modes & NO_TOUCH)
         session.no_evict = bool(modes & NO_EVICT)
+        session.library_name = GLIDE if modes & USES_GLIDE else b""
         self._reply_limit = modes >> LIMIT_SHIFT
         session.origin = self.name if modes & TRACKING else b""
         session.name = fields[6]

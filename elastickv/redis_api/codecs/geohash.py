@@ -19,7 +19,7 @@ LATITUDE_LIMIT: Final = 85.05112878
 """The limit of the Mercator projection."""
 MAX_STEP: Final = 26
 
-_EARTH_RADIUS: Final = 6372797.560856
+EARTH_RADIUS: Final = 6372797.560856
 """In metres; the quadratic mean of WGS-84."""
 _RADIANS: Final = math.pi / 180.0
 _MERCATOR_MAX: Final = 20037726.37
@@ -171,11 +171,11 @@ def distance(one: Point, other: Point) -> float:
     square = along * along + math.cos(first) * math.cos(second) * across * across
     root = math.sqrt(square)
     # Because of rounding, the root may exceed 1 for opposite points; C returns NaN then.
-    return 2.0 * _EARTH_RADIUS * math.asin(root) if root <= 1.0 else math.nan
+    return 2.0 * EARTH_RADIUS * math.asin(root) if root <= 1.0 else math.nan
 
 
 def latitude_distance(one: Point, other: Point) -> float:
-    return _EARTH_RADIUS * abs(other.latitude * _RADIANS - one.latitude * _RADIANS)
+    return EARTH_RADIUS * abs(other.latitude * _RADIANS - one.latitude * _RADIANS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,9 +212,9 @@ class Area:
     def _bounds(self) -> Bounds:
         longitude, latitude = self.centre.longitude, self.centre.latitude
         width, height = (self.radius, self.radius) if self.radius is not None else (self.width / 2, self.height / 2)
-        up = height / _EARTH_RADIUS / _RADIANS
+        up = height / EARTH_RADIUS / _RADIANS
         edge = latitude - up if latitude < 0 else latitude + up
-        across = width / _EARTH_RADIUS / _cosine(edge * _RADIANS) / _RADIANS
+        across = width / EARTH_RADIUS / _cosine(edge * _RADIANS) / _RADIANS
         return longitude - across, longitude + across, latitude - up, latitude + up
 
 

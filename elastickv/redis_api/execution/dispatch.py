@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.interruptions import Aborted, TooLong
+from elastickv.kv.interruptions import Aborted, NotReady, TooLong
 from elastickv.kv.view import NO_ATTEMPT, SHARED, WRITING
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.arguments import string_to_integer
@@ -28,7 +28,7 @@ from elastickv.redis_api.codecs.errors import (
 from elastickv.redis_api.codecs.replies import QUEUED
 from elastickv.redis_api.codecs.resp import MOST_WORDS
 from elastickv.redis_api.execution.footprint import MOST_AT_ONCE, TOO_MANY, length_of
-from elastickv.redis_api.execution.jobs import run_job
+from elastickv.redis_api.execution.jobs import run_job, run_search
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.monitor import show
 from elastickv.redis_api.execution.policy import CLIENT, IN_MULTI, Policy
@@ -59,18 +59,28 @@ def attempt(call: Call, route: Route) -> object:
         size = length_of(argv)
         if size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // SHARED:
             raise TooLong
+        if route.edits_documents and call.databases.indexing.prefixes:
+            _check_indexed(call, route, size)
     outgoing = call.session.state.outgoing
     announced = len(outgoing)
     view.attempt, view.steps_left = route.attempt, THRESHOLDS.many_elements
     try:
         return route.handler(call)
-    except TooLong:
+    except TooLong as interruption:
         reached("a command is interrupted, and starts again as a job")
-        call.too_long = argv
+        call.too_long = None if isinstance(interruption, NotReady) else argv
         del outgoing[announced:]
         raise
     finally:
         view.attempt = NO_ATTEMPT
+        if route.attempt == WRITING:
+            call.databases.update_indexes()
+
+
+def _check_indexed(call: Call, route: Route, size: int) -> None:
+    """Raise TooLong if the rows of a write may be large. The first test spares the other keys nearly all the cost."""
+    if route.has_other_keys or call.argv[1].startswith(call.db.indexed_prefixes):
+        call.databases.indexing.before_write(call.db, route.command.keys_of(call.argv), size)
 
 
 def _in_job(route: Route, call: Call) -> object:
@@ -79,7 +89,12 @@ def _in_job(route: Route, call: Call) -> object:
     try:
         if route.flag_bits & _MANY_VALUES:
             view.check_size(length_of(call.argv))
-        reply = route.handler(call)
+        try:
+            reply = route.handler(call)
+        except (RedisError, KvError):  # its writes before the error may stay
+            call.databases.update_indexes()
+            raise
+        call.databases.update_indexes()
         if view.depth and view.forming.size_bytes > view.most_bytes:
             view.check_size()
     except Exception as error:
@@ -107,8 +122,12 @@ def _handle(call: Call, route: Route) -> object:
     if not route.job:
         try:
             return attempt(call, route)
+        except NotReady as waiting:
+            return run_search(call, lambda call: _in_job(route, call), waiting.is_ready)
         except TooLong:
             call.too_long = None
+    if route.searches:
+        return run_search(call, lambda call: _in_job(route, call), None)
     # No key may change between the reads of a blocking command and the registration of its `KeySet`.
     exclusive = route.attempt == WRITING or (route.blocking and len(call.argv) > THRESHOLDS.watched_singly)
     return run_job(call, lambda call: _in_job(route, call), exclusive)

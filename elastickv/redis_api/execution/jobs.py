@@ -22,7 +22,10 @@ from random import Random
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.jobs import Job
+from elastickv.kv.ports import Store
+from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
 from elastickv.redis_api.execution.session import Call, Unfinished
 from elastickv.redis_api.messages.pubsub import Event
@@ -49,6 +52,17 @@ def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> obje
     if isinstance(outcome, Exception):
         raise outcome
     return outcome
+
+
+def run_search(call: Call, handler: Callable[[Call], object], is_ready: Callable[[], bool] | None) -> Suspended:
+    """Like `run_job`. With `is_ready`, the job waits for that, but not until the request would time out."""
+    job = Searching(call, handler)
+    if is_ready is None:
+        job.jobs.add(job)
+    else:
+        reached("a search waits until its index is filled")
+        job.jobs.add_when(job, is_ready, call.state.facts.request_timeout / 2)
+    return Suspended(job)
 
 
 def in_pieces(call: Call, reply: object, earlier_bytes: int = 0) -> list[bytes]:
@@ -133,6 +147,18 @@ class Reading(RequestJob):
         call = self.call = Call(live.session, databases, view)
         call.db, call.protocol, call.argv = databases.numbered[live.db.number], live.protocol, self.argv
         return super().work(view)
+
+
+class Searching(Reading):
+    def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
+        super().__init__(call, handler, False)
+        self.searches = True
+        self.leading = not call.is_confirmed
+        self._now_ms = call.view.now_ms
+
+    def local_snapshot(self, store: Store) -> SnapshotView:
+        reached("a follower executes a search as a job")
+        return store.follower_snapshot(self.pause, self._now_ms)
 
 
 class Writing(RequestJob):

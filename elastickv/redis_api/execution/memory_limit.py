@@ -168,7 +168,7 @@ class MemoryLimit:
         ):
             return
         # Free a little more than necessary, so that not every write is followed by an eviction.
-        wanted = self.used() - self.maximum + self.maximum // _MARGIN
+        wanted = self.used() - self.maximum + self.maximum // _MARGIN - self._databases.indexing.reclaimable_bytes()
         if wanted <= 0:
             return
         until = stopwatch_ns() + min(MAX_STEP_NS, step_ns(self.tenacity) * max(1, self._writes))

@@ -11,7 +11,7 @@ from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unkno
 from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.table.absent import why_absent
 from elastickv.redis_api.table.modules import HOW_TO_TURN_ON
-from elastickv.redis_api.table.registry import COMMANDS, Command, Flag
+from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Command, Flag
 from elastickv.redis_api.table.stats import CommandStats
 
 _MAX_SPELLINGS: Final = 8192
@@ -31,9 +31,11 @@ class Route(CommandStats):
         "blocking",
         "command",
         "deny_oom",
+        "edits_documents",
         "executes_queue",
         "flag_bits",
         "handler",
+        "has_other_keys",
         "immediate",
         "internal",
         "irreversible",
@@ -46,6 +48,7 @@ class Route(CommandStats):
         "reads_keys",
         "replicates",
         "runs_script",
+        "searches",
         "shown_first",
         "skip_slow_log",
         "subroutes",
@@ -63,6 +66,11 @@ class Route(CommandStats):
         self.write = Flag.WRITE in flags
         self.readonly = Flag.READONLY in flags
         self.reads_keys = self.readonly and Flag.MAY_REPLICATE not in flags and bool(command.keys.first)
+        self.searches = Flag.SEARCH in flags
+        self.edits_documents = self.write and command.group in ("hash", "json", "generic")
+        """After it, a search index may have to read a whole document."""
+        self.has_other_keys = command.keys != ONE_KEY or command.name == "move"
+        """It may use other keys than its first argument in the selected database."""
         self.replicates = self.write or Flag.MAY_REPLICATE in flags
         """CLIENT PAUSE WRITE delays it."""
         self.deny_oom = Flag.DENYOOM in flags
@@ -142,7 +150,7 @@ class Routes:
         self.plain: dict[bytes, Route] = {}
         """Commands for the hot loop: they do not use the session, and reply at once."""
         self.readable: dict[bytes, Route] = {}
-        """Commands for the hot loop that only read the given keys, so a follower can answer them."""
+        """Commands for the hot loop that only read the given keys or an index, so a follower can answer them."""
         self._known: dict[bytes, Route] = {}
         """All commands by lower-case name."""
         self._spelled: dict[bytes, Route] = {}
@@ -190,7 +198,7 @@ class Routes:
             self._spelled[spelling] = route
             if route.plain and not (route.deny_oom and self.growth_refused):
                 self.plain[spelling] = route
-                if route.reads_keys:
+                if route.reads_keys or route.searches:
                     self.readable[spelling] = route
 
     def refuse_growth(self, refused: RedisError | None) -> None:

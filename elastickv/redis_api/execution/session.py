@@ -37,6 +37,7 @@ from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 
+GLIDE: Final = b"Glide"
 _FIRST_IDS: Final = range(10**12, 9 * 10**13)
 """Releases before 0.4.0 count from 1. With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints
 them. The chance that an ID names one of 10,000 clients of another process is 1 in 9 billion."""
@@ -45,7 +46,18 @@ them. The chance that an ID names one of 10,000 clients of another process is 1 
 class Call:
     """A command that is being executed. Each session reuses one object for all its commands, so do not keep it."""
 
-    __slots__ = ("argv", "databases", "db", "protocol", "resumed", "script_time_us", "session", "too_long", "view")
+    __slots__ = (
+        "argv",
+        "databases",
+        "db",
+        "is_confirmed",
+        "protocol",
+        "resumed",
+        "script_time_us",
+        "session",
+        "too_long",
+        "view",
+    )
 
     def __init__(self, session: Session, databases: Databases, view: View) -> None:
         self.argv: list[bytes] = []
@@ -61,6 +73,8 @@ class Call:
         """Set when a blocking command is run again: what it returned the last time."""
         self.too_long: list[bytes] | None = None
         """The command that was interrupted last, so that it is not attempted again."""
+        self.is_confirmed = False
+        """This node is a follower that may answer the command (`kv.local_reads`)."""
         self.script_time_us = 0
         """When the script that calls this command began, in microseconds since 1970; 0 outside scripts."""
 
@@ -457,6 +471,11 @@ class Session:
             and not self.in_subscribed_mode
         )
         self.plain = self.ordinary and self.tracking is None and not self.no_touch
+
+    @property
+    def uses_glide(self) -> bool:
+        """Valkey GLIDE needs the replies of searches as arrays, also in RESP3."""
+        return self.library_name.startswith(GLIDE)
 
     @property
     def in_subscribed_mode(self) -> bool:

@@ -24,6 +24,8 @@ from elastickv.redis_api.execution.versions import Versions, versions_of
 from elastickv.redis_api.messages.notifications import Notifier
 from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
+from elastickv.redis_api.search.cache import Cache
+from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.table.stats import CommandLogs, Rates, Statistics
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.shared import SharedSettings
@@ -181,6 +183,10 @@ class ServerState:
         self.pubsub.tracked_changed = lambda: self.notifier.track(self.pubsub.tracked)
         self.memory = MemoryLimit(store, databases, self.update_growth_refusal, evict_soon)
         self.shared = SharedSettings(store)
+        self.indexes = Indexes(databases)
+        self.search_cache = Cache()
+        self.sealing_is_behind = False
+        """Writes must wait, because an index has too many rows that are not sealed (`index_upkeep`)."""
         self.started_at = clock.monotonic()
         self.port = settings.address.port
         """The port of the listener; it differs from the settings when they say 0."""
@@ -257,7 +263,8 @@ class ServerState:
 
     def reload(self) -> None:
         """Read everything again that is cached from the view, because writes were dropped or the leader has changed."""
-        for read in (self.databases.load, self.shared.reload, self.users.reload, self.memory.begin, self.scripts.reset):
+        of_data = (self.databases.load, self.indexes.reload)
+        for read in (*of_data, self.shared.reload, self.users.reload, self.memory.begin, self.scripts.reset):
             # Nothing is served from a damaged state, but no change of the users may stay that was not committed.
             with suppress(NotServing):
                 read()

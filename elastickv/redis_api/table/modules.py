@@ -10,12 +10,13 @@ from typing import Final
 
 SETTING: Final = "json-and-search"
 HOW_TO_TURN_ON: Final = (
-    b"JSON is turned off; turn it on for the whole cluster with CONFIG SET json-and-search yes, "
+    b"JSON and search are turned off; turn them on for the whole cluster with CONFIG SET json-and-search yes, "
     b"or with elastickv_json_and_search in the inventory"
 )
 
 JSON: Final = "ReJSON"
-VERSIONS: Final = {JSON: 20803}
+SEARCH: Final = "search"
+VERSIONS: Final = {JSON: 20803, SEARCH: 21005}
 """Those of Redis Stack 7.4, because that is the version of Redis that the server reports."""
 
 

@@ -71,6 +71,8 @@ class Flag(BitFlag):
     """Ours: acts through `ServerState.when_kept`, so that no other request comes between it and its transaction."""
     HAND_OVER = auto()
     """Ours: a push whose element may go straight to a blocked pop with this flag (`Blocking.hand_over`)."""
+    SEARCH = auto()
+    """Ours: reads a search index instead of given keys. A follower answers it, even if it becomes a job."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -53,11 +53,13 @@ from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing, due_entrie
 from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, copy_elements, folded, incarnation_of
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
+from elastickv.redis_api.values.indexing import Indexing
 from elastickv.redis_api.values.records import (
     CHUNKED,
     EDITED,
     FIELD_DEADLINES,
     HAS_DEADLINE,
+    HASH_END,
     PLAIN,
     PREFIX_LENGTH,
     Data,
@@ -129,6 +131,7 @@ class Database:
         "databases",
         "expiring",
         "generation",
+        "indexed_prefixes",
         "number",
         "prefix",
         "seed",
@@ -151,6 +154,8 @@ class Database:
         self.with_field_deadlines = 0
         """Number of hashes whose fields have deadlines."""
         self.generation = number
+        self.indexed_prefixes: tuple[bytes, ...] = ()
+        """The keys that search indexes cover begin with one of these. Only the leader knows them."""
         self._asked_for: bytes | None = None
         """The key of the last `collection`. The same key is often looked up many times in a row."""
         self._found_at = b""
@@ -160,6 +165,7 @@ class Database:
         """Make this number refer to another generation, and read the key counts of that."""
         self.generation = generation
         self.prefix = redis_prefix(generation)
+        self.indexed_prefixes = self.databases.indexing.prefixes.get(generation, ())
         self.seed = self.view.hash_seed
         self._asked_for = None
         self.size, self.expiring, self.with_field_deadlines = read_sizes(self.view.get(SIZE_PREFIX + u32(generation)))
@@ -502,6 +508,7 @@ class Database:
             return 0
         self._release(raw)
         self._remove(physical, raw)
+        self.databases.update_indexes()
         self.notify(events.EVICTED, b"evicted", key_of(physical, raw))
         chunks = self._chunks_in(raw)
         freed = len(physical) + len(raw) + (0 if chunks is None else chunks.stored)
@@ -588,8 +595,8 @@ class Database:
         databases = self.databases
         if databases.watched or databases.key_sets:
             databases.touch(self.watch_name(physical))
-        if databases.on_change is not None:
-            databases.on_change(self, physical)
+        if self.indexed_prefixes and physical.startswith(self.indexed_prefixes, HASH_END):
+            databases.unindexed[physical] = self
 
     def touch_all(self) -> None:
         """All keys changed: call back the clients that watch an existing key of this database."""
@@ -648,8 +655,9 @@ class Databases:
         self.eviction = Eviction(view, rng, self.numbered, self.clearing)
         self.listener: Listener | None = None
         """Called for every keyspace event. None when notifications are off, and then events cost nothing."""
-        self.on_change: Callable[[Database, bytes], None] | None = None
-        """Called with the physical key of each key that changes. The command may not have finished the change yet."""
+        self.indexing = Indexing()
+        self.unindexed: dict[bytes, Database] = {}
+        """The physical keys that search indexes cover, and that the present command has changed."""
 
     def new_incarnation(self) -> bytes:
         """A new ID for the elements of a split collection, which no leader has used before.
@@ -658,6 +666,11 @@ class Databases:
         elements, so the IDs that it took may be issued again.
         """
         return u64(self.view.timestamp())
+
+    def update_indexes(self) -> None:
+        """Call this after each command, and after other changes of keys."""
+        if self.unindexed:
+            self.indexing.update()
 
     def load(self) -> None:
         """Read the catalog and the sizes from the view: this node became leader, or writes were dropped."""
@@ -746,7 +759,7 @@ class Databases:
         by_prefix = {database.prefix: database for database in self.numbered}
         size_bytes = 0
         for removed, index_key in enumerate(due):
-            if size_bytes >= THRESHOLDS.cleared_bytes:
+            if size_bytes >= THRESHOLDS.cleared_bytes or (removed and view.batch_is_large):
                 clearing.due_from = index_key
                 return removed
             physical = index_key[INDEXED_AT:]
@@ -763,6 +776,7 @@ class Databases:
                 database.count(-1, -1)
                 database.with_field_deadlines += growth
                 database.changed(physical)
+                self.update_indexes()
                 if self.listener is not None:
                     database.notify(events.EXPIRED, b"expired", key_of(physical, raw))
             else:
@@ -780,10 +794,12 @@ class Databases:
         return 0 if self.in_job else self.clearing.purge(limit)
 
     def flush(self, numbers: Iterable[int]) -> None:
-        """Empty these databases. The old generations are purged in the background."""
+        """Empty these databases, and drop their search indexes. The old generations are purged in the background."""
         changed = False
         for number in numbers:
             database = self.numbered[number]
+            if database.indexed_prefixes:
+                self.indexing.drop_generation(database.generation)
             if not database.sizes()[0]:
                 continue
             changed = True

@@ -41,13 +41,14 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
     by_prefix = {database.prefix: database for database in databases.numbered}
     removed = 0
     for index_key in due:
-        if removed >= most_fields:
+        if removed >= most_fields or (removed and view.batch_is_large):
             clearing.fields_due_from = min(clearing.fields_due_from, index_key)
             break
         physical = index_key[_INDEX_PREFIX:]
         # Without a database, the entry is left to the purge, or to a leader with a larger --redisDatabases.
         database = by_prefix.get(physical[:PREFIX_LENGTH])
         removed += 1 if database is None else _expire(database, physical, most_fields - removed)
+        databases.update_indexes()
     return removed
 
 

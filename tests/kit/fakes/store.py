@@ -112,6 +112,11 @@ class FakeStore:
     def committed(self, look: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
         return self.snapshot(look), lambda: self.needs_space
 
+    def follower_snapshot(self, look: Callable[[], None], now_ms: int) -> SnapshotView:
+        view = self.snapshot(look)
+        view.writable, view.now_ms = False, now_ms
+        return view
+
     def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:
         self._observers[key] = observer
         observer(self.engine.data.get(key))

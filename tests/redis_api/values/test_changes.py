@@ -4,6 +4,8 @@ import pytest
 
 from elastickv.kv.keyspace import REDIS, prefix_end
 from elastickv.redis_api.table.registry import Flag
+from elastickv.redis_api.values.database import FIRST_FREE_GENERATION
+from elastickv.redis_api.values.indexing import Indexing
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import parse
 from elastickv.thresholds import THRESHOLDS
@@ -34,11 +36,14 @@ def test_the_examples_of_all_writes_report_the_keys_that_they_change(monkeypatch
     client = DirectClient.alone()
     client.run(*TURN_ON_MODULES)
     databases = client.databases
-    reported = set()
-    databases.on_change = lambda _, physical: reported.add(physical)
+    reported = databases.unindexed
+    databases.indexing = Indexing()  # it leaves the reported keys where they are
+    databases.indexing.prefixes = dict.fromkeys(range(FIRST_FREE_GENERATION + 100), (b"",))
+    databases.load()
     changes = 0
     for example in examples("example", "large"):
-        if Flag.WRITE not in example.command.flags or Flag.BLOCKING in example.command.flags:
+        command = example.command
+        if Flag.WRITE not in command.flags or Flag.BLOCKING in command.flags or command.group == "search":
             continue
         for words in on_own_keys(example, ""):
             before = contents(databases.numbered[0])
@@ -46,6 +51,6 @@ def test_the_examples_of_all_writes_report_the_keys_that_they_change(monkeypatch
             client.reply([word.encode() for word in words])
             after = contents(databases.numbered[0])
             changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
-            assert changed <= reported or words[0] in OF_CONSUMER_GROUPS, words
+            assert changed <= reported.keys() or words[0] in OF_CONSUMER_GROUPS, words
             changes += len(changed)
     assert changes > 500

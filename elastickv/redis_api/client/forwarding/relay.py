@@ -48,6 +48,8 @@ WATCHING: Final = 1
 NO_TOUCH: Final = 2
 TRACKING: Final = 4
 NO_EVICT: Final = 8
+USES_GLIDE: Final = 16
+"""Only while search is turned on, which needs format 4."""
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 
@@ -111,6 +113,8 @@ class RelayForwarder(Forwarder):
         if (session.no_evict or state.limits.output_limited) and state.view.format_version >= Since.FORWARDED_LIMITS:
             limit = 0 if self.drop_replies else min(self.owner.reply_limit, INT_MAX << 16)
             modes += session.no_evict * NO_EVICT + (limit << LIMIT_SHIFT)
+        if session.library_name and self.hub.router.has_modules and session.uses_glide:
+            modes += USES_GLIDE
         if session.tracking is not None:
             modes += TRACKING
             self._caching = session.tracking.caching

@@ -1,0 +1,138 @@
+"""FT.INFO, FT._LIST and FT.CONFIG."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from elastickv.redis_api.codecs import glob
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.replies import Members
+from elastickv.redis_api.commands.search.access import command, find_index, reading
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.search.query.options import MOST_RESULTS
+from elastickv.redis_api.search.rows.catalog import read_catalog
+from elastickv.redis_api.search.rows.filling import filled_share
+from elastickv.redis_api.search.rows.layout import read_head, read_manifest
+from elastickv.redis_api.search.rows.writing import last_failure
+from elastickv.redis_api.search.schema.arguments import Arguments, not_supported
+from elastickv.redis_api.search.schema.definition import HNSW, STOP_WORDS, TAG, TEXT, VECTOR, Definition, Field
+from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.registry import Flag, Reply
+
+_FLAGS: Final = (
+    b"CASESENSITIVE",
+    b"SORTABLE",
+    b"UNF",
+    b"NOSTEM",
+    b"NOINDEX",
+    b"WITHSUFFIXTRIE",
+    b"INDEXEMPTY",
+    b"INDEXMISSING",
+)
+"""In the order of Redis."""
+_SETTINGS: Final = {
+    b"MAXSEARCHRESULTS": b"%d" % MOST_RESULTS,
+    b"MAXAGGREGATERESULTS": b"unlimited",
+    b"DEFAULT_DIALECT": b"1",
+    b"TIMEOUT": b"0",
+    b"ON_TIMEOUT": b"fail",
+    b"MINPREFIX": b"1",
+    b"MAXEXPANSIONS": b"unlimited",
+    b"MAXPREFIXEXPANSIONS": b"unlimited",
+}
+
+
+@manual("""
+    FT._LIST
+    Returns the names of the search indexes in the selected database.
+    since: 8.0.0, complexity: O(N) for N indexes
+    example: FT._LIST
+""")
+@reading("ft._list", arity=1)
+def ft_list(call: Call) -> Reply:
+    return Members([one.name for one in read_catalog(call.view).of_generation(call.db.generation)])
+
+
+@manual("""
+    FT.INFO index:string
+    Returns the definition of a search index, its size, and how far it is filled.
+    since: 8.0.0, complexity: O(N) for N fields and segments
+    example: FT.INFO index
+""")
+@reading("ft.info", arity=2)
+def ft_info(call: Call) -> Reply:
+    index = find_index(call, call.argv[1])
+    definition, head = index.definition, read_head(call.view, index.prefix)
+    manifest = read_manifest(call.view, index.prefix)
+    reason, key = last_failure(call.view, index) or (b"N/A", b"N/A")
+    unsealed_bytes = head.open_bytes + sum([size for _, size in manifest.blocks])
+    size_bytes = unsealed_bytes + sum([entry.size_bytes for entry in manifest.segments])
+    info: dict[bytes, object] = {
+        b"index_name": index.listing.name,
+        b"index_options": sorted(definition.options - {b"SKIPINITIALSCAN"}),
+        b"index_definition": _shown_definition(definition),
+        b"attributes": [_shown_field(field, call.protocol) for field in definition.fields],
+        b"num_docs": head.documents,
+        b"max_doc_id": head.next_number - 1,
+        b"total_index_memory_sz_mb": size_bytes / (1 << 20),
+        b"hash_indexing_failures": head.failures,
+        b"indexing": int(manifest.fill_from is not None),
+        b"percent_indexed": filled_share(manifest),
+        b"aliases": list(index.listing.aliases),
+        b"segments": len(manifest.segments),
+        b"unsealed_rows": head.next_number - manifest.first_unsealed,
+        b"Index Errors": {
+            b"indexing failures": head.failures,
+            b"last indexing error": reason,
+            b"last indexing error key": key,
+        },
+    }
+    if definition.stop_words != STOP_WORDS:
+        info[b"stopwords_list"] = sorted(definition.stop_words)
+    return info
+
+
+def _shown_definition(definition: Definition) -> dict[bytes, object]:
+    shown: dict[bytes, object] = {
+        b"key_type": b"JSON" if definition.on_json else b"HASH",
+        b"prefixes": list(definition.prefixes),
+    }
+    if definition.language != b"english":
+        shown[b"default_language"] = definition.language
+    return shown | {b"default_score": definition.score}
+
+
+def _shown_field(field: Field, protocol: int) -> object:
+    shown: dict[bytes, object] = {b"identifier": field.identifier, b"attribute": field.name, b"type": field.type}
+    if field.type == TEXT:
+        shown[b"WEIGHT"] = field.weight
+    elif field.type == TAG:
+        shown[b"SEPARATOR"] = field.separator
+    elif field.type == VECTOR:
+        shown |= {b"algorithm": field.algorithm, b"data_type": field.number_type}
+        shown |= {b"dim": field.dimensions, b"distance_metric": field.metric}
+        if field.algorithm == HNSW:
+            shown[b"M"] = field.tuning.get(b"M", 16)
+            shown[b"ef_construction"] = field.tuning.get(b"EF_CONSTRUCTION", 200)
+            if b"EF_RUNTIME" in field.tuning:
+                shown[b"ef_runtime"] = field.tuning[b"EF_RUNTIME"]
+    flags = [flag for flag in _FLAGS if flag in field.flags]
+    return shown | {b"flags": flags} if protocol == 3 else [one for pair in shown.items() for one in pair] + flags
+
+
+@manual("""
+    FT.CONFIG <GET> option
+    Returns the settings of search, which are fixed.
+    since: 8.0.0, complexity: O(1)
+    example: FT.CONFIG GET MAXSEARCHRESULTS
+""")
+@command("ft.config", arity=-3, flags=Flag.LOCAL)
+def ft_config(call: Call) -> Reply:
+    arguments = Arguments(call.argv, 1)
+    if arguments.peek() == b"SET":
+        raise not_supported(b"FT.CONFIG SET", b"give DIALECT and TIMEOUT with each query")
+    if not arguments.accept(b"GET") or len(call.argv) != 3:
+        raise RedisError(b"ERR FT.CONFIG needs GET and the name of one option, or *")
+    matches = glob.matcher(arguments.keyword())
+    found = {name: value for name, value in _SETTINGS.items() if matches(name)}
+    return found if call.protocol == 3 else list(found.items())

@@ -1,0 +1,129 @@
+"""A parsed query. Its fields are resolved, its parameters are filled in, and its stop words are left out."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from elastickv.redis_api.search.schema.definition import Field
+
+
+class Node:
+    """Nodes are compared by their identity."""
+
+    weight = 1.0
+    """The factor for its score."""
+
+
+class Form(Enum):
+    """How a `Pattern` selects the words or tags of an index."""
+
+    EXACT = auto()
+    STEM = auto()
+    PREFIX = auto()
+    SUFFIX = auto()
+    INFIX = auto()
+    WILDCARD = auto()
+    FUZZY = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Pattern:
+    form: Form
+    text: bytes
+    distance: int = 0
+    """The Levenshtein distance of a fuzzy term."""
+
+
+@dataclass(eq=False)
+class Word(Node):
+    fields: list[Field]
+    pattern: Pattern
+
+
+@dataclass(eq=False)
+class Tags(Node):
+    field: Field
+    patterns: list[Pattern]
+
+
+@dataclass(eq=False)
+class Range(Node):
+    """Both ends are included. An excluded end is replaced by the next float."""
+
+    field: Field
+    low: float
+    high: float
+
+
+@dataclass(eq=False)
+class Circle(Node):
+    field: Field
+    longitude: float
+    latitude: float
+    meters: float
+
+
+@dataclass(eq=False)
+class Missing(Node):
+    field: Field
+
+
+@dataclass(eq=False)
+class Keys(Node):
+    """INKEYS."""
+
+    keys: list[bytes]
+
+
+@dataclass(eq=False)
+class Near(Node):
+    """KNN and VECTOR_RANGE."""
+
+    field: Field
+    vector: bytes
+    name: bytes = b""
+    """The name of the distance in replies; empty if it is not returned."""
+    radius: float = 0.0
+    count: int = 0
+    effort: int = 0
+    """EF_RUNTIME."""
+
+
+@dataclass(eq=False)
+class And(Node):
+    """Without children, it matches all documents."""
+
+    children: list[Node] = field(default_factory=list)
+    slop: int | None = None
+    """How many other words may stand between the first and the last word of the children, in all."""
+    in_order: bool = False
+
+
+@dataclass(eq=False)
+class Or(Node):
+    """Without children, it matches no document."""
+
+    children: list[Node] = field(default_factory=list)
+
+
+@dataclass(eq=False)
+class Not(Node):
+    child: Node
+
+
+@dataclass(eq=False)
+class Optional(Node):
+    """Matches all documents, and adds to the score of those that match its child."""
+
+    child: Node
+
+
+@dataclass(slots=True)
+class Query:
+    root: Node
+    nearest: Near | None
+    """KNN among the matches of the root."""
+    distances: dict[bytes, Near]
+    """The distances that the query returns, by their names."""
+    has_words: bool

@@ -1,0 +1,257 @@
+"""Parses a query such as `@title:(red shoes) -@state:{sold} @price:[10 50]`.
+
+The dialects differ in how far operators reach:
+
+    query            dialect 1            dialect 2
+    a b | "c" d      (a b | "c") d        (a b) | ("c" d)
+    -a b             -(a b)               (-a) b
+    @title:a b       @title:(a b)         (@title:a) b
+
+A part that consists of stop words is None, and its parent leaves it out.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from itertools import islice
+from typing import Final
+
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.query import conditions
+from elastickv.redis_api.search.query.nodes import And, Form, Keys, Missing, Near, Node, Not, Optional, Or, Query, Word
+from elastickv.redis_api.search.query.options import QueryOptions
+from elastickv.redis_api.search.query.scanner import MOST_TERMS, Scanner, form_with_stars
+from elastickv.redis_api.search.query.words import WORD, pieces_of, unescaped, words_of
+from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
+from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.letters import lowered
+from elastickv.redis_api.search.schema.syntax import MOST_WEIGHT
+
+MOST_DEPTH: Final = 64
+
+_TERM: Final = re.compile(rb"(\*)?(\$)?(%b)(\*)?" % WORD)
+_PLAIN_WORD: Final = re.compile(rb"(?!ismissing\s*\(|w')%b(?!\*|\s*+=>)" % WORD)
+_FUZZY: Final = re.compile(rb"(%%{1,3})\s*(\$)?(%b)\s*\1" % WORD)
+_WILDCARD: Final = re.compile(rb"w'((?>(?:[^'\\]++|\\.)*))'", re.DOTALL)
+_PHRASE: Final = re.compile(rb""""((?>(?:[^"\\]++|\\.)*))"|(?<!\w)'((?>(?:[^'\\]++|\\.)*))'(?!\w)""", re.DOTALL)
+_MISSING: Final = re.compile(rb"ismissing\s*\(\s*@(%b)\s*\)" % WORD, re.IGNORECASE)
+_AFTER_FIELD: Final = re.compile(rb"\s*(:|\|@?|==|!=|<=?|>=?)")
+_BEFORE_ATTRIBUTES: Final = re.compile(rb"\s*+=>\s*+\{")
+_ATTRIBUTE: Final = re.compile(rb"\s*+(?:\$(\w+)\s*:\s*([^;}\s]+)\s*+;?|\})")
+_ENDS_OF_SEQUENCE: Final = (b"", b")", b"|", b"=")
+
+
+def parse_query(text: bytes, definition: Definition, options: QueryOptions, work: Callable[[int], None]) -> Query:
+    """`work` counts the steps of parsing. Raises RedisError."""
+    return _Parser(Scanner(text, definition, options, work)).query()
+
+
+class _Parser:
+    def __init__(self, scanner: Scanner) -> None:
+        self._scanner = scanner
+        self._options = options = scanner.options
+        self._is_old = options.dialect == 1
+        self._stop_words = frozenset() if options.keeps_stop_words else scanner.definition.stop_words
+        self._default_fields = [
+            one for one in scanner.definition.text_fields if options.in_fields is None or one.name in options.in_fields
+        ]
+        self._fields = self._default_fields
+        """Where words are searched at the present position."""
+        self._depth = 0
+        self._vectors: list[Near] = []
+        self._has_words = False
+
+    def query(self) -> Query:
+        scanner, options = self._scanner, self._options
+        root = (self._expression() if scanner.peek() else None) or Or()
+        nearest = None
+        if scanner.accept(b"=>"):
+            if not scanner.accept(b"["):
+                raise scanner.error(b"expected [KNN after =>")
+            nearest = conditions.nearest(scanner)
+            self._vectors.append(nearest)
+            self._with_attributes(nearest)
+        if scanner.peek():
+            raise scanner.error(b"expected the end of the query")
+        filters = [conditions.in_brackets(scanner, name, words) for name, *words in options.ranges]
+        if options.in_keys is not None:
+            filters.append(Keys(options.in_keys))
+        return Query(And([root, *filters]) if filters else root, nearest, self._distances(), self._has_words)
+
+    def _distances(self) -> dict[bytes, Near]:
+        named: dict[bytes, Near] = {}
+        for near in self._vectors:
+            if near.name in named or near.name in self._scanner.definition.by_name:
+                raise RedisError(b"ERR the name %b of a distance is already in use" % shown(near.name))
+            if near.name:
+                named[near.name] = near
+        return named
+
+    # operators
+
+    def _joined(self, kind: type[And] | type[Or], parts: list[Node | None]) -> Node | None:
+        children = [part for part in parts if part is not None]
+        if len(children) < 2:
+            return children[0] if children else None
+        return Or(children) if kind is Or else And(children, self._options.slop, self._options.in_order)
+
+    def _expression(self) -> Node | None:
+        return self._sequence() if self._is_old else self._union(self._sequence)
+
+    def _union(self, read_part: Callable[[], Node | None]) -> Node | None:
+        parts = [read_part()]
+        while self._scanner.accept(b"|"):
+            parts.append(read_part())
+        return self._joined(Or, parts)
+
+    def _sequence(self) -> Node | None:
+        parts: list[Node | None] = []
+        while not parts or self._scanner.peek() not in _ENDS_OF_SEQUENCE:
+            parts.append(self._union(self._unary) if self._is_old else self._unary())
+        return self._joined(And, parts)
+
+    def _unary(self) -> Node | None:
+        self._depth += 1
+        if self._depth > MOST_DEPTH:
+            raise RedisError(b"ERR a query may be nested %d levels deep at most" % MOST_DEPTH)
+        sign = self._scanner.peek()
+        node: Node | None
+        if sign in (b"-", b"~"):
+            self._scanner.at += 1
+            child = self._unary()
+            node = None if child is None else Not(child) if sign == b"-" else Optional(child)
+        else:
+            node = self._with_attributes(self._primary(sign))
+        self._depth -= 1
+        return node
+
+    def _primary(self, sign: bytes) -> Node | None:
+        scanner = self._scanner
+        if sign == b"(":
+            scanner.at += 1
+            fields = self._fields
+            node = self._expression()
+            self._fields = fields
+            if not scanner.accept(b")"):
+                raise scanner.error(b"expected )")
+            return node
+        if sign == b"@":
+            scanner.at += 1
+            return self._with_field()
+        if found := scanner.match(_MISSING):
+            return self._missing(unescaped(found[1]))
+        if not (self._is_old and _PLAIN_WORD.match(scanner.text, scanner.at)):
+            return self._text()
+        words = []
+        while scanner.peek() and _PLAIN_WORD.match(scanner.text, scanner.at):
+            words.append(self._text())
+        return self._joined(And, words)
+
+    def _with_attributes(self, node: Node | None) -> Node | None:
+        """`=> { $weight: 2; $slop: 1 }`"""
+        scanner = self._scanner
+        if not scanner.match(_BEFORE_ATTRIBUTES):
+            return node
+        while (found := scanner.expect(_ATTRIBUTE, b"$name: value, or }"))[1]:
+            name, value = found[1].upper(), scanner.value(found[2])
+            if name == b"WEIGHT":
+                weight = real_number(value, b"$weight", 0, MOST_WEIGHT)
+                if node is not None:
+                    node.weight *= weight
+            elif name == b"SLOP":
+                slop = whole_number(value, b"$slop", -1)
+                if isinstance(node, And):
+                    node.slop = None if slop < 0 else slop
+            elif name == b"INORDER":
+                in_order = Arguments([value]).choice(b"$inorder", (b"TRUE", b"FALSE")) == b"TRUE"
+                if isinstance(node, And):
+                    node.in_order = in_order
+            elif isinstance(node, Near):
+                conditions.set_vector_option(node, name, unescaped(value))
+            else:
+                raise RedisError(b"ERR the attribute %b is not supported here" % shown(b"$" + found[1]))
+        return node
+
+    # fields
+
+    def _with_field(self) -> Node | None:
+        scanner = self._scanner
+        names = [scanner.name(b"the name of a field")]
+        while (sign := scanner.expect(_AFTER_FIELD, b": after the name of a field")[1]).startswith(b"|"):
+            scanner.count_term()
+            names.append(scanner.name(b"the name of a field"))
+        if sign == b":" and scanner.peek() not in (b"{", b"["):
+            return self._in_text_fields(names)
+        if len(names) > 1:
+            raise scanner.error(b"only TEXT fields can be joined with |")
+        if sign != b":":
+            return conditions.comparison(scanner, names[0], sign)
+        scanner.at += 1
+        if scanner.text[scanner.at - 1] == ord("{"):
+            return conditions.tags(scanner, names[0])
+        node = conditions.in_brackets(scanner, names[0], conditions.bracket_words(scanner))
+        if isinstance(node, Near):
+            self._vectors.append(node)
+        return node
+
+    def _in_text_fields(self, names: list[bytes]) -> Node | None:
+        outer = self._fields
+        found = [self._scanner.field(name, TEXT) for name in dict.fromkeys(names)]
+        in_fields = self._options.in_fields
+        self._fields = [one for one in found if one is not None and (in_fields is None or one.name in in_fields)]
+        node = self._unary()
+        if not self._is_old:
+            self._fields = outer
+        return node
+
+    def _missing(self, name: bytes) -> Node:
+        self._scanner.count_term()
+        field = self._scanner.definition.by_name.get(name)
+        if field is None:
+            raise self._scanner.unusable(name, TEXT, TAG, NUMERIC, GEO, VECTOR)
+        if b"INDEXMISSING" not in field.flags:
+            raise RedisError(b"ERR ismissing needs `INDEXMISSING` in the definition of the field %b" % shown(name))
+        return Missing(field)
+
+    # words
+
+    def _text(self) -> Node | None:
+        scanner = self._scanner
+        if found := scanner.match(_WILDCARD):
+            return self._word(Form.WILDCARD, lowered(found[1]))
+        if found := scanner.match(_TERM):
+            text = lowered(scanner.term_in(found[3]) if found[2] else unescaped(found[3]))
+            form = form_with_stars(bool(found[1]), bool(found[4]), Form.EXACT if self._options.verbatim else Form.STEM)
+            return None if text in self._stop_words and not (found[1] or found[4]) else self._word(form, text)
+        if found := scanner.match(_PHRASE):
+            return self._phrase(found[1] or found[2] or b"")
+        if found := scanner.match(_FUZZY):
+            text = lowered(scanner.term_in(found[3]) if found[2] else unescaped(found[3]))
+            return self._word(Form.FUZZY, text, len(found[1]))
+        if scanner.accept(b"*"):
+            scanner.count_term()
+            return And()
+        if scanner.accept(b"'"):  # an apostrophe
+            return None
+        raise scanner.error(b"expected a word, a phrase, ( or @field; escape punctuation with a backslash")
+
+    def _word(self, form: Form, text: bytes, distance: int = 0, fields: list[Field] | None = None) -> Word:
+        self._has_words = True
+        return Word(self._fields if fields is None else fields, self._scanner.pattern(form, text, distance))
+
+    def _phrase(self, text: bytes) -> Node | None:
+        if not text:
+            fields = [one for one in self._fields if b"INDEXEMPTY" in one.flags]
+            for field in () if fields else self._fields:
+                conditions.check_empty(field)
+            return self._word(Form.EXACT, b"", fields=fields)
+        words: list[Node | None] = []
+        for piece in pieces_of(text):
+            self._scanner.work(len(piece) >> 4)
+            kept = (word for word in words_of(piece) if word not in self._stop_words)
+            words += [self._word(Form.EXACT, word) for word in islice(kept, MOST_TERMS + 1)]
+        node = self._joined(And, words)
+        if isinstance(node, And):
+            node.slop, node.in_order = 0, True
+        return node

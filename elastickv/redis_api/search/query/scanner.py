@@ -1,0 +1,132 @@
+"""The position in the text of a query, its parameters, and the limits of its size."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Final
+
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.query.nodes import Form, Pattern
+from elastickv.redis_api.search.query.options import QueryOptions
+from elastickv.redis_api.search.query.words import WORD, unescaped
+from elastickv.redis_api.search.schema.arguments import shown
+from elastickv.redis_api.search.schema.definition import Definition, Field
+
+MOST_BYTES: Final = 1 << 20
+MOST_TERMS: Final = 16_384
+"""Words, tags and other conditions."""
+MOST_WALKS: Final = 64
+"""Terms that are compared with all words or tags of a field."""
+MOST_PATTERN_BYTES: Final = 256
+"""Of such a term."""
+_WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
+
+_IGNORED: Final = re.compile(rb"(?>(?:[\0- \x7f!#&+,./<>?^`]++|=(?!>)|\\(?![^\0]))*)")
+"""Spaces, and the punctuation that has no meaning between terms."""
+_NAME: Final = re.compile(WORD)
+
+
+class Scanner:
+    def __init__(self, text: bytes, definition: Definition, options: QueryOptions, work: Callable[[int], None]) -> None:
+        """`work` counts the steps of parsing."""
+        if len(text) > MOST_BYTES:
+            raise RedisError(b"ERR a query may have %d bytes at most" % MOST_BYTES)
+        self.text = text
+        self.at = 0
+        self.definition = definition
+        self.options = options
+        self.work = work
+        self._terms = self._walks = 0
+
+    def peek(self) -> bytes:
+        """Pass what is ignored, and return the next byte; empty at the end."""
+        self.match(_IGNORED)
+        return self.text[self.at : self.at + 1]
+
+    def match(self, pattern: re.Pattern[bytes]) -> re.Match[bytes] | None:
+        """Pass the pattern if it follows at once."""
+        self.work(1)
+        found = pattern.match(self.text, self.at)
+        if found is not None:
+            self.at = found.end()
+        return found
+
+    def expect(self, pattern: re.Pattern[bytes], what: bytes) -> re.Match[bytes]:
+        found = self.match(pattern)
+        if found is None:
+            raise self.error(b"expected " + what)
+        return found
+
+    def accept(self, sign: bytes) -> bool:
+        """Pass what is ignored, and the sign if it follows."""
+        self.peek()
+        found = self.text.startswith(sign, self.at)
+        self.at += found * len(sign)
+        return found
+
+    def error(self, reason: bytes) -> RedisError:
+        rest = self.text[self.at : self.at + 20].decode(errors="ignore").encode()
+        near = b"near %b" % shown(rest) if rest else b"at the end"
+        return RedisError(b"ERR Syntax error at offset %d %b: %b" % (self.at, near, reason))
+
+    def name(self, what: bytes) -> bytes:
+        return unescaped(self.expect(_NAME, what)[0])
+
+    def parameter(self, name: bytes) -> bytes:
+        value = self.options.parameters.get(name)
+        if value is None:
+            raise RedisError(b"ERR No such parameter %b; write \\$ for a dollar sign" % shown(name))
+        return value
+
+    def value(self, word: bytes) -> bytes:
+        """The word, or the value of the parameter that it names."""
+        return self.parameter(word[1:]) if word.startswith(b"$") else word
+
+    def term_in(self, name: bytes) -> bytes:
+        """The value of a parameter that stands for a word or a tag."""
+        value = self.parameter(name)
+        if len(value) > MOST_BYTES:
+            raise RedisError(b"ERR a word or tag in a query may have %d bytes at most" % MOST_BYTES)
+        self.work(len(value) >> 6)
+        return value
+
+    def field(self, name: bytes, *types: bytes) -> Field | None:
+        """The field, which must have one of the types. In dialect 1, any other name matches nothing."""
+        field = self.definition.by_name.get(name)
+        if field is not None and field.type in types and field.is_searchable:
+            return field
+        if self.options.dialect == 1:
+            return None
+        raise self.unusable(name, *types)
+
+    def unusable(self, name: bytes, *types: bytes) -> RedisError:
+        field = self.definition.by_name.get(name)
+        if field is None:
+            return RedisError(b"ERR Unknown field at offset %d near %b" % (self.at, shown(name)))
+        if field.type in types:
+            return RedisError(b"ERR the field %b has NOINDEX, so queries cannot use it" % shown(name))
+        wanted = b" or ".join(types)
+        return RedisError(b"ERR the field %b is %b, but the query uses it as %b" % (shown(name), field.type, wanted))
+
+    def count_term(self) -> None:
+        self._terms += 1
+        if self._terms > MOST_TERMS:
+            raise RedisError(b"ERR a query may have %d words, tags and other conditions at most" % MOST_TERMS)
+
+    def pattern(self, form: Form, text: bytes, distance: int = 0) -> Pattern:
+        self.count_term()
+        if form in _WALKING:
+            self._walks += 1
+            if self._walks > MOST_WALKS or len(text) > MOST_PATTERN_BYTES:
+                raise RedisError(
+                    b"ERR a query may have %d suffix, infix, wildcard and fuzzy terms of %d bytes each at most"
+                    % (MOST_WALKS, MOST_PATTERN_BYTES)
+                )
+        return Pattern(form, text, distance)
+
+
+def form_with_stars(before: bool, after: bool, otherwise: Form) -> Form:
+    if before:
+        return Form.INFIX if after else Form.SUFFIX
+    return Form.PREFIX if after else otherwise

@@ -1,0 +1,110 @@
+"""The indexes of all databases, in one record. An index belongs to a generation, so it follows SWAPDB."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+import orjson
+from xxhash import xxh3_64_intdigest
+
+from elastickv.kv.keyspace import META
+from elastickv.kv.view import View
+from elastickv.redis_api.search.rows.layout import DEFINITION, existing, prefix_of, read_manifest
+from elastickv.redis_api.search.schema.definition import Definition
+from elastickv.redis_api.search.schema.syntax import parse_definition
+from elastickv.thresholds import THRESHOLDS
+
+CATALOG_KEY: Final = META + b"redis-indexes"
+_DEFINITIONS: Final[dict[int, Definition]] = {}
+"""Parsed definitions by their digests."""
+
+
+class Listing(NamedTuple):
+    """What the catalog says about an index."""
+
+    generation: int
+    name: bytes
+    incarnation: int
+    digest: int
+    """Of the definition."""
+    aliases: tuple[bytes, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Index:
+    listing: Listing
+    prefix: bytes
+    """Of its records."""
+    definition: Definition
+
+
+class Catalog:
+    def __init__(self, listings: list[Listing]) -> None:
+        self.listings = listings
+        self._named = {(one.generation, name): one for one in listings for name in (one.name, *one.aliases)}
+
+    def find(self, generation: int, name: bytes) -> Listing | None:
+        """By its name or an alias."""
+        return self._named.get((generation, name))
+
+    def of_generation(self, generation: int) -> list[Listing]:
+        return [one for one in self.listings if one.generation == generation]
+
+
+def read_catalog(view: View) -> Catalog:
+    return _catalog_in(view.get_often(CATALOG_KEY) or b"[]")
+
+
+@lru_cache(8)
+def _catalog_in(record: bytes) -> Catalog:
+    return Catalog(
+        [
+            Listing(generation, name.encode("latin-1"), incarnation, digest, tuple(_as_bytes(aliases)))
+            for generation, name, incarnation, digest, aliases in orjson.loads(record)
+        ]
+    )
+
+
+def write_catalog(view: View, listings: list[Listing]) -> None:
+    rows = [
+        (one.generation, one.name.decode("latin-1"), one.incarnation, one.digest, _as_text(list(one.aliases)))
+        for one in listings
+    ]
+    if rows:
+        view.put(CATALOG_KEY, orjson.dumps(rows))
+    else:
+        view.delete(CATALOG_KEY)
+
+
+def write_definition(view: View, incarnation: int, definition: Definition) -> int:
+    """Return its digest."""
+    record = orjson.dumps(_as_text(definition.arguments))
+    view.put(prefix_of(incarnation) + DEFINITION, record)
+    return xxh3_64_intdigest(record)
+
+
+def open_index(view: View, listing: Listing) -> Index:
+    prefix = prefix_of(listing.incarnation)
+    definition = _DEFINITIONS.get(listing.digest)
+    if definition is None:
+        definition = parse_definition(_as_bytes(orjson.loads(existing(view, prefix + DEFINITION))))
+        if len(_DEFINITIONS) >= THRESHOLDS.cached_definitions:
+            del _DEFINITIONS[next(iter(_DEFINITIONS))]
+        _DEFINITIONS[listing.digest] = definition
+    return Index(listing, prefix, definition)
+
+
+def incarnations_of(view: View, listing: Listing) -> list[int]:
+    """All incarnations that have records of the index."""
+    manifest = read_manifest(view, prefix_of(listing.incarnation))
+    return [listing.incarnation, *manifest.building, *[entry.incarnation for entry in manifest.segments]]
+
+
+def _as_text(words: list[bytes]) -> list[str]:
+    return [word.decode("latin-1") for word in words]
+
+
+def _as_bytes(words: list[str]) -> list[bytes]:
+    return [word.encode("latin-1") for word in words]

@@ -1,0 +1,233 @@
+"""Reads a hash or a JSON document, for its row and for replies. This does not count as an access for eviction."""
+
+from __future__ import annotations
+
+import struct
+from typing import Any, Final
+
+from elastickv.redis_api.codecs.arguments import string_to_float
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT
+from elastickv.redis_api.search.schema.arguments import shown
+from elastickv.redis_api.search.schema.definition import (
+    BFLOAT16,
+    GEO,
+    NUMBER_FORMATS,
+    NUMERIC,
+    TAG,
+    VECTOR,
+    Definition,
+    Field,
+)
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.hash.hashes import ExpiringHash, opened
+from elastickv.redis_api.values.json.document import Document, inline_text
+from elastickv.redis_api.values.json.path_syntax import Query, parse_path
+from elastickv.redis_api.values.json.selection import first_value, select
+from elastickv.redis_api.values.json.stored import ARRAY, BOOLEAN, INTEGER, MISSING, NUMBER, STRING, type_of
+from elastickv.redis_api.values.records import NEVER, Record, RecordType, has_expired, parse, summary_of
+
+MOST_ROW_BYTES: Final = 4 << 20
+BETWEEN_TEXTS: Final = b"\xff"
+"""Joins the strings of a JSON field that has several. UTF-8 never has this byte."""
+_NUMBER: Final = struct.Struct("<d")
+_POINT: Final = struct.Struct("<dd")
+
+
+class Unfit(Exception):
+    """The document cannot be indexed."""
+
+    def __init__(self, reason: bytes) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+def too_large(most_bytes: int) -> Unfit:
+    return Unfit(b"the indexed values have more than %d bytes" % most_bytes)
+
+
+def _unfit(field: Field, reason: bytes) -> Unfit:
+    return Unfit(b"the %b field %b %b" % (field.type, shown(field.name), reason))
+
+
+class Content:
+    def __init__(self, db: Database, definition: Definition, record: Record) -> None:
+        self.db = db
+        self.definition = definition
+        self.record = record
+
+    def part(self, field: Field) -> bytes | None:
+        """The values of a field as a row has them: texts, or packed numbers. None if it has none. Raises Unfit."""
+        raise NotImplementedError
+
+    def deadlines(self) -> tuple[int, int]:
+        """When the document expires, and when the first of its indexed fields does; 0 for never."""
+        return self.record.deadline, 0
+
+    def value(self, name: bytes) -> bytes | None:
+        """What RETURN shows for a field of the index, a field of the hash or a JSON path."""
+        raise NotImplementedError
+
+    def everything(self) -> dict[bytes, bytes]:
+        """What a reply without RETURN shows. The caller must not change it."""
+        raise NotImplementedError
+
+
+def open_content(db: Database, definition: Definition, physical: bytes) -> Content | None:
+    """Return None if the key does not exist, has expired, or has another type than the index covers."""
+    raw = db.view.get(physical)
+    if raw is None:
+        return None
+    record = parse(physical, raw)
+    if record.type is not (RecordType.JSON if definition.on_json else RecordType.HASH):
+        return None
+    if has_expired(raw, db.view.now_ms):
+        db.view.confirm_expiry()
+        return None
+    return _OfJson(db, definition, record) if definition.on_json else _OfHash(db, definition, record)
+
+
+def _point(field: Field, text: bytes) -> bytes:
+    numbers = [string_to_float(one) for one in text[:256].replace(b",", b" ").split()]
+    if len(numbers) == 2:
+        longitude, latitude = numbers
+        if longitude is not None and latitude is not None and abs(longitude) <= 180 and abs(latitude) <= LATITUDE_LIMIT:
+            return _POINT.pack(longitude, latitude)
+    raise _unfit(field, b"needs a valid longitude,latitude, not %b" % shown(text))
+
+
+class _OfHash(Content):
+    def __init__(self, db: Database, definition: Definition, record: Record) -> None:
+        super().__init__(db, definition, record)
+        self._hash = opened(db, record)
+
+    def part(self, field: Field) -> bytes | None:
+        text = self._hash.get(field.identifier)
+        if text is None:
+            return None
+        if field.type == NUMERIC:
+            number = string_to_float(text.strip()) if len(text) < 1024 else None
+            if number is None:
+                raise _unfit(field, b"needs a number, not %b" % shown(text))
+            return _NUMBER.pack(number)
+        if field.type == VECTOR and len(text) != field.vector_bytes:
+            raise _unfit(field, b"needs %d bytes, not %d" % (field.vector_bytes, len(text)))
+        return _point(field, text) if field.type == GEO else text
+
+    def deadlines(self) -> tuple[int, int]:
+        found, expires = self._hash, self.record.deadline
+        if not isinstance(found, ExpiringHash):
+            return expires, 0
+        last = summary_of(self.record.raw)[2]
+        changes = min([found.deadline(field.identifier) or NEVER for field in self.definition.fields])
+        return min(expires or NEVER, last) % NEVER, changes % NEVER
+
+    def value(self, name: bytes) -> bytes | None:
+        field = self.definition.by_name.get(name)
+        return self._hash.get(name if field is None else field.identifier)
+
+    def everything(self) -> dict[bytes, bytes]:
+        return self._hash.all()
+
+
+class _OfJson(Content):
+    def __init__(self, db: Database, definition: Definition, record: Record) -> None:
+        super().__init__(db, definition, record)
+        self._document = Document(db, record)
+
+    def part(self, field: Field) -> bytes | None:
+        query = field.path
+        assert query is not None
+        if query.keys is None:
+            return self._joined(field, query)
+        value = self._document.root()
+        for key in query.keys:
+            if type(value) is not dict or type(key) is not str:
+                return self._joined(field, query)
+            value = value.get(key)
+        if value is None:
+            return None
+        value = self._document.values.open(value)
+        return self._joined(field, query) if type_of(value) == ARRAY else self._packed(field, value)
+
+    def _joined(self, field: Field, query: Query) -> bytes | None:
+        """The values of all matches, and the elements of those that are arrays."""
+        parts: list[bytes] = []
+        size = 0
+        try:
+            for _, match in select(self._document, query):
+                if type_of(match) != ARRAY or (field.type == VECTOR and not self._has_arrays(match)):
+                    if match is not None:
+                        parts.append(self._packed(field, match))
+                        size += len(parts[-1]) + 1
+                else:
+                    for _, value in self._document.values.children(match):
+                        if value is not None and size <= MOST_ROW_BYTES:
+                            parts.append(self._packed(field, value))
+                            size += len(parts[-1]) + 1
+                if size > MOST_ROW_BYTES:
+                    raise too_large(MOST_ROW_BYTES)
+        except RedisError as error:
+            raise _unfit(field, b"cannot be read: " + error.text.removeprefix(b"ERR ")) from None
+        return (b"" if field.type in (NUMERIC, GEO, VECTOR) else BETWEEN_TEXTS).join(parts) if parts else None
+
+    def _has_arrays(self, array: Any) -> bool:
+        return not len(array) or type_of(self._document.values.child(array, 0)) == ARRAY
+
+    def _packed(self, field: Field, value: Any) -> bytes:
+        kind = type_of(value)
+        if field.type == NUMERIC:
+            if kind in (INTEGER, NUMBER):
+                return _NUMBER.pack(value)
+        elif field.type == VECTOR:
+            if kind == ARRAY:
+                return self._vector(field, value)
+        elif kind == STRING:
+            if len(value) > MOST_ROW_BYTES:
+                raise too_large(MOST_ROW_BYTES)
+            text = self._document.values.whole_string(value).encode()
+            return _point(field, text) if field.type == GEO else text
+        elif kind == BOOLEAN and field.type == TAG:
+            return b"true" if value else b"false"
+        raise _unfit(field, b"cannot have a JSON value of type %b" % kind.encode())
+
+    def _vector(self, field: Field, array: Any) -> bytes:
+        count = field.dimensions
+        if len(array) != count:
+            raise _unfit(field, b"needs %d numbers, not %d" % (count, len(array)))
+        numbers = array if type(array) is list else [value for _, value in self._document.values.children(array)]
+        try:
+            if field.number_type != BFLOAT16:
+                return struct.pack(f"<{count}{NUMBER_FORMATS[field.number_type]}", *numbers)
+            wide = struct.unpack(f"<{count}I", struct.pack(f"<{count}f", *numbers))
+            return struct.pack(f"<{count}H", *[(bits + 0x7FFF + (bits >> 16 & 1)) >> 16 for bits in wide])
+        except (struct.error, OverflowError):
+            raise _unfit(field, b"needs numbers of type %b" % field.number_type) from None
+
+    def value(self, name: bytes) -> bytes | None:
+        field = self.definition.by_name.get(name)
+        if field is not None and field.path is not None:
+            query = field.path
+        elif name.startswith(b"$"):
+            query = parse_path(name).query
+        else:
+            return None
+        if not query.steps:
+            return self._whole()
+        value = first_value(self._document, query)
+        if value is MISSING or value is None:
+            return None
+        if type_of(value) == STRING:
+            return self._document.values.whole_string(value).encode()
+        return b"%d" % value if type(value) is bool else self._document.text_of(value)
+
+    def _whole(self) -> bytes:
+        text = inline_text(self.record)
+        if text is not None:
+            return text
+        pieces: list[bytes] = []
+        self._document.write_all(pieces.append)
+        return b"".join(pieces)
+
+    def everything(self) -> dict[bytes, bytes]:
+        return {b"$": self._whole()}

@@ -1,0 +1,148 @@
+"""The leader's copy of the catalog, with which each command updates the indexes of the keys that it has changed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from elastickv.kv.interruptions import TooLong
+from elastickv.kv.keyspace import read_u64, u64
+from elastickv.kv.view import SHARED
+from elastickv.marks import reached
+from elastickv.redis_api.search.rows.catalog import (
+    Index,
+    Listing,
+    incarnations_of,
+    open_index,
+    read_catalog,
+    write_catalog,
+    write_definition,
+)
+from elastickv.redis_api.search.rows.layout import HEAD, HEAD_FORMAT, Head, Manifest, prefix_of, read_manifest
+from elastickv.redis_api.search.rows.writing import index_key
+from elastickv.redis_api.search.schema.definition import Definition
+from elastickv.redis_api.values.collections import incarnation_of
+from elastickv.redis_api.values.database import Database, Databases
+from elastickv.redis_api.values.indexing import Indexing
+from elastickv.redis_api.values.records import HASH_END
+
+_MOST_GROWTH: Final = 4
+"""A field of a row is at most this many times as large as its document: `1,` in JSON becomes eight bytes."""
+
+
+def _nothing(prefix: bytes) -> None:
+    pass
+
+
+class Indexes(Indexing):
+    def __init__(self, databases: Databases) -> None:
+        super().__init__()
+        self._databases = databases
+        self._view = databases.view
+        self.all: list[Index] = []
+        self.by_prefix: dict[bytes, Index] = {}
+        self._by_generation: dict[int, list[Index]] = {}
+        self._all_prefixes: tuple[bytes, ...] = ()
+        self._fields = 0
+        """Of all indexes."""
+        self.on_work: Callable[[bytes], None] = _nothing
+        """Called with the prefix of an index that may have something to seal, to merge or to fill, or is gone."""
+        self.building_bytes = 0
+        """What has been written of the incomplete segments."""
+        databases.indexing = self
+
+    def reload(self) -> None:
+        """Read the catalog again, because it has changed, writes were dropped, or the leader has changed."""
+        self._databases.unindexed.clear()
+        view = self._view
+        known = {index.listing: index for index in self.all}
+        listings = read_catalog(view).listings if view.writable else []
+        self.all = [known.get(listing) or open_index(view, listing) for listing in listings]
+        self.by_prefix = {index.prefix: index for index in self.all}
+        self._by_generation = {}
+        for index in self.all:
+            self._by_generation.setdefault(index.listing.generation, []).append(index)
+        self.prefixes = {generation: _prefixes_of(indexes) for generation, indexes in self._by_generation.items()}
+        self._all_prefixes = _prefixes_of(self.all)
+        self._fields = sum([len(index.definition.fields) for index in self.all])
+        for database in self._databases.numbered:
+            database.indexed_prefixes = self.prefixes.get(database.generation, ())
+        for index in (*known.values(), *self.all):
+            self.on_work(index.prefix)
+
+    # changes of keys
+
+    def before_write(self, db: Database, keys: list[bytes], argument_bytes: int) -> None:
+        for key in keys:
+            if key.startswith(self._all_prefixes):
+                break
+        else:
+            return
+        size = argument_bytes
+        for key in keys:
+            raw = self._view.get(db.physical(key))
+            if raw is not None:
+                size += len(raw) if incarnation_of(raw) is None else self._view.most_bytes
+        if size * self._fields * _MOST_GROWTH > self._view.most_bytes // SHARED:
+            reached("a write becomes a job because of its rows")
+            raise TooLong
+
+    def update(self) -> None:
+        unindexed = self._databases.unindexed
+        changed = list(unindexed.items())
+        unindexed.clear()
+        for physical, db in changed:
+            covering = self.covering(db, physical)
+            for index in covering:
+                if index_key(db, index, physical, len(covering)):
+                    self.on_work(index.prefix)
+
+    def covering(self, db: Database, physical: bytes) -> list[Index]:
+        indexes = self._by_generation[db.generation]
+        if len(indexes) == 1:
+            return indexes
+        return [index for index in indexes if physical.startswith(index.definition.prefixes, HASH_END)]
+
+    def reclaimable_bytes(self) -> int:
+        size = self.building_bytes
+        for index in self.all:
+            for entry in read_manifest(self._view, index.prefix).segments:
+                size += entry.size_bytes * entry.deleted // entry.size
+        return size
+
+    # changes of the catalog
+
+    def create(self, db: Database, name: bytes, definition: Definition) -> Index:
+        """The index is empty, and not filled yet."""
+        view, incarnation = self._view, read_u64(self._databases.new_incarnation())
+        listing = Listing(db.generation, name, incarnation, write_definition(view, incarnation, definition))
+        view.put(prefix_of(incarnation) + HEAD, HEAD_FORMAT.pack(*Head()))
+        Manifest().store(view, prefix_of(incarnation))
+        self._change([*read_catalog(view).listings, listing])
+        return open_index(view, listing)
+
+    def redefine(self, listing: Listing, definition: Definition) -> Index:
+        changed = listing._replace(digest=write_definition(self._view, listing.incarnation, definition))
+        self.replace(listing, changed)
+        return open_index(self._view, changed)
+
+    def replace(self, listing: Listing, changed: Listing) -> None:
+        self._change([changed if one == listing else one for one in read_catalog(self._view).listings])
+
+    def drop(self, listings: list[Listing]) -> None:
+        for listing in listings:
+            for incarnation in incarnations_of(self._view, listing):
+                self._databases.clearing.drop(u64(incarnation))
+        dropped = set(listings)
+        self._change([one for one in read_catalog(self._view).listings if one not in dropped])
+
+    def drop_generation(self, generation: int) -> None:
+        self.drop(read_catalog(self._view).of_generation(generation))
+
+    def _change(self, listings: list[Listing]) -> None:
+        write_catalog(self._view, listings)
+        self.reload()
+
+
+def _prefixes_of(indexes: list[Index]) -> tuple[bytes, ...]:
+    return tuple(dict.fromkeys([prefix for index in indexes for prefix in index.definition.prefixes]))

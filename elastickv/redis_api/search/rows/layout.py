@@ -1,0 +1,113 @@
+"""The records of an index. They are the elements of an incarnation, so the purge removes them like those of a key.
+
+    E <index:8> d             the definition (`catalog`)
+    E <index:8> h             the `Head`, which each write changes
+    E <index:8> m             the `Manifest`
+    E <index:8> f             the last document that could not be indexed, and the reason
+    E <index:8> r <number:8>  a `row` that is not sealed yet
+    E <index:8> k <key>       the number of the document's row, and a digest of that row
+    E <segment:8> c <n:4>     a chunk of a segment (`segments.stored`)
+    E <segment:8> d           the bitmap of its deleted documents
+
+Rows are numbered from 1. Successive rows form *blocks*. The newest block is open; the leader seals the others.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from struct import Struct
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from elastickv.kv.keyspace import u64
+from elastickv.kv.view import View
+from elastickv.redis_api.values.collections import elements
+
+DEFINITION: Final = b"d"
+HEAD: Final = b"h"
+MANIFEST: Final = b"m"
+FAILURE: Final = b"f"
+ROW: Final = b"r"
+KEY: Final = b"k"
+CHUNK: Final = b"c"
+DELETED: Final = b"d"
+
+HEAD_FORMAT: Final = Struct(">QQQQQQ")
+KEY_FORMAT: Final = Struct(">QQ")
+
+
+def prefix_of(incarnation: int) -> bytes:
+    return elements(u64(incarnation))
+
+
+class Head(NamedTuple):
+    next_number: int = 1
+    open_rows: int = 0
+    open_bytes: int = 0
+    stamp: int = 0
+    """That of the last row."""
+    documents: int = 0
+    """This includes those that have expired, but are not removed yet."""
+    failures: int = 0
+
+
+class SegmentEntry(NamedTuple):
+    incarnation: int
+    digest: int
+    """Of all chunks. Caches use it, because the incarnations of dropped writes may be issued again."""
+    chunk_bytes: int
+    size_bytes: int
+    directory_at: int
+    largest_page_bytes: int
+    first: int
+    last: int
+    """The numbers of its oldest and its newest row."""
+    size: int
+    first_deadline: int
+    deleted: int = 0
+    deleted_digest: int = 0
+
+    @property
+    def live(self) -> int:
+        return self.size - self.deleted
+
+
+@dataclass(frozen=True, slots=True)
+class Manifest:
+    segments: tuple[SegmentEntry, ...] = ()
+    """In the order of their rows."""
+    first_unsealed: int = 1
+    blocks: tuple[tuple[int, int], ...] = ()
+    """The number of rows and their bytes, for each closed block."""
+    building: tuple[int, ...] = ()
+    """The incarnations of incomplete segments."""
+    fill_from: str | None = None
+    """While existing keys are indexed: the rest of the physical key from which this continues, in hexadecimal."""
+
+    def store(self, view: View, prefix: bytes, **changes: Any) -> None:
+        new = replace(self, **changes)
+        fields = (list(map(tuple, new.segments)), new.first_unsealed, new.blocks, new.building, new.fill_from)
+        view.put(prefix + MANIFEST, orjson.dumps(fields))
+
+
+def read_head(view: View, prefix: bytes) -> Head:
+    return Head(*HEAD_FORMAT.unpack(existing(view, prefix + HEAD)))
+
+
+def read_manifest(view: View, prefix: bytes) -> Manifest:
+    return _manifest_in(existing(view, prefix + MANIFEST))
+
+
+@lru_cache(64)
+def _manifest_in(record: bytes) -> Manifest:
+    segments, first_unsealed, blocks, building, fill_from = orjson.loads(record)
+    entries = tuple([SegmentEntry(*fields) for fields in segments])
+    return Manifest(entries, first_unsealed, tuple(map(tuple, blocks)), tuple(building), fill_from)
+
+
+def existing(view: View, key: bytes) -> bytes:
+    record = view.get(key)
+    assert record is not None, "an index has all records that it refers to"
+    return record

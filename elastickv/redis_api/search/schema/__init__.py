@@ -1,0 +1,1 @@
+"""The definitions of indexes: what FT.CREATE accepts, and what it means."""

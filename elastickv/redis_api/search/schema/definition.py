@@ -1,0 +1,88 @@
+"""What an index covers, and which fields it has. `syntax` makes a definition, and nothing changes it afterwards."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from elastickv.redis_api.values.json.path_syntax import Query
+
+TEXT: Final = b"TEXT"
+TAG: Final = b"TAG"
+NUMERIC: Final = b"NUMERIC"
+GEO: Final = b"GEO"
+VECTOR: Final = b"VECTOR"
+
+FLAT: Final = b"FLAT"
+HNSW: Final = b"HNSW"
+L2: Final = b"L2"
+IP: Final = b"IP"
+COSINE: Final = b"COSINE"
+
+BFLOAT16: Final = b"BFLOAT16"
+NUMBER_BYTES: Final = {b"FLOAT32": 4, b"FLOAT64": 8, b"FLOAT16": 2, BFLOAT16: 2, b"INT8": 1, b"UINT8": 1}
+NUMBER_FORMATS: Final = {b"FLOAT32": "f", b"FLOAT64": "d", b"FLOAT16": "e", b"INT8": "b", b"UINT8": "B"}
+"""The letters of `struct` and numpy, which both lack BFLOAT16: the upper half of a FLOAT32."""
+
+LANGUAGES: Final = frozenset(
+    b"arabic armenian basque catalan czech danish dutch english estonian finnish french german greek hindi hungarian "
+    b"indonesian irish italian lithuanian nepali norwegian persian polish portuguese romanian russian serbian spanish "
+    b"swedish tamil turkish yiddish".split()
+)
+STOP_WORDS: Final = frozenset(
+    b"a an and are as at be but by for if in into is it no not of on or such that the their then there these they this "
+    b"to was will with".split()
+)
+
+
+@dataclass(slots=True, eq=False)
+class Field:
+    number: int
+    """Its position in the schema, by which rows and segments know it."""
+    identifier: bytes
+    """The field of a hash, or the path in a JSON document."""
+    name: bytes
+    """Its name in queries."""
+    type: bytes
+    path: Query | None
+    flags: set[bytes] = field(default_factory=set)
+    """SORTABLE, NOSTEM and the other options without a value."""
+    weight: float = 1.0
+    separator: bytes = b""
+    algorithm: bytes = b""
+    number_type: bytes = b""
+    dimensions: int = 0
+    metric: bytes = b""
+    tuning: dict[bytes, float] = field(default_factory=dict)
+    """M, EF_RUNTIME and the other optional attributes of a vector."""
+
+    @property
+    def vector_bytes(self) -> int:
+        return self.dimensions * NUMBER_BYTES[self.number_type]
+
+    @property
+    def is_searchable(self) -> bool:
+        return b"NOINDEX" not in self.flags
+
+    @property
+    def has_stems(self) -> bool:
+        return self.type == TEXT and b"NOSTEM" not in self.flags
+
+
+@dataclass(slots=True)
+class Definition:
+    arguments: list[bytes]
+    """Those of FT.CREATE after the name, followed by those that FT.ALTER has added. They are the stored form."""
+    on_json: bool = False
+    prefixes: tuple[bytes, ...] = (b"",)
+    language: bytes = b"english"
+    score: float = 1.0
+    stop_words: frozenset[bytes] = STOP_WORDS
+    options: set[bytes] = field(default_factory=set)
+    """NOOFFSETS and the other options without a value."""
+    fields: list[Field] = field(default_factory=list)
+    by_name: dict[bytes, Field] = field(default_factory=dict)
+
+    @property
+    def text_fields(self) -> list[Field]:
+        return [one for one in self.fields if one.type == TEXT and one.is_searchable]

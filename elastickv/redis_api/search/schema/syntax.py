@@ -1,0 +1,167 @@
+"""Parses the arguments of FT.CREATE. They are also the stored form, so what was accepted once must stay accepted."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
+from elastickv.redis_api.search.schema.definition import (
+    COSINE,
+    FLAT,
+    GEO,
+    HNSW,
+    IP,
+    L2,
+    LANGUAGES,
+    NUMBER_BYTES,
+    NUMERIC,
+    TAG,
+    TEXT,
+    VECTOR,
+    Definition,
+    Field,
+)
+from elastickv.redis_api.search.schema.letters import lowered
+from elastickv.redis_api.values.json.path_syntax import parse_path
+
+MOST_BYTES: Final = 64 << 10
+MOST_FIELDS: Final = 1024
+MOST_PREFIXES: Final = 128
+MOST_PREFIX_BYTES: Final = 256
+"""Less than the part of a long key that its physical key has (`collections.folded`)."""
+MOST_DIMENSIONS: Final = 32_768
+MOST_WEIGHT: Final = 1e9
+
+_OPTIONS: Final = (b"MAXTEXTFIELDS", b"NOOFFSETS", b"NOHL", b"NOFIELDS", b"NOFREQS", b"SKIPINITIALSCAN")
+_REFUSED: Final = {
+    b"FILTER": b"use PREFIX, or filter in the query",
+    b"LANGUAGE_FIELD": b"create one index for each language",
+    b"SCORE_FIELD": b"use a NUMERIC field with SORTBY or APPLY",
+    b"PAYLOAD_FIELD": b"use an ordinary field with RETURN",
+    b"TEMPORARY": b"give the keys a TTL, and drop the index with FT.DROPINDEX",
+    b"INDEXALL": b"",
+}
+_OF_SCALARS: Final = (b"SORTABLE", b"UNF", b"NOINDEX", b"INDEXMISSING")
+_FLAGS: Final[dict[bytes, tuple[bytes, ...]]] = {
+    TEXT: (*_OF_SCALARS, b"INDEXEMPTY", b"WITHSUFFIXTRIE", b"NOSTEM"),
+    TAG: (*_OF_SCALARS, b"INDEXEMPTY", b"WITHSUFFIXTRIE", b"CASESENSITIVE"),
+    NUMERIC: _OF_SCALARS,
+    GEO: _OF_SCALARS,
+    VECTOR: (b"INDEXMISSING",),
+}
+_TUNING: Final[dict[bytes, tuple[bytes, ...]]] = {
+    FLAT: (b"INITIAL_CAP", b"BLOCK_SIZE"),
+    HNSW: (b"INITIAL_CAP", b"BLOCK_SIZE", b"M", b"EF_CONSTRUCTION", b"EF_RUNTIME"),
+}
+
+
+def parse_definition(words: list[bytes]) -> Definition:
+    """`words` follow the name of the index. Raises RedisError."""
+    if len(words) + sum(map(len, words)) > MOST_BYTES:
+        raise RedisError(b"ERR the definition of an index may have %d bytes at most" % MOST_BYTES)
+    definition, arguments = Definition(words), Arguments(words)
+    while not arguments.accept(b"SCHEMA"):
+        if not arguments:
+            raise RedisError(b"ERR No schema found: the fields must follow the word SCHEMA")
+        _read_option(definition, arguments)
+    if not arguments:
+        raise RedisError(b"ERR Fields arguments are missing: SCHEMA needs at least one field")
+    while arguments:
+        _read_field(definition, arguments)
+    return definition
+
+
+def language_named(word: bytes) -> bytes:
+    if word.lower() not in LANGUAGES:
+        raise not_supported(b"the language %b" % shown(word), b"these are: " + b", ".join(sorted(LANGUAGES)))
+    return word.lower()
+
+
+def _read_option(definition: Definition, arguments: Arguments) -> None:
+    option = arguments.keyword()
+    if option == b"ON":
+        definition.on_json = arguments.choice(option, (b"HASH", b"JSON")) == b"JSON"
+    elif option == b"PREFIX":
+        definition.prefixes = tuple(arguments.counted(option, MOST_PREFIXES)) or (b"",)
+        if max(map(len, definition.prefixes)) > MOST_PREFIX_BYTES:
+            raise RedisError(b"ERR a PREFIX may have %d bytes at most" % MOST_PREFIX_BYTES)
+    elif option == b"LANGUAGE":
+        definition.language = language_named(arguments.value(option))
+    elif option == b"SCORE":
+        definition.score = arguments.real(option, 0, 1)
+    elif option == b"STOPWORDS":
+        definition.stop_words = frozenset(map(lowered, arguments.counted(option)))
+    elif option in _OPTIONS:
+        definition.options.add(option)
+    elif option in _REFUSED:
+        raise not_supported(option + b" in FT.CREATE", _REFUSED[option])
+    else:
+        raise arguments.unknown(b"before SCHEMA")
+
+
+def _read_field(definition: Definition, arguments: Arguments) -> None:
+    identifier = arguments.value(b"SCHEMA")
+    name = arguments.value(b"AS") if arguments.accept(b"AS") else identifier
+    if arguments.peek() == b"GEOSHAPE":
+        raise not_supported(b"GEOSHAPE", b"GEO finds points within a radius")
+    type = arguments.choice(b"the type of the field %b" % shown(identifier), _FLAGS)
+    if name in definition.by_name:
+        raise RedisError(b"ERR Duplicate field in schema - %b" % name)
+    if len(definition.fields) == MOST_FIELDS:
+        raise RedisError(b"ERR an index may have %d fields at most" % MOST_FIELDS)
+    path = parse_path(identifier).query if definition.on_json else None
+    field = Field(len(definition.fields), identifier, name, type, path)
+    if type == TAG and not definition.on_json:
+        field.separator = b","
+    if type == VECTOR:
+        _read_vector(field, arguments)
+    while _read_field_option(field, arguments):
+        pass
+    if b"SORTABLE" in field.flags and (definition.on_json or type == NUMERIC or b"CASESENSITIVE" in field.flags):
+        field.flags.add(b"UNF")
+    definition.fields.append(field)
+    definition.by_name[name] = field
+
+
+def _read_field_option(field: Field, arguments: Arguments) -> bool:
+    """Return False at the beginning of the next field."""
+    if arguments.peek() in _FLAGS[field.type]:
+        field.flags.add(arguments.keyword())
+    elif field.type == TEXT and arguments.accept(b"WEIGHT"):
+        field.weight = arguments.real(b"WEIGHT", 0, MOST_WEIGHT)
+    elif field.type == TEXT and arguments.accept(b"PHONETIC"):
+        raise not_supported(b"PHONETIC", b"a fuzzy term such as %word% finds similar spellings")
+    elif field.type == TAG and arguments.accept(b"SEPARATOR"):
+        field.separator = arguments.value(b"SEPARATOR")
+        if len(field.separator) != 1 or not field.separator.isascii():
+            raise RedisError(b"ERR SEPARATOR must be one ASCII character, not %b" % shown(field.separator))
+    else:
+        return False
+    return True
+
+
+def _read_vector(field: Field, arguments: Arguments) -> None:
+    if arguments.peek() == b"SVS-VAMANA":
+        raise not_supported(b"SVS-VAMANA", b"use HNSW or FLAT")
+    field.algorithm = arguments.choice(b"the algorithm of a VECTOR", _TUNING)
+    attributes = Arguments(arguments.counted(field.algorithm))
+    while attributes:
+        name = attributes.keyword()
+        if name == b"TYPE":
+            field.number_type = attributes.choice(name, NUMBER_BYTES)
+        elif name == b"DIM":
+            field.dimensions = attributes.integer(name, 1, MOST_DIMENSIONS)
+        elif name == b"DISTANCE_METRIC":
+            field.metric = attributes.choice(name, (L2, IP, COSINE))
+        elif name in _TUNING[field.algorithm]:
+            field.tuning[name] = attributes.integer(name)
+        elif name == b"EPSILON" and field.algorithm == HNSW:
+            field.tuning[name] = attributes.real(name, 0, MOST_WEIGHT)
+        else:
+            raise attributes.unknown(b"for a %b vector" % field.algorithm)
+    if not (field.number_type and field.dimensions and field.metric):
+        raise RedisError(
+            b"ERR the vector %b needs TYPE, DIM and DISTANCE_METRIC; the number after %b counts all their words"
+            % (shown(field.name), field.algorithm)
+        )

@@ -1,0 +1,25 @@
+"""The stems of words. Segments store them, so a release of PyStemmer that changes one needs a migration."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any, Final
+
+import Stemmer
+
+_LONGEST_WORD: Final = 256
+
+
+@cache
+def _stemmer(language: bytes) -> Any:
+    return Stemmer.Stemmer(language.decode(), 0)  # its cache would cost more than it saves
+
+
+def stems_of(language: bytes, words: list[bytes]) -> list[bytes]:
+    stem = _stemmer(language).stemWord
+    return [stem(word) or word if len(word) <= _LONGEST_WORD and _is_text(word) else word for word in words]
+
+
+def _is_text(word: bytes) -> bool:
+    """The stemmers expect valid UTF-8."""
+    return word.isascii() or word.decode(errors="ignore").encode() == word

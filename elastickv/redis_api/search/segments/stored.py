@@ -1,0 +1,248 @@
+"""Reads a sealed segment. It is one sequence of bytes, which is stored in chunks, and ends with its directory.
+
+The directory is a JSON object. A name such as `terms3` consists of a `Part` and the number of a field. A *span* is
+[offset, bytes], and an *array* [offset, bytes, type, shape] with a type of numpy such as "<u2".
+
+    keys          [the span of all keys, the array of their lengths]
+    a column      [the array of values, the array of owners or null if it is dense]
+    a dictionary  [the span of its first terms, the array of its pages]
+    codes3        the offset of the codes of field 3
+    signs3        [the arrays of `vectors.Signs`]
+
+Terms are joined by zero bytes. A page consists of its terms, the number of postings of each term, and the owners,
+counts and places of the postings. Its row in the array of pages has its offset, the bytes of these five parts, and the
+bytes of one number in each of the last four. Columns and dictionaries without content are left out.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable, Hashable
+from typing import Any, Final, TypeVar
+
+import numpy as np
+import orjson
+
+from elastickv.kv.keyspace import u32
+from elastickv.kv.view import View
+from elastickv.marks import reached
+from elastickv.redis_api.search.cache import Cache
+from elastickv.redis_api.search.rows.layout import CHUNK, DELETED, SegmentEntry, existing, prefix_of
+from elastickv.redis_api.search.schema.definition import Field
+from elastickv.redis_api.search.segments.arrays import Array, counting, starts_of
+from elastickv.redis_api.search.segments.pages import Dictionary, Page, PagesInMemory
+from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, Column, Part, Segment
+from elastickv.redis_api.search.segments.vectors import Codes, Signs
+from elastickv.thresholds import THRESHOLDS
+
+T = TypeVar("T")
+
+KEYS: Final = "keys"
+CODES: Final = "codes"
+SIGNS: Final = "signs"
+_TERM_BYTES: Final = 56
+"""The memory of a term in a list, besides its text."""
+_NO_DICTIONARY: Final = PagesInMemory([])
+
+
+def name_of(part: str, field: Field | None) -> str:
+    return str(part) if field is None else f"{part}{field.number}"
+
+
+class _Chunks:
+    def __init__(self, view: View, entry: SegmentEntry) -> None:
+        self._view = view
+        self._prefix = prefix_of(entry.incarnation) + CHUNK
+        self._chunk_bytes = entry.chunk_bytes
+        self._last = (-1, b"")
+
+    def read(self, offset: int, size: int) -> bytes:
+        self._view.will_read(size // THRESHOLDS.bytes_per_step)
+        pieces = []
+        number, start = divmod(offset, self._chunk_bytes)
+        while size:
+            if number != self._last[0]:
+                self._last = (number, existing(self._view, self._prefix + u32(number)))
+            pieces.append(self._last[1][start : start + size])
+            number, start, size = number + 1, 0, size - len(pieces[-1])
+        return b"".join(pieces)
+
+    def array(self, offset: int, size: int, type: str, shape: list[int]) -> Array:
+        return np.frombuffer(self.read(offset, size), type).reshape(shape)
+
+
+class StoredSegment(Segment):
+    def __init__(self, view: View, cache: Cache | None, entry: SegmentEntry) -> None:
+        """A merge reads everything once, and has no cache."""
+        self._view = view
+        self._cache = cache
+        self.entry = entry
+        self.size, self.first, self.last = entry.size, entry.first, entry.last
+        self.first_deadline = entry.first_deadline
+        self._chunks: _Chunks | None = None
+        self._own: dict[Hashable, Any] = {}
+
+    @property
+    def chunks(self) -> _Chunks:
+        self._chunks = self._chunks or _Chunks(self._view, self.entry)
+        return self._chunks
+
+    def cached(self, name: Hashable, load: Callable[..., tuple[T, int]], *arguments: Any) -> T:
+        """`load` returns the value and its memory."""
+        if self._cache is None:
+            return load(*arguments)[0]
+        key = (self.entry.digest, name)
+        value: T | None = self._cache.get(key)
+        if value is None:
+            value, size = load(*arguments)
+            self._cache.put(key, value, size)
+        return value
+
+    def _kept(self, name: str, load: Callable[..., tuple[T, int]], *arguments: Any) -> T:
+        """`cached` for what a request uses again and again, so that a small cache does not make it read that again."""
+        value: T | None = self._own.get(name)
+        if value is None:
+            value = self._own[name] = self.cached(name, load, *arguments)
+        return value
+
+    def _listed(self, name: str) -> Any:
+        return self._kept("", self._load_directory).get(name)
+
+    def _load_directory(self) -> tuple[dict[str, Any], int]:
+        text = self.chunks.read(self.entry.directory_at, self.entry.size_bytes - self.entry.directory_at)
+        return orjson.loads(text), 8 * len(text)
+
+    def read_deleted(self) -> None:
+        """Set `dead` to the documents that sealed rows have replaced or removed."""
+        entry, key = self.entry, (self.entry.digest, DELETED)
+        self.dead = self._cache.get(key, entry.deleted_digest) if self._cache is not None and entry.deleted else None
+        if self.dead is None and entry.deleted:
+            packed = zlib.decompress(existing(self._view, prefix_of(entry.incarnation) + DELETED))
+            self.dead = np.unpackbits(np.frombuffer(packed, np.uint8), count=self.size).view(bool)
+            self._view.step(self.size >> 9)
+            if self._cache is not None:
+                self._cache.put(key, self.dead, self.size, entry.deleted_digest)
+
+    def column(self, part: Part, field: Field | None = None) -> Column:
+        name = name_of(part, field)
+        return self.cached(name, self._load_column, name)
+
+    def _load_column(self, name: str) -> tuple[Column, int]:
+        listed = self._listed(name)
+        if listed is None:
+            return EMPTY_COLUMN, 0
+        values = self.chunks.array(*listed[0])
+        if listed[1] is None:
+            return Column(values, counting(self.size), True), values.nbytes
+        owners = self.chunks.array(*listed[1]).astype(np.intp)
+        return Column(values, owners, False), values.nbytes + owners.nbytes
+
+    def keys(self, positions: list[int]) -> list[bytes]:
+        starts = self._kept(KEYS, self._load_key_starts)
+        self._view.step(len(positions))
+        if len(positions) > 1 and positions == sorted(positions) and positions[-1] - positions[0] < 4 * len(positions):
+            at = starts[positions[0] : positions[-1] + 2].tolist()
+            base, first, near = at[0], positions[0], self.chunks.read(at[0], at[-1] - at[0])
+            return [near[at[one - first] - base : at[one - first + 1] - base] for one in positions]
+        return [self.chunks.read(starts.item(one), starts.item(one + 1) - starts.item(one)) for one in positions]
+
+    def _load_key_starts(self) -> tuple[Array, int]:
+        (offset, _), lengths = self._listed(KEYS)
+        starts = starts_of(self.chunks.array(*lengths)) + offset
+        return starts, starts.nbytes
+
+    def dictionary(self, part: Part, field: Field) -> Dictionary:
+        name = name_of(part, field)
+        firsts, rows = self.cached(name, self._load_dictionary, name)
+        return _StoredDictionary(self, name, firsts, rows) if firsts else _NO_DICTIONARY
+
+    def _load_dictionary(self, name: str) -> tuple[tuple[list[bytes], Any], int]:
+        listed = self._listed(name)
+        if listed is None:
+            return ([], None), 0
+        firsts, rows = self.chunks.read(*listed[0]).split(b"\0"), self.chunks.array(*listed[1])
+        return (firsts, rows), listed[0][1] + _TERM_BYTES * len(firsts) + rows.nbytes
+
+    def codes(self, field: Field, cached: bool) -> Codes:
+        rows = len(self.column(Part.VALUES, field).values)
+        return _StoredCodes(self, self._listed(name_of(CODES, field)), rows, field.dimensions, cached)
+
+    def signs(self, field: Field) -> Signs | None:
+        name = name_of(SIGNS, field)
+        return None if self._listed(name) is None else self.cached(name, self._load_signs, name)
+
+    def _load_signs(self, name: str) -> tuple[Signs, int]:
+        arrays = [self.chunks.array(*one) for one in self._listed(name)]
+        return Signs(*arrays), sum([one.nbytes for one in arrays])
+
+
+class _StoredDictionary(Dictionary):
+    def __init__(self, segment: StoredSegment, name: str, firsts: list[bytes], rows: Array) -> None:
+        self._segment = segment
+        self._name = name
+        self.firsts = firsts
+        self._rows = rows
+
+    def page(self, number: int) -> Page:
+        return self._segment.cached((self._name, number), self._load_page, number)
+
+    def _load_page(self, number: int) -> tuple[Page, int]:
+        offset, at, *rest = self._rows[number].tolist()
+        data = self._segment.chunks.read(offset, at + sum(rest[:4]))
+        terms, arrays = data[:at].split(b"\0"), []
+        for size, width in zip(rest[:4], rest[4:], strict=True):
+            arrays.append(np.frombuffer(data, f"<u{width}", size // width, at))
+            at += size
+        page = Page(terms, starts_of(arrays[0]), *arrays[1:])
+        return page, 2 * len(data) + (_TERM_BYTES + 8) * len(terms) + 8 * len(page.counts)
+
+    def terms(self, number: int) -> list[bytes]:
+        return self._segment.cached((self._name, number, "terms"), self._load_terms, number)
+
+    def _load_terms(self, number: int) -> tuple[list[bytes], int]:
+        data = self._segment.chunks.read(*self._rows[number, :2].tolist())
+        terms = data.split(b"\0")
+        return terms, len(data) + _TERM_BYTES * len(terms)
+
+
+class _StoredCodes(Codes):
+    def __init__(self, segment: StoredSegment, offset: int, rows: int, dimensions: int, cached: bool) -> None:
+        self._segment = segment
+        self._offset = offset
+        self._rows = rows
+        self._dimensions = dimensions
+        self._cached = cached
+        self._page_rows = max(1, THRESHOLDS.code_page_bytes // dimensions)
+
+    def _read(self, start: int, stop: int) -> Array:
+        data = self._segment.chunks.read(self._offset + start * self._dimensions, (stop - start) * self._dimensions)
+        return np.frombuffer(data, np.int8).reshape(-1, self._dimensions)
+
+    def _page(self, start: int) -> Array:
+        return self._segment.cached((CODES, self._offset, start, self._page_rows), self._load_page, start)
+
+    def _load_page(self, start: int) -> tuple[Array, int]:
+        page = self._read(start, min(start + self._page_rows, self._rows))
+        return page, page.nbytes
+
+    def between(self, start: int, stop: int) -> Array:
+        stop = min(stop, self._rows)
+        if not self._cached:
+            return self._read(start, stop)
+        firsts = range(start - start % self._page_rows, stop, self._page_rows)
+        pieces = [self._page(first)[max(0, start - first) : stop - first] for first in firsts]
+        return pieces[0] if len(pieces) == 1 else np.concatenate(pieces)
+
+    def at(self, rows: Array) -> Array:
+        if not self._cached:
+            reached("the codes of vectors are too many for the cache")
+            size, read = self._dimensions, self._segment.chunks.read
+            data = b"".join([read(self._offset + row * size, size) for row in rows.tolist()])
+            return np.frombuffer(data, np.int8).reshape(-1, size)
+        pieces, at = [], 0
+        while at < len(rows):
+            first = rows.item(at) - rows.item(at) % self._page_rows
+            end = int(rows.searchsorted(first + self._page_rows))
+            pieces.append(self._page(first).take(rows[at:end] - first, axis=0))
+            at = end
+        return np.concatenate(pieces)

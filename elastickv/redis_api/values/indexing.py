@@ -1,0 +1,30 @@
+"""What the databases need from search indexes, which are in a package above them (`search.rows.indexes`)."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from mypy_extensions import mypyc_attr
+
+
+@mypyc_attr(allow_interpreted_subclasses=True)
+class Indexing:
+    """This class stands for no indexes, as for the databases of a snapshot, which nothing changes."""
+
+    def __init__(self) -> None:
+        self.prefixes: dict[int, tuple[bytes, ...]] = {}
+        """The prefixes of the keys that indexes cover, for each generation that has an index."""
+
+    def before_write(self, db: Any, keys: list[bytes], argument_bytes: int) -> None:
+        """Raise TooLong if `update` may take long after a write of these keys in this `Database`, so that the write
+        must be a job."""
+
+    def update(self) -> None:
+        """Index the keys in `Databases.unindexed`. Whoever changes keys calls this before anything else is executed."""
+
+    def drop_generation(self, generation: int) -> None:
+        """Drop the indexes of a database that is flushed."""
+
+    def reclaimable_bytes(self) -> int:
+        """The bytes of indexes that merges are going to free, so that no key needs to be evicted for them."""
+        return 0

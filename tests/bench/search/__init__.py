@@ -1,0 +1,1 @@
+"""The measurements of search: `python -m tests.bench.search`."""
