@@ -26,6 +26,7 @@ PACKAGES = {
     "node": "nodejs=24",
     "npm": "nodejs=24",
     "patchelf": "patchelf=0.17",
+    "postgres": "postgresql=18 pgvector=0.8",  # only the benchmark of search installs them
     "python-3.14": "python=3.14",  # for `make coverage`
     "redis-cli-8.8": "redis-server=8.8",
     "redis-server-7.4": "redis-server=7.4",
@@ -46,11 +47,12 @@ class NotInstalled(Exception):
 
 
 def install(package: str, machine: str = platform.machine(), prefixes: Path = PREFIXES) -> Path:
-    """Install a package for Linux on this kind of processor, unless this was done before. Return its directory."""
+    """Install a package, or several with spaces between them, for Linux on this kind of processor, unless this was done
+    before. Return its directory."""
     if machine not in SUBDIRECTORIES:
         raise NotInstalled(f"{package} can only be installed for {' and '.join(SUBDIRECTORIES)}, not for {machine}")
     subdirectory = SUBDIRECTORIES[machine]
-    prefix = prefixes.absolute() / subdirectory / package.replace("=", "-")
+    prefix = prefixes.absolute() / subdirectory / re.sub("[= ]", "-", package)
     complete_file = prefix / ".complete"
     if not complete_file.exists():
         sys.stderr.write(f"{CHANNEL}: installing {package} for {subdirectory}\n")
@@ -76,7 +78,7 @@ def program(name: str, machine: str = platform.machine(), prefixes: Path = PREFI
 
 def _with_micromamba(package: str, subdirectory: str, prefix: Path) -> None:
     command = ["micromamba", "create", "--yes", "--prefix", str(prefix), "--platform", subdirectory]
-    command += ["--override-channels", "--channel", CHANNEL, package]
+    command += ["--override-channels", "--channel", CHANNEL, *package.split()]
     done = subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     if done.returncode:
         raise NotInstalled((done.stderr or done.stdout).strip()[-2000:])
@@ -88,7 +90,7 @@ async def _with_rattler(package: str, subdirectory: str, prefix: Path) -> None:
     target = rattler.Subdir(subdirectory)
     system = rattler.VirtualPackage.detect()
     records = await rattler.solve(
-        [CHANNEL], [package], platforms=[target, rattler.Subdir("noarch")], virtual_packages=system
+        [CHANNEL], package.split(), platforms=[target, rattler.Subdir("noarch")], virtual_packages=system
     )
     await rattler.install(records, prefix, platform=target, show_progress=False)
 

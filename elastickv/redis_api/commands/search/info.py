@@ -80,6 +80,7 @@ def ft_info(call: Call) -> Reply:
         b"percent_indexed": filled_share(manifest),
         b"aliases": list(index.listing.aliases),
         b"segments": len(manifest.segments),
+        b"incomplete_segments": len(manifest.building),
         b"unsealed_rows": head.next_number - manifest.first_unsealed,
         b"Index Errors": {
             b"indexing failures": head.failures,

@@ -15,6 +15,7 @@ from elastickv.redis_api.search.schema.definition import (
     NUMBER_FORMATS,
     NUMERIC,
     TAG,
+    TEXT,
     VECTOR,
     Definition,
     Field,
@@ -134,21 +135,23 @@ class _OfJson(Content):
     def __init__(self, db: Database, definition: Definition, record: Record) -> None:
         super().__init__(db, definition, record)
         self._document = Document(db, record)
+        self._is_inline = not self._document.values.parts.records
 
     def part(self, field: Field) -> bytes | None:
-        query = field.path
+        query, members = field.path, field.members
         assert query is not None
-        if query.keys is None:
-            return self._joined(field, query)
-        value = self._document.root()
-        for key in query.keys:
-            if type(value) is not dict or type(key) is not str:
-                return self._joined(field, query)
-            value = value.get(key)
-        if value is None:
-            return None
-        value = self._document.values.open(value)
-        return self._joined(field, query) if type_of(value) == ARRAY else self._packed(field, value)
+        if members is not None and self._is_inline:  # the usual cases, in a third of the time
+            value = self._document.root()
+            for name in members:
+                value = value.get(name) if isinstance(value, dict) else None
+            if value is None:
+                return None
+            if not isinstance(value, list):
+                if query.keys is not None:
+                    return self._packed(field, value)
+            elif field.type in (TAG, TEXT) and value and all(isinstance(one, str) for one in value):
+                return BETWEEN_TEXTS.join([one.encode() for one in value])
+        return self._joined(field, query)
 
     def _joined(self, field: Field, query: Query) -> bytes | None:
         """The values of all matches, and the elements of those that are arrays."""

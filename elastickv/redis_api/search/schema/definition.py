@@ -45,6 +45,8 @@ class Field:
     """Its name in queries."""
     type: bytes
     path: Query | None
+    members: list[str] | None = None
+    """The names in the path, if it has the usual form `$.a.b` or `$.a.b[*]`."""
     flags: set[bytes] = field(default_factory=set)
     """SORTABLE, NOSTEM and the other options without a value."""
     weight: float = 1.0

@@ -23,7 +23,7 @@ from elastickv.redis_api.search.schema.definition import (
     Field,
 )
 from elastickv.redis_api.search.schema.letters import lowered
-from elastickv.redis_api.values.json.path_syntax import parse_path
+from elastickv.redis_api.values.json.path_syntax import EVERY, Query, parse_path
 
 MOST_BYTES: Final = 64 << 10
 MOST_FIELDS: Final = 1024
@@ -111,7 +111,7 @@ def _read_field(definition: Definition, arguments: Arguments) -> None:
     if len(definition.fields) == MOST_FIELDS:
         raise RedisError(b"ERR an index may have %d fields at most" % MOST_FIELDS)
     path = parse_path(identifier).query if definition.on_json else None
-    field = Field(len(definition.fields), identifier, name, type, path)
+    field = Field(len(definition.fields), identifier, name, type, path, None if path is None else _members_in(path))
     if type == TAG and not definition.on_json:
         field.separator = b","
     if type == VECTOR:
@@ -122,6 +122,13 @@ def _read_field(definition: Definition, arguments: Arguments) -> None:
         field.flags.add(b"UNF")
     definition.fields.append(field)
     definition.by_name[name] = field
+
+
+def _members_in(path: Query) -> list[str] | None:
+    selectors = [step.selectors[0] if len(step.selectors) == 1 and not step.descends else None for step in path.steps]
+    if selectors[-1:] == [EVERY]:
+        selectors.pop()
+    return selectors if all(type(one) is str for one in selectors) else None
 
 
 def _read_field_option(field: Field, arguments: Arguments) -> bool:

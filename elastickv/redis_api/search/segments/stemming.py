@@ -16,8 +16,10 @@ def _stemmer(language: bytes) -> Any:
 
 
 def stems_of(language: bytes, words: list[bytes]) -> list[bytes]:
+    if b"".join(words).isascii() and max(map(len, words), default=0) <= _LONGEST_WORD:
+        return list(_stemmer(language).stemWords(words))
     stem = _stemmer(language).stemWord
-    return [stem(word) or word if len(word) <= _LONGEST_WORD and _is_text(word) else word for word in words]
+    return [stem(word) if len(word) <= _LONGEST_WORD and _is_text(word) else word for word in words]
 
 
 def _is_text(word: bytes) -> bool:

@@ -235,14 +235,20 @@ class UnsealedSegment(Segment):
     def _tags(self, field: Field) -> _Occurrences:
         collector = _Collector(self._view)
         parts, owners = self._parts(field)
-        joined = b"\1".join(parts)
-        is_plain = BETWEEN_TEXTS not in joined and not (field.separator and field.separator in joined)
-        if is_plain and joined.count(b"\1") == len(parts) - 1 and len(joined) <= THRESHOLDS.text_piece_bytes:
-            tags = list(map(bytes.strip, as_tag(field, joined).split(b"\1")))
-            if all(tags):  # as usual, each document has one tag
-                collector.extend(tags)
-                return _Occurrences(*collector.numbered(), owners, NOTHING)
         keeps_empty = b"INDEXEMPTY" in field.flags
+        joined = b"\1".join(parts)
+        if len(joined) <= THRESHOLDS.text_piece_bytes and joined.count(b"\1") == len(parts) - 1:  # all at once
+            for separator in filter(None, (field.separator, BETWEEN_TEXTS * self._definition.on_json)):
+                if separator in joined:
+                    parts = [part.replace(separator, b"\1") for part in parts]
+                    joined = b"\1".join(parts)
+            tags = list(map(bytes.strip, as_tag(field, joined).split(b"\1")))
+            if len(tags) > len(parts):
+                owners = np.repeat(owners, [part.count(1) + 1 for part in parts])
+            if not (keeps_empty or all(tags)):
+                owners, tags = owners[list(map(bool, tags))], list(filter(None, tags))
+            collector.extend(tags)
+            return _Occurrences(*collector.numbered(), owners, NOTHING)
         for part, owner in zip(parts, owners.tolist(), strict=True):
             for text in self._texts(part):
                 for tags in tags_of(field, text):

@@ -1,0 +1,100 @@
+"""A client with little cost of its own, and clusters for the measurements."""
+
+import socket
+import tempfile
+import time
+from contextlib import contextmanager
+from itertools import islice
+from pathlib import Path
+from statistics import median
+
+import hiredis
+
+from tests.kit.clients.examples import TURN_ON_MODULES
+from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.ports import fresh_network
+
+
+class Client:
+    def __init__(self, node):
+        self._socket = socket.create_connection((node.ip, 6379))
+        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._reader = hiredis.Reader()
+
+    def _reply(self):
+        while (reply := self._reader.gets()) is False:
+            data = self._socket.recv(1 << 20)
+            assert data, "the node has closed the connection"
+            self._reader.feed(data)
+        if isinstance(reply, Exception):
+            raise reply
+        return reply
+
+    def ask(self, *command):
+        return self.timed(*command)[1]
+
+    def timed(self, *command):
+        """The seconds until the reply, and the reply."""
+        request = hiredis.pack_command(command)
+        began = time.perf_counter()
+        self._socket.sendall(request)
+        reply = self._reply()
+        return time.perf_counter() - began, reply
+
+    def write_all(self, commands, depth=200):
+        """Keep two pipelines in flight."""
+        commands, unanswered = iter(commands), 0
+        while some := list(islice(commands, depth)):
+            self._socket.sendall(b"".join(map(hiredis.pack_command, some)))
+            for _ in range(unanswered):
+                self._reply()
+            unanswered = len(some)
+        for _ in range(unanswered):
+            self._reply()
+
+    def info(self, index):
+        reply = self.ask("FT.INFO", index)
+        return dict(zip(map(bytes.decode, reply[::2]), reply[1::2], strict=True))
+
+    def wait_for_upkeep(self, index, quiet_seconds=1.0):
+        """Wait until the index is filled, sealed and merged. Returns when its last change was seen."""
+        seen, changed_at = None, 0.0
+        while True:
+            info, now = self.info(index), time.perf_counter()
+            state = info["segments"], info["unsealed_rows"], info["percent_indexed"], info["incomplete_segments"]
+            if state != seen or info["incomplete_segments"]:
+                seen, changed_at = state, now
+            elif now > changed_at + quiet_seconds:
+                return changed_at
+            time.sleep(0.05)
+
+
+def new_cluster(directory, nodes):
+    return LocalCluster(Path(directory), nodes=nodes, base=fresh_network() + "11")
+
+
+def leader_client(cluster):
+    client = Client(cluster.wait_for_leader())
+    client.ask(*TURN_ON_MODULES)
+    return client
+
+
+@contextmanager
+def running(nodes):
+    with tempfile.TemporaryDirectory() as directory, new_cluster(directory, nodes) as cluster:
+        yield cluster, leader_client(cluster)
+
+
+def cpu_seconds(cluster):
+    return sum(time.clock_gettime(~node.pid << 3 | 2) for node in cluster.running)  # see clock_getcpuclockid(3)
+
+
+def stopwatch(work, *arguments):
+    began = time.perf_counter()
+    result = work(*arguments)
+    return time.perf_counter() - began, result
+
+
+def compare(what, own_seconds, other, other_seconds):
+    own, theirs = median(own_seconds), median(other_seconds)
+    print(f"{what}: {own * 1000:.2f} ms, {own / theirs:.2f} times {other} ({theirs * 1000:.3f} ms)", flush=True)
