@@ -48,7 +48,7 @@ FORMATS: Final = {
         "0.4.0",
         "Nodes ask each other about their Redis clients. "
         "New DynamoDB streams have sequence numbers without leading zeros. "
-        "JSON documents, search indexes, and the setting json-and-search. "
+        "JSON documents, search indexes, and the setting json-and-search, which the first entry of a cluster turns on. "
         "The command XRESTORE. Failures in the relay have a code. "
         "Archives in object storage have a folder of merged entries, and archivers report their machine and problems. "
         "The ID of a restored cluster ends like that of the cluster whose data it has.",
@@ -92,6 +92,8 @@ class Since:
     """Followers of earlier releases accept only a fault in the head of a FAILURE, and compare its message."""
     JSON: Final = 4
     SEARCH: Final = 4
+    FIRST_RECORDS: Final = 4
+    """The first entry of a cluster has records besides the members. Earlier releases would ignore them."""
     QUIET_ARCHIVES: Final = 4
     """Archivers tell the cluster, and not the bucket, that they work, and merged entries have a folder."""
 

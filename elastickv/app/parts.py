@@ -29,6 +29,7 @@ from elastickv.problems import Code, Problem
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.database import Databases
+from elastickv.redis_api.values.shared import SETTINGS_OF_NEW_CLUSTERS
 from elastickv.relay import Relay
 from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl
@@ -203,6 +204,7 @@ def _group_settings(settings: Settings, shares: Shares) -> GroupSettings:
         node_id=raft.id,
         address=str(settings.grpc.address),
         version=__version__,
+        first_records=(SETTINGS_OF_NEW_CLUSTERS,),
         group_id=settings.grpc.group_id,
         redis_address=settings.redis_for_members,
         dynamo_address=settings.dynamo_for_members,

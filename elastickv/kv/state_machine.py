@@ -13,7 +13,8 @@ from elastickv.kv.effects import Effects, decode
 from elastickv.kv.keyspace import META, read_u64, u64
 from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.view import View
-from elastickv.raft.types import Entry, EntryKind
+from elastickv.raft.types import Entry
+from elastickv.storage.codec import effects_in
 
 TIMESTAMP_KEY = META + b"timestamp"
 _LOGGED_SHARE: Final = 2
@@ -32,10 +33,10 @@ def merge_effects(layer: Layer, effects: Effects) -> None:
 
 
 def merge_entries(layer: Layer, entries: Iterable[Entry]) -> None:
-    """Add the effects of log entries to those of earlier ones. Other entries change no data."""
+    """Add the effects of log entries to those of earlier ones."""
     for entry in entries:
-        if entry.kind is EntryKind.NORMAL and entry.data:
-            merge_effects(layer, decode(entry.data))
+        if data := effects_in(entry):
+            merge_effects(layer, decode(data))
 
 
 def _count(applied: Layer, puts: Puts, data_bytes: int) -> None:
@@ -99,7 +100,7 @@ class StateMachine:
             observer(self.applied_at(key))
 
     def apply_data(self, index: int, term: int, data: bytes) -> None:
-        """Apply an entry of type NORMAL. Empty data is a leader's no-op."""
+        """Apply the encoded effects of an entry. Those of a no-op and of most configurations are empty."""
         self.index = index
         self.term = term
         if not data:
@@ -131,8 +132,3 @@ class StateMachine:
         for key, observer in self._observers.items():
             if key in puts:
                 observer(puts[key])
-
-    def skip(self, index: int, term: int) -> None:
-        """Count an entry that changes no data, such as a configuration change."""
-        self.index = index
-        self.term = term

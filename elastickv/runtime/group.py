@@ -66,7 +66,7 @@ from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.runtime.waiting import Waiting
-from elastickv.storage.codec import decode_conf_change
+from elastickv.storage.codec import decode_conf_change, effects_in
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import SYSTEM_THREADS, Threads
 from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusal
@@ -508,7 +508,7 @@ class Group:
             if entry.kind is EntryKind.CONFIG:
                 if not replica.lacks_metadata:  # it does not know the configuration before
                     self._apply_config(entry)
-                machine.skip(index, term)
+                machine.apply_data(index, term, effects_in(entry))
             else:
                 own = executor.take_own(index, term) if entry.data else None
                 if own is not None:

@@ -30,6 +30,8 @@ class GroupSettings:
     version: str
     """The release."""
     formats: FormatRange = SUPPORTED
+    first_records: tuple[tuple[bytes, bytes], ...] = ()
+    """The keys and values that a cluster has from the beginning, if this node creates it."""
     group_id: int = 1
     """Only for the status and the metrics."""
     redis_address: str = ""

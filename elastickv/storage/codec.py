@@ -20,6 +20,8 @@ from elastickv.raft.types import (
     ConfChangeKind,
     ConfChangeStep,
     ConfState,
+    Entry,
+    EntryKind,
     Member,
     SnapshotMeta,
     Transition,
@@ -152,8 +154,11 @@ def decode_applied(data: bytes) -> Applied:
 # -- membership changes in log entries --------------------------------------------------------------------------------
 
 
-def encode_conf_change(change: ConfChange) -> bytes:
-    """Return the data of a CONFIG entry. It is empty for the change that ends a joint configuration."""
+def encode_conf_change(change: ConfChange, effects: bytes = b"") -> bytes:
+    """Return the data of a CONFIG entry. It is empty for the change that ends a joint configuration.
+
+    Only the first entry of a cluster has `effects` (`kv.effects`), and only from `Since.FIRST_RECORDS` on.
+    """
     if change == ConfChange():
         return b""
     return orjson.dumps(
@@ -163,8 +168,16 @@ def encode_conf_change(change: ConfChange) -> bytes:
             "transition": int(change.transition),
             "steps": [asdict(step) for step in change.steps],
             "format_version": change.format_version,
+            **({"effects": effects.hex()} if effects else {}),
         }
     )
+
+
+def effects_in(entry: Entry) -> bytes:
+    """Return the encoded changes of data that an entry of any kind has; empty when it has none."""
+    if entry.kind is EntryKind.NORMAL or not entry.data:
+        return entry.data
+    return bytes.fromhex(load_object(entry.data, "a configuration entry", newest=_ANY_VERSION).get("effects", ""))
 
 
 def decode_conf_change(data: bytes) -> ConfChange:

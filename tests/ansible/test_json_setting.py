@@ -22,6 +22,8 @@ PLAYBOOK = """
 def node(controller):
     with controller.cluster(1, f"--redisRequirePass={PASSWORD}") as cluster:
         cluster.wait_until_ready()
+        with cluster.nodes[0].redis(password=PASSWORD) as client:
+            client.config_set("json-and-search", "no")
         yield cluster.nodes[0]
 
 

@@ -90,7 +90,7 @@ def test_a_cluster_of_processes(checkout: Checkout) -> None:
 
 def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
     tokens = {"planted-reader": "read"}
-    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens=tokens, json_and_search=True)
+    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens=tokens, json_and_search=False)
     assert "3 of 3 nodes answer" in checkout.make("cluster")
     authority = str(checkout.root / "inventories" / "local" / "authority" / "ca.crt")
 
@@ -111,7 +111,7 @@ def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
     checkout.make("cluster")
     assert redis("AUTH", "#planted-old").startswith("WRONGPASS")
     assert redis("-a", "planted-new", "GET", "kept") == "yes"
-    assert redis("-a", "planted-new", "JSON.SET", "document", "$", "1") == "OK"
+    assert redis("-a", "planted-new", "JSON.SET", "document", "$", "1").startswith("ERR unknown command")
     assert "planted" not in (checkout.root / "build" / "ansible.log").read_text()
 
 

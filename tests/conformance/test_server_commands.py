@@ -105,6 +105,8 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
         cluster.wait_until_ready()
         chosen = {"leader": cluster.wait_for_leader(), "follower": cluster.followers()[0]}
         nodes = {place: (cluster.ports.redis, node.ip) for place, node in chosen.items()}
+        assert ask(nodes["leader"], "CONFIG", "SET", "json-and-search", "no") == OK  # Valkey has no such modules
+        wait_until(lambda: parameters(nodes["follower"])["json-and-search"] == "no", "the follower has the setting")
         defaults |= {place: parameters(address) for place, address in nodes.items()}
         for primary in (nodes["leader"], valkey):
             wait_until(lambda at=primary: ask(at, "INFO").count(b"state=online") == 2, "two replicas are connected")

@@ -12,7 +12,7 @@ from redis import Redis
 from tests.e2e.conftest import ClusterFactory
 from tests.formats.recording import LATER_TYPES
 from tests.kit.clients.every_type import PREFIX, clients, read, write
-from tests.kit.clients.examples import TURN_ON_MODULES, large_keys
+from tests.kit.clients.examples import large_keys
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Running, elastickv
@@ -27,6 +27,11 @@ def run(*words: object, data: bytes = b"", code: int = 0) -> bytes:
 
 def contents(node: Node) -> dict[str, str]:
     return read(*clients(node.redis_address, node.dynamo_address))
+
+
+def has_modules(node: Node) -> bool:
+    with node.redis() as client:
+        return bool(client.module_list())
 
 
 def cluster_time(client: Redis) -> datetime:
@@ -56,9 +61,9 @@ def start_with_others(cluster: LocalCluster) -> None:
 
 def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     old = make_cluster(3)
+    assert [has_modules(node) for node in old.nodes] == [True] * 3
     store, dynamodb = clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address)
     write(store, dynamodb)
-    store.execute_command(*TURN_ON_MODULES)
     for name in LATER_TYPES:
         for call in (*large_keys(1000)[name], ("RENAME", name, PREFIX + name)):
             store.execute_command(*call)
@@ -89,7 +94,7 @@ def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: Clu
     assert f"restored cluster {made['cluster_id']} as it was at 20" in text
     assert b"is not empty" in run("restore", file, *flags, code=1)
     start_with_others(new)
-    assert contents(new.nodes[1]) == before
+    assert (contents(new.nodes[1]), has_modules(new.nodes[1])) == (before, True)
 
 
 def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
@@ -97,6 +102,9 @@ def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
     first, second, third = cluster.nodes
     write(*clients(first.redis_address, first.dynamo_address))
     before = contents(first)
+    with cluster.wait_for_leader().redis() as client:
+        client.config_set("json-and-search", "no")
+    wait_until(lambda: not has_modules(first), "the survivor has the setting")
     assert b"is in use by another process" in run("inspect", "--raftDataDir", first.data_dir, code=1)
     cluster.kill()
     second.wipe()
@@ -122,7 +130,7 @@ def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
         node.start()
         run("member", "add", node.id, node.address, "--address", first.address)
     cluster.wait_until_ready()
-    assert contents(third) == before
+    assert (contents(third), has_modules(third)) == (before, False)
 
 
 def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: ClusterFactory, tmp_path: Path) -> None:

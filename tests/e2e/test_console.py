@@ -287,7 +287,6 @@ def test_a_document_is_a_tree_that_is_read_in_parts(page: Page, cluster: LocalCl
         route.fulfill(response=response)
 
     with cluster.nodes[0].redis(password=PASSWORD, db=3) as client:
-        client.config_set("json-and-search", "yes")
         client.json().set("document", "$", document)
         page.route("**/api/redis", measure)
         open_page(page, "redis/3")
@@ -321,6 +320,7 @@ def test_a_document_is_a_tree_that_is_read_in_parts(page: Page, cluster: LocalCl
         client.config_set("json-and-search", "no")
         page.get_by_role("button", name="Read again").click()
         expect(page.locator("section.value")).to_contain_text("CONFIG SET json-and-search yes")
+        client.config_set("json-and-search", "yes")
         client.delete("document")
 
 

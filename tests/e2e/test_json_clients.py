@@ -7,8 +7,6 @@ import pytest
 from redis.commands.json.commands import JSONCommands
 
 from tests.kit import tools
-from tests.kit.clients.examples import TURN_ON_MODULES
-from tests.kit.eventually import wait_until
 
 PROGRAMS = Path(__file__).parent / "json_clients"
 VALUE = {"n": 1, "on": True, "text": "Zoë", "list": [1, 2], "inner": {"n": 2.5, "nothing": None}}
@@ -18,11 +16,7 @@ both_protocols = pytest.mark.parametrize("protocol", [2, 3])
 
 @pytest.fixture(scope="module")
 def follower(make_shared_cluster):
-    node = make_shared_cluster(3).followers()[0]
-    with node.redis() as client:
-        client.execute_command(*TURN_ON_MODULES)
-        wait_until(client.module_list, "the follower has the setting")
-    return node
+    return make_shared_cluster(3).followers()[0]
 
 
 class Recorded:

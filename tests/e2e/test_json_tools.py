@@ -21,7 +21,7 @@ from tests.kit.references.json_servers import (
 
 ENTRY_BYTES = 4 << 20
 FUTURE = 4_000_000_000_123
-TURNED_OFF = 'the key "small" of database 0 has the type ReJSON-RL, but JSON is turned off; turn it on'
+TURNED_OFF = 'the key "small" of database 0 has the type ReJSON-RL, but JSON and search are turned off; turn them on'
 
 
 def text_of(value):
@@ -113,7 +113,7 @@ def test_a_document_above_the_size_of_an_entry_goes_in_and_out_and_comes_back(
 
     client.flushall()
     undo = ("undo", backup, "--database", 0, "--scratch", tmp_path)
-    assert "JSON is turned off" in run(*undo, code=1)
+    assert "JSON and search are turned off" in run(*undo, code=1)
     assert client.dbsize() == 0
     client.execute_command(*TURN_ON_MODULES)
     run(*undo)

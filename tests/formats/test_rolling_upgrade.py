@@ -49,6 +49,8 @@ def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
         load.findings(n2).assert_sound()
         assert not load.surprises + load.hung
         assert "n1, n2, n3 have the same" in run("status", "--digest")
+        with n2.redis() as client:
+            assert client.config_get("json-and-search") == {"json-and-search": "no"}
         assert any("installed a snapshot" in node.log_text() for node in cluster.nodes)
 
         n1.stop()

@@ -12,8 +12,11 @@ from typing import Final
 
 from elastickv.kv.keyspace import META
 from elastickv.kv.ports import Store
+from elastickv.redis_api.table import modules
 
 _SETTINGS_KEY: Final = META + b"redis-settings"
+SETTINGS_OF_NEW_CLUSTERS: Final = (_SETTINGS_KEY, modules.SETTING.encode() + b" yes")
+"""The record with which a cluster begins. A default would also change the clusters that are upgraded."""
 
 
 class SharedRecord:

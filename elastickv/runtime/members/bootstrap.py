@@ -24,6 +24,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
+from elastickv.kv.effects import encode
+from elastickv.kv.layers import Layer
 from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.process.tasks import cancel
@@ -42,17 +45,23 @@ _INTERVAL_SECONDS = 0.3
 _PROBE_TIMEOUT_SECONDS = 0.5
 
 
-def initial_log(members: Sequence[Member], format_version: int) -> tuple[Entry, HardState]:
+def initial_log(
+    members: Sequence[Member], format_version: int, records: Sequence[tuple[bytes, bytes]]
+) -> tuple[Entry, HardState]:
     """Return the first log entry of a new cluster, which makes all initial members voters. It is already committed.
 
     There is only one entry for all members. With one entry for each, a node that had received only the first ones could
-    be elected by a majority of too few voters.
+    be elected by a majority of too few voters. For a similar reason, the entry also has the first `records`: a second
+    one could be lost, and a node could be ready before it has applied that.
     """
     steps = tuple(
         ConfChangeStep(ConfChangeKind.ADD_VOTER, member.id, member.address, member.instance) for member in members
     )
     change = ConfChange(steps, format_version=format_version)
-    entry = Entry(INITIAL_TERM, 1, encode_conf_change(change), EntryKind.CONFIG)
+    layer = Layer()
+    layer.merge_parts(dict(records), [])
+    effects = encode(layer) if records and format_version >= Since.FIRST_RECORDS else b""
+    entry = Entry(INITIAL_TERM, 1, encode_conf_change(change, effects), EntryKind.CONFIG)
     return entry, HardState(term=INITIAL_TERM, commit=entry.index)
 
 
@@ -127,7 +136,7 @@ class Bootstrap:
         """Create the cluster now. Can be repeated after a KvError(DISK_FULL)."""
         replica = self._replica
         if replica.log.is_new():  # otherwise the last attempt failed between the two steps
-            entry, hard_state = initial_log(voters, format_version)
+            entry, hard_state = initial_log(voters, format_version, replica.settings.first_records)
             replica.log.bootstrap([entry], hard_state)
         self.name_cluster()
         _log.info(
