@@ -14,7 +14,7 @@ from elastickv.redis_api.search.rows.catalog import Index, read_catalog
 from elastickv.redis_api.search.rows.filling import begin_filling, filled_share
 from elastickv.redis_api.search.rows.layout import KEY, read_head, read_manifest
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported
-from elastickv.redis_api.search.schema.syntax import parse_definition
+from elastickv.redis_api.search.schema.syntax import parse_definition, with_fields
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import Flag, Reply
 from elastickv.redis_api.values import events
@@ -79,11 +79,7 @@ def ft_alter(call: Call) -> Reply:
         raise not_supported(b"SKIPINITIALSCAN in FT.ALTER")
     if not (arguments.accept(b"SCHEMA") and arguments.accept(b"ADD")):
         raise RedisError(b"ERR FT.ALTER needs SCHEMA ADD and the new fields after the name of the index")
-    old, added = index.definition, call.argv[arguments.at :]
-    parse_definition([b"ON", b"JSON" if old.on_json else b"HASH", b"SCHEMA", *added])  # they are fields by themselves
-    definition = parse_definition(old.arguments + added)
-    if len(definition.fields) <= len(old.fields) or definition.fields[len(old.fields)].identifier != added[0]:
-        raise RedisError(b"ERR the first new field must not have the name of an option; name it with AS")
+    definition = with_fields(index.definition, call.argv[arguments.at :])
     begin_filling(call.state.indexes, call.db, call.state.indexes.redefine(index.listing, definition))
     return OK
 

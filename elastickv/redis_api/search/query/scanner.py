@@ -92,10 +92,11 @@ class Scanner:
         return value
 
     def field(self, name: bytes, *types: bytes) -> Field | None:
-        """The field, which must have one of the types. In dialect 1, any other name matches nothing."""
+        """The field, which must have one of the types. None matches nothing: a field with NOINDEX, or in dialect 1
+        any other name."""
         field = self.definition.by_name.get(name)
-        if field is not None and field.type in types and field.is_searchable:
-            return field
+        if field is not None and field.type in types:
+            return field if field.is_searchable else None
         if self.options.dialect == 1:
             return None
         raise self.unusable(name, *types)
@@ -104,8 +105,6 @@ class Scanner:
         field = self.definition.by_name.get(name)
         if field is None:
             return RedisError(b"ERR Unknown field at offset %d near %b" % (self.at, shown(name)))
-        if field.type in types:
-            return RedisError(b"ERR the field %b has NOINDEX, so queries cannot use it" % shown(name))
         wanted = b" or ".join(types)
         return RedisError(b"ERR the field %b is %b, but the query uses it as %b" % (shown(name), field.type, wanted))
 

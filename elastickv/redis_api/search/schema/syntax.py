@@ -72,6 +72,16 @@ def parse_definition(words: list[bytes]) -> Definition:
     return definition
 
 
+def with_fields(definition: Definition, words: list[bytes]) -> Definition:
+    """The definition after FT.ALTER has added these fields."""
+    if not words or words[0].upper() in _FLAGS[definition.fields[-1].type]:
+        raise RedisError(b"ERR ADD needs a field, which must not have the name of an option such as SORTABLE")
+    _read_field(
+        Definition([], on_json=definition.on_json), Arguments(words)
+    )  # `WEIGHT 2` must not change the last field
+    return parse_definition(definition.arguments + words)
+
+
 def language_named(word: bytes) -> bytes:
     if word.lower() not in LANGUAGES:
         raise not_supported(b"the language %b" % shown(word), b"these are: " + b", ".join(sorted(LANGUAGES)))
@@ -128,13 +138,16 @@ def _members_in(path: Query) -> list[str] | None:
     selectors = [step.selectors[0] if len(step.selectors) == 1 and not step.descends else None for step in path.steps]
     if selectors[-1:] == [EVERY]:
         selectors.pop()
-    return selectors if all(type(one) is str for one in selectors) else None
+    names = [one for one in selectors if isinstance(one, str)]
+    return names if len(names) == len(selectors) else None
 
 
 def _read_field_option(field: Field, arguments: Arguments) -> bool:
     """Return False at the beginning of the next field."""
     if arguments.peek() in _FLAGS[field.type]:
         field.flags.add(arguments.keyword())
+    elif Arguments(arguments.words, arguments.at + 1).peek() in (*_FLAGS, b"AS"):  # such as `weight NUMERIC`
+        return False
     elif field.type == TEXT and arguments.accept(b"WEIGHT"):
         field.weight = arguments.real(b"WEIGHT", 0, MOST_WEIGHT)
     elif field.type == TEXT and arguments.accept(b"PHONETIC"):

@@ -1,0 +1,162 @@
+"""Filling, sealing and merging in the background, also when they are interrupted."""
+
+import asyncio
+from random import Random
+
+import numpy as np
+import pytest
+
+from elastickv.errors import Fault, KvError
+from elastickv.redis_api import index_upkeep
+from elastickv.redis_api.search.rows.layout import SegmentEntry
+from elastickv.redis_api.search.rows.merging import next_merge
+from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.searching import SearchClient
+from tests.kit.eventually import eventually
+
+CREATE = "FT.CREATE index SCHEMA text TEXT n NUMERIC"
+
+
+@pytest.fixture
+async def client(node, monkeypatch):
+    monkeypatch.setattr(index_upkeep, "RETRY_SECONDS", 0)
+    return SearchClient(node)
+
+
+def write(client, numbers):
+    for number in numbers:
+        client.run("HSET", f"k{number}", "text", f"word{number % 7} common", "n", number)
+
+
+def count(client, query="*"):
+    return client.run("FT.SEARCH", "index", query, "LIMIT", 0, 0)[0]
+
+
+async def test_a_search_waits_until_the_index_is_filled(client):
+    write(client, range(500))
+    client.store.gate = asyncio.Event()
+    client.do(CREATE)
+    assert (client.info("indexing"), 0 < client.info("percent_indexed") < 0.5) == (1, True)
+    assert b"still being filled" in client.eval_error("return redis.call('FT.SEARCH', 'index', '*')")
+    assert "only a part of the documents" in client.refusal("FT.DROPINDEX index DD")
+    client.do("DEL k1 k2 k3")
+    assert client.send("FT.SEARCH index common LIMIT 0 0") == b""
+    client.store.gate.set()
+    assert await client.later() == b"*1\r\n:497\r\n"
+    assert (client.info("indexing"), client.info("percent_indexed")) == (0, 1)
+
+
+async def test_a_search_fails_if_filling_takes_too_long(client):
+    write(client, range(500))
+    client.store.gate = asyncio.Event()
+    client.do(CREATE)
+    client.send("FT.SEARCH index common")
+    assert (await client.later()).startswith(b"-ERR the index 'index' is still being filled (")
+
+
+async def test_skipinitialscan_indexes_only_later_writes(client):
+    write(client, range(3))
+    client.do("FT.CREATE index SKIPINITIALSCAN SCHEMA n NUMERIC", "HSET k1 other 1")
+    assert client.keys() == "k1"
+
+
+async def test_rewriting_the_same_keys_does_not_let_the_index_grow(client):
+    THRESHOLDS.block_rows = 10
+    client.do(CREATE)
+    sizes = []
+    for round in range(20):
+        for number in range(100):
+            client.run("HSET", f"k{number}", "n", round)
+        await client.upkeep()
+        while client.store.run(lambda _: client.databases.purge(1000)):
+            pass
+        sizes.append(client.stored_elements())
+    assert (count(client, "@n:[19 19]"), count(client)) == (100, 100)
+    assert max(sizes) < 130
+
+
+async def test_a_failed_step_changes_no_answer_and_leaves_nothing_behind(client):
+    THRESHOLDS.block_rows, THRESHOLDS.segment_chunk_bytes, THRESHOLDS.step_bytes = 5, 64, 64
+    client.do(CREATE)
+    rng, left_incomplete = Random(1), 0
+    for number in range(100):
+        write(client, [number])
+        for _ in range(rng.randrange(8)):
+            await asyncio.sleep(0)
+        if number % 9 == 0:
+            left_incomplete += client.info("incomplete_segments")
+            client.store.fault = KvError(Fault.NO_QUORUM)
+        assert count(client, "common") == number + 1
+    await client.upkeep()
+    assert left_incomplete
+    assert (client.info("incomplete_segments"), client.info("unsealed_rows"), count(client, "word3")) == (0, 0, 14)
+    client.do("FLUSHDB")
+    while client.store.run(lambda _: client.databases.purge(1000)):
+        pass
+    assert client.stored_elements() == 0
+
+
+async def test_writes_wait_while_sealing_is_far_behind_but_reads_do_not(node, client):
+    THRESHOLDS.block_rows, THRESHOLDS.unsealed_blocks = 2, 3
+    reader = SearchClient(node)
+    client.do(CREATE)
+    client.store.gate = asyncio.Event()
+    write(client, range(20))
+    await eventually(lambda: client.state.sealing_is_behind)
+    assert client.send("HSET late n 1") == b""
+    assert reader.send("FT.SEARCH index * LIMIT 0 0") == b"*1\r\n:20\r\n"
+    client.store.gate.set()
+    assert await client.later() == b":1\r\n"
+
+
+async def test_no_key_is_evicted_for_deleted_documents_that_a_merge_will_free(client):
+    THRESHOLDS.block_rows = 100
+    client.do(CREATE)
+    write(client, range(100))
+    await client.upkeep()
+    THRESHOLDS.block_rows = 40
+    client.run("DEL", *[f"k{number}" for number in range(40)])
+    await client.upkeep()
+    assert client.state.indexes.reclaimable_bytes() == pytest.approx(
+        0.4 * client.info("total_index_memory_sz_mb") * 2**20, abs=1
+    )
+
+
+def entries(*sizes):
+    return tuple(SegmentEntry(at, 0, 0, size, 0, 0, 0, 0, size, 0) for at, size in enumerate(sizes))
+
+
+@pytest.mark.parametrize(
+    ("sizes", "merged"),
+    [
+        ([256] * 7, []),
+        ([2048] + [256] * 7, []),
+        ([2048] + [256] * 8, [256] * 8),
+        ([16384] * 4 + [256], [16384] * 4),
+        ([65536, 60000, 256, 65536], []),
+    ],
+)
+def test_a_merge_is_due_when_it_makes_a_much_larger_segment(sizes, merged):
+    assert [entry.size for entry in next_merge(entries(*sizes))] == merged
+
+
+@pytest.mark.parametrize("metric", ["L2", "IP", "COSINE"])
+async def test_approximate_knn_finds_the_neighbours_while_the_data_drift(client, metric):
+    """Each segment has vectors far from those of the others, and far from the origin."""
+    rng, size = np.random.default_rng(1), 96
+    THRESHOLDS.signed_vectors, THRESHOLDS.segment_documents = 512, 1024
+    vectors = rng.normal(size=(3072, 12)) @ rng.normal(size=(12, size)) + np.repeat(
+        rng.normal(size=(3, size)) * 4, 1024, 0
+    )
+    vectors = vectors.astype(np.float32)
+    client.do(f"FT.CREATE index SCHEMA n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM {size} DISTANCE_METRIC {metric}")
+    for number, vector in enumerate(vectors):
+        client.run("HSET", number, "n", number % 2, "v", vector.tobytes())
+    await client.upkeep()
+    unit, found = vectors / np.linalg.norm(vectors, axis=1, keepdims=True), 0
+    for query in vectors[::150] + rng.normal(size=size).astype(np.float32):
+        distances = {"L2": ((vectors - query) ** 2).sum(1), "IP": -vectors @ query, "COSINE": -unit @ query}[metric]
+        keys = client.keys("@n:[1 1]=>[KNN 5 @v $v]", "PARAMS", 2, "v", query.tobytes()).split()
+        assert len(keys) == 5
+        found += len(set(map(int, keys)) & set(2 * distances[1::2].argsort()[:5] + 1))
+    assert found >= 0.97 * 5 * 21
