@@ -226,6 +226,7 @@ class RedisServer:
         calls = sum(command.calls for command in self.router.stats.values())
         state.rates.next_second(calls, state.stats.bytes_in, state.stats.bytes_out)
         self.scripts.engine.tidy()
+        state.cursors.tidy()
         state.budget.check_process()
         self._peers.check()
         self._sentinel_events.update()

@@ -17,6 +17,7 @@ from elastickv.redis_api.codecs.replies import OK, Verbatim
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.commands.client_filters import Selection
 from elastickv.redis_api.commands.clients import OF_ADMINS, client_command
+from elastickv.redis_api.commands.search.cursors import QUESTION, answer_about_cursor
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.session import Call, Clients, Later, Session
@@ -160,7 +161,10 @@ async def _reply_after_answers(state: ServerState, argv: Words, make_reply: Call
 
 def answer_member(state: ServerState, clients: Clients, argv: Words) -> bytes:
     """Apply the command of another member to the clients of this node. That member has checked the permission and the
-    arguments. Return the lines of CLIENT LIST, or the number of clients that were closed or unblocked."""
+    arguments. Return the lines of CLIENT LIST, or the number of clients that were closed or unblocked.
+    The questions of FT.CURSOR take the same way."""
+    if argv[0] == QUESTION:
+        return answer_about_cursor(state, argv)
     try:
         match argv[1].upper():
             case b"LIST":

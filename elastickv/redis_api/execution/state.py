@@ -24,6 +24,7 @@ from elastickv.redis_api.execution.versions import Versions, versions_of
 from elastickv.redis_api.messages.notifications import Notifier
 from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
+from elastickv.redis_api.search.aggregation.cursors import Cursors
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.table.stats import CommandLogs, Rates, Statistics
@@ -185,6 +186,7 @@ class ServerState:
         self.shared = SharedSettings(store)
         self.indexes = Indexes(databases)
         self.search_cache = Cache()
+        self.cursors = Cursors(facts.id, clock, store.budget)
         self.sealing_is_behind = False
         """Writes must wait, because an index has too many rows that are not sealed (`index_upkeep`)."""
         self.started_at = clock.monotonic()

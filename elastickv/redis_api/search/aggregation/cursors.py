@@ -1,0 +1,150 @@
+"""The cursors of this node. Each has the remaining rows of a finished aggregation, so later writes do not change it."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from xxhash import xxh3_64_intdigest
+
+from elastickv.clock import Clock
+from elastickv.process.budget import Budget
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.aggregation.values import Work
+from elastickv.redis_api.search.schema.arguments import Arguments
+
+MOST_CURSORS: Final = 1024
+MOST_IDLE_MS: Final = 300_000
+MOST_PAGE_ROWS: Final = 10_000
+PAGE_BYTES: Final = 4 << 20
+"""A page ends with the row that reaches this size, because it is sent without a pause."""
+_FIRST_IDS: Final = range(10**12, 9 * 10**13)
+"""With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints them."""
+_CURSOR_BYTES: Final = 2048
+_ROW_BYTES: Final = 112
+
+EncodedRow = tuple[bytes, bytes]
+"""The array of its names and values in RESP2 and in RESP3. Both are one object, unless a value is null."""
+
+
+@dataclass(frozen=True, slots=True)
+class Paging:
+    count: int = 1000
+    idle_ms: int = MOST_IDLE_MS
+
+    def changed_by(self, arguments: Arguments, work: Work) -> Paging:
+        """Read COUNT and MAXIDLE. A 0 changes nothing."""
+        paging = self
+        while arguments.peek() in (b"COUNT", b"MAXIDLE"):
+            work(2)
+            option = arguments.keyword()
+            number = arguments.integer(option)
+            if number and option == b"COUNT":
+                paging = replace(paging, count=min(number, MOST_PAGE_ROWS))
+            elif number:
+                paging = replace(paging, idle_ms=min(number, MOST_IDLE_MS))
+        return paging
+
+
+def size_of(row: EncodedRow) -> int:
+    return _ROW_BYTES + len(row[0]) + (0 if row[0] is row[1] else len(row[1]))
+
+
+class Cursor:
+    """A holder for the budget of clients."""
+
+    def __init__(
+        self, user: bytes, database: int, index_names: Collection[bytes], prefixes: Sequence[bytes], paging: Paging
+    ) -> None:
+        self.user = user
+        self.database = database
+        self.index_names = index_names
+        self.prefixes = prefixes
+        self.paging = paging
+        self.id = 0
+        self.total = 0
+        self.used_at = 0.0
+        self.is_unconfirmed = False
+        """A page was sent to another member, which has not said that it has arrived."""
+        self._rows: deque[EncodedRow] = deque()
+        self._bytes = 0
+
+    def __len__(self) -> int:
+        return len(self._rows)
+
+    def append(self, row: EncodedRow) -> None:
+        self._rows.append(row)
+        self._bytes += size_of(row)
+
+    def take_page(self) -> list[EncodedRow]:
+        page: list[EncodedRow] = []
+        size = 0
+        while self._rows and len(page) < self.paging.count and size < PAGE_BYTES:
+            page.append(self._rows.popleft())
+            size += size_of(page[-1])
+        self._bytes -= size
+        return page
+
+    def held_bytes(self) -> int:
+        return self._bytes and _CURSOR_BYTES + self._bytes
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.close()
+        return "a cursor of FT.AGGREGATE was deleted"
+
+    def close(self) -> None:
+        self._rows.clear()
+        self._bytes = 0
+
+
+class Cursors:
+    """An ID must not name a cursor of another node, or of an earlier process of this one, because any node may be
+    asked for it. So each process counts from a number of its own."""
+
+    def __init__(self, node_id: str, clock: Clock, budget: Budget) -> None:
+        self._clock = clock
+        self._budget = budget
+        self._by_id: dict[int, Cursor] = {}
+        start = xxh3_64_intdigest(f"cursors {node_id} {clock.wall_us()}".encode())
+        self._last_id = _FIRST_IDS.start + start % len(_FIRST_IDS)
+        budget.sources.append(self._by_id.values)
+
+    def __len__(self) -> int:
+        return sum(map(self._is_open, self._by_id.values()))
+
+    def keep(self, cursor: Cursor) -> None:
+        """Give an ID to a cursor that has rows. Raises RedisError."""
+        if len(self._by_id) >= MOST_CURSORS:
+            self.tidy()
+        if len(self._by_id) >= MOST_CURSORS:
+            raise RedisError(
+                b"ERR this node has %d open cursors; read them to their end, or use FT.CURSOR DEL" % MOST_CURSORS
+            )
+        self._last_id += 1
+        cursor.id = self._last_id
+        self.touch(cursor)
+        self._by_id[cursor.id] = cursor
+        self._budget.note(cursor.held_bytes())
+        if not len(cursor):
+            raise RedisError(b"ERR the cursor needs more memory than the node has left for clients")
+
+    def find(self, id: int) -> Cursor | None:
+        cursor = self._by_id.get(id)
+        return cursor if cursor is not None and self._is_open(cursor) else None
+
+    def touch(self, cursor: Cursor) -> None:
+        cursor.used_at = self._clock.monotonic()
+
+    def tidy(self) -> None:
+        """Forget the cursors that have ended or expired. Call this regularly."""
+        for cursor in list(self._by_id.values()):
+            if not self._is_open(cursor):
+                del self._by_id[cursor.id]
+
+    def _is_open(self, cursor: Cursor) -> bool:
+        return len(cursor) > 0 and (self._clock.monotonic() - cursor.used_at) * 1000 <= cursor.paging.idle_ms

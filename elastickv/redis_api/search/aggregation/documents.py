@@ -1,0 +1,80 @@
+"""The rows of the matching documents, and LOAD."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from elastickv.redis_api.search.aggregation.effort import Effort
+from elastickv.redis_api.search.aggregation.syntax import Load
+from elastickv.redis_api.search.aggregation.values import Row, Value, stored_number
+from elastickv.redis_api.search.rows.content import Content
+from elastickv.redis_api.search.schema.definition import NUMERIC, Definition
+from elastickv.redis_api.values.json.document import Document
+from elastickv.redis_api.values.json.path_syntax import parse_path
+from elastickv.redis_api.values.json.selection import first_value
+from elastickv.redis_api.values.json.stored import INTEGER, NUMBER, type_of
+
+if TYPE_CHECKING:
+    from elastickv.redis_api.search.execution.finding import Found, Hit
+
+KEY: Final = b"__key"
+SCORE: Final = b"__score"
+
+
+class _DocumentRow(Row):
+    __slots__ = ("hit",)
+
+    hit: Hit
+
+
+def rows_of(found: Found, hits: Iterable[Hit], with_scores: bool) -> Iterator[Row]:
+    """A row begins with the distances that the query returns, and with the score."""
+    for hit in hits:
+        row = _DocumentRow(found.distances(hit))
+        row.hit = hit
+        if with_scores:
+            row[SCORE] = hit.score
+        yield row
+
+
+def loaded(rows: Iterable[Row], load: Load, found: Found, effort: Effort) -> Iterator[Row]:
+    """The rows must be those of `rows_of`."""
+    distances = found.query.distances
+    readers = {
+        name: _reader(source, found.search.definition)
+        for name, source in effort.paced(load.sources.items())
+        if source != KEY and source not in distances
+    }
+    for row in rows:
+        assert isinstance(row, _DocumentRow)
+        content = found.content(row.hit) if readers or load.everything else None
+        if content is not None and load.everything:
+            for name, text in effort.paced(content.everything().items()):
+                row.setdefault(name, text)
+        for name, source in load.sources.items():
+            effort.work(2)
+            if content is not None and name in readers:
+                value = effort.use(readers[name](content))
+            else:
+                value = row.hit.key if source == KEY else row.get(source)
+            if value is not None:
+                row[name] = value
+        yield row
+
+
+def _reader(source: bytes, definition: Definition) -> Callable[[Content], Value]:
+    """The value is a number in a NUMERIC field, or where a JSON path selects one, and otherwise a text."""
+    field = definition.by_name.get(source)
+    path = parse_path(source).query if field is None and definition.on_json and source.startswith(b"$") else None
+
+    def read(content: Content) -> Value:
+        text = content.value(source)
+        if text is None or (path is None and (field is None or field.type != NUMERIC)):
+            return text
+        value = stored_number(text)
+        if path is None or isinstance(value, bytes):
+            return value
+        return value if type_of(first_value(Document(content.db, content.record), path)) in (INTEGER, NUMBER) else text
+
+    return read

@@ -1,0 +1,169 @@
+"""Checks the names that the steps of an aggregation use, adds the steps that are implied, and chains them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+from random import Random
+from typing import TYPE_CHECKING, Final
+
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.aggregation import steps
+from elastickv.redis_api.search.aggregation.documents import KEY, SCORE, loaded, rows_of
+from elastickv.redis_api.search.aggregation.effort import Effort
+from elastickv.redis_api.search.aggregation.expressions import Evaluate, Expression
+from elastickv.redis_api.search.aggregation.reducers import Tools
+from elastickv.redis_api.search.aggregation.syntax import Apply, Filter, Group, Limit, Load, Request, Sort, Step
+from elastickv.redis_api.search.aggregation.values import Row
+from elastickv.redis_api.search.query.options import MOST_RESULTS
+from elastickv.redis_api.search.schema.arguments import shown
+from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Field
+from elastickv.redis_api.values.paced_sorting import paced_sorted
+
+if TYPE_CHECKING:
+    from elastickv.redis_api.search.execution.finding import Found
+
+SORTED_BY_DEFAULT: Final = 10
+"""So many rows are returned after a SORTBY that has neither MAX, nor LIMIT, nor a cursor."""
+
+
+class Pipeline:
+    """Nothing is read before `rows` is iterated. `total` is right after that."""
+
+    def __init__(self, request: Request, found: Found, effort: Effort, random: Random) -> None:
+        self.total = steps.Total(found.total)
+        self._request = request
+        self._found = found
+        self._definition = found.search.definition
+        self._effort = effort
+        self._tools = Tools(effort, random, partial(paced_sorted, found.search.view))
+        self._hits = partial(found.each, request.adds_scores)
+        self._stages: list[Load | Callable[[Iterable[Row]], Iterator[Row]]] = []
+        self._names: dict[bytes, Field | None] = dict.fromkeys(found.query.distances)
+        """What the rows have after the steps so far, each with the field whose unchanged value it is."""
+        if request.adds_scores:
+            self._names[SCORE] = None
+        self._has_documents = True
+        self._has_everything = False
+        for step in _with_limits(request):
+            self._add(step)
+
+    def rows(self) -> Iterator[Row]:
+        rows = rows_of(self._found, self._hits(), self._request.adds_scores)
+        for stage in self._stages:
+            rows = loaded(rows, stage, self._found, self._effort) if isinstance(stage, Load) else stage(rows)
+        return rows
+
+    def _add(self, step: Step) -> None:
+        effort = self._effort
+        match step:
+            case Load():
+                self._load(step)
+            case Apply():
+                evaluate = self._compile(step.expression)
+                self._stages.append(partial(steps.applied, name=step.name, evaluate=evaluate, effort=effort))
+                self._names[step.name] = None
+            case Filter():
+                evaluate = self._compile(step.expression)
+                self._stages.append(partial(steps.filtered, evaluate=evaluate, total=self.total, effort=effort))
+            case Group():
+                self._group(step)
+            case Sort():
+                self._sort(step)
+            case Limit():
+                self._stages.append(partial(steps.limited, offset=step.offset, count=step.count))
+
+    def _load(self, load: Load) -> None:
+        if not self._has_documents:
+            raise RedisError(b"ERR LOAD must come before the first GROUPBY, because a group has no document")
+        self._has_everything |= load.everything
+        for name, source in self._effort.paced(load.sources.items()):
+            self._names[name] = self._definition.by_name.get(source)
+        if load.everything and self._definition.on_json:
+            self._names[b"$"] = None
+        last = self._stages[-1] if self._stages else None
+        if isinstance(last, Load) and not load.everything:  # each document is opened only once
+            self._stages[-1] = Load(last.sources | load.sources, last.everything)
+        else:
+            self._stages.append(load)
+
+    def _need(self, names: Iterable[bytes]) -> None:
+        """Load the fields of the index that the rows do not have yet."""
+        sources = {}
+        for name in names:
+            self._effort.work(1)
+            if name in self._names:
+                continue
+            if not self._has_documents:
+                raise RedisError(b"ERR Property %b not loaded nor in pipeline: GROUPBY has dropped it" % shown(name))
+            if name == KEY or name in self._definition.by_name:
+                sources[name] = name
+            elif name == SCORE:
+                raise RedisError(b"ERR Property '__score' needs ADDSCORES")
+            elif self._definition.on_json or not self._has_everything:
+                raise RedisError(b"ERR Property %b not loaded nor in schema" % shown(name))
+        if sources:
+            self._load(Load(sources))
+
+    def _compile(self, text: bytes) -> Evaluate:
+        expression = Expression(text, self._request.options.parameters, self._effort)
+        if self._has_documents and self._has_everything and self._definition.on_json:
+            for name in self._effort.paced(expression.properties):
+                field = self._definition.by_name.get(name)
+                if name not in self._names and field is not None and b"SORTABLE" not in field.flags:
+                    raise RedisError(
+                        b"ERR Property %b not loaded nor in pipeline: LOAD * loads a JSON document as the one "
+                        b"property $; also LOAD this field" % shown(name)
+                    )
+        self._need(expression.properties)
+        return expression.evaluate
+
+    def _group(self, group: Group) -> None:
+        reduced = [name for one in group.reductions for name in (one.property, one.by) if name is not None]
+        self._need([*group.names, *reduced])
+        self._stages.append(partial(steps.grouped, group=group, total=self.total, tools=self._tools))
+        self._names = {name: self._names.get(name) for name in group.names}
+        self._names |= dict.fromkeys([reduction.name for reduction in group.reductions])
+        self._has_documents = False
+
+    def _sort(self, sort: Sort) -> None:
+        names = [name for name, _ in sort.keys]
+        self._need(names)
+        fields = [self._names.get(name) for name in names]
+        only = fields[0] if len(fields) == 1 else None
+        if only is not None and sort.most is not None and sort.most <= MOST_RESULTS and self._index_can_sort(only):
+            self._hits = partial(self._found.page, 0, sort.most, only.name, sort.keys[0][1], self._request.adds_scores)
+            self._stages.append(iter)  # a later SORTBY must not take the place of this one
+            return
+        caseless = {name for name, field in zip(names, fields, strict=True) if field and _is_caseless(field)}
+        view = self._found.search.view
+        self._stages.append(partial(steps.ordered, sort=sort, caseless=caseless, view=view, effort=self._effort))
+
+    def _index_can_sort(self, field: Field) -> bool:
+        """Then only the first documents are read. After a KNN, equal rows must stay in the order of their distances."""
+        has_column = field.type == NUMERIC or (field.type in (TEXT, TAG) and b"SORTABLE" in field.flags)
+        is_first = all(isinstance(stage, Load) for stage in self._stages)
+        query = self._found.query
+        return has_column and is_first and query.nearest is None and field.name not in query.distances
+
+
+def _is_caseless(field: Field) -> bool:
+    """As in FT.SEARCH."""
+    return field.path is None and b"SORTABLE" in field.flags and field.flags.isdisjoint((b"UNF", b"CASESENSITIVE"))
+
+
+def _with_limits(request: Request) -> list[Step]:
+    """Add the default limit of SORTBY, and tell each SORTBY how many rows a later LIMIT needs."""
+    all_steps = list(request.steps)
+    last_group = max([at for at, step in enumerate(all_steps) if isinstance(step, Group)], default=-1)
+    cuts = [step for step in all_steps[last_group + 1 :] if isinstance(step, (Sort, Limit))]
+    if cuts and request.paging is None and all(isinstance(step, Sort) and step.most is None for step in cuts):
+        all_steps.append(Limit(0, SORTED_BY_DEFAULT))
+    needed: int | None = None
+    for at, step in reversed(list(enumerate(all_steps))):
+        if isinstance(step, Sort) and needed is not None:
+            all_steps[at] = replace(step, most=min(needed, step.most or needed))
+        if not isinstance(step, (Load, Apply)):
+            needed = step.offset + step.count if isinstance(step, Limit) else None
+    return all_steps

@@ -1,0 +1,145 @@
+"""The steps that compute, drop, group and order rows. Each is a generator, so LIMIT ends the steps before it."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import cmp_to_key
+from itertools import product
+from operator import itemgetter
+from typing import Any, Final
+
+from elastickv.kv.view import View
+from elastickv.redis_api.search.aggregation.effort import ROW_BYTES, Effort
+from elastickv.redis_api.search.aggregation.expressions import Evaluate
+from elastickv.redis_api.search.aggregation.reducers import Reducer, Tools, grouped_as, ordered_as
+from elastickv.redis_api.search.aggregation.syntax import Group, Sort
+from elastickv.redis_api.search.aggregation.values import Row, Single, elements_of
+from elastickv.redis_api.search.schema.letters import lowered
+from elastickv.redis_api.values.paced_sorting import paced_sorted
+from elastickv.thresholds import THRESHOLDS
+
+_REDUCER_BYTES: Final = 256
+_LEAST_SURPLUS: Final = 256
+"""A SORTBY with a limit collects at least so many further rows before it drops the last ones."""
+
+
+class Total:
+    """The first number of a reply: the matches, or the groups of the last GROUPBY, less what FILTER has dropped."""
+
+    def __init__(self, count: int) -> None:
+        self.count = count
+
+
+def applied(rows: Iterable[Row], name: bytes, evaluate: Evaluate, effort: Effort) -> Iterator[Row]:
+    for row in rows:
+        effort.work(1)
+        row[name] = evaluate(row)
+        yield row
+
+
+def filtered(rows: Iterable[Row], evaluate: Evaluate, total: Total, effort: Effort) -> Iterator[Row]:
+    for row in rows:
+        effort.work(1)
+        if evaluate(row):
+            yield row
+        else:
+            total.count -= 1
+
+
+def limited(rows: Iterable[Row], offset: int, count: int) -> Iterator[Row]:
+    """Even `LIMIT 0 0` asks for a row, because it is sent to learn the number of groups."""
+    for number, row in enumerate(rows, 1):
+        if offset < number <= offset + count:
+            yield row
+        if number >= offset + count:
+            return
+
+
+def grouped(rows: Iterable[Row], group: Group, total: Total, tools: Tools) -> Iterator[Row]:
+    """The groups are in the order of their first rows. A row is in one group for each element of an array."""
+    effort, reductions = tools.effort, group.reductions
+    groups: dict[tuple[Single | None, ...], list[Reducer]] = {}
+    keys: deque[tuple[Single | None, ...]] = deque()
+    for row in rows:
+        for key in product(*[_group_values(row, name, effort) for name in group.names]):
+            effort.work(1 + len(key) + len(reductions))
+            reducers = groups.get(key)
+            if reducers is None:
+                effort.hold(ROW_BYTES + sum(map(effort.size_of, key)) + _REDUCER_BYTES * len(reductions))
+                reducers = groups[key] = [reduction.make(reduction, tools) for reduction in reductions]
+                keys.append(key)
+            for reducer in reducers:
+                reducer.add(row)
+    total.count = len(keys)
+    while keys:  # frees the groups one by one
+        key = keys.popleft()
+        effort.work(1 + len(key) + len(reductions))
+        row = dict(zip(group.names, key, strict=True))
+        row.update([(reducer.reduction.name, reducer.result()) for reducer in groups.pop(key)])
+        yield row
+
+
+def _group_values(row: Row, name: bytes, effort: Effort) -> Collection[Single | None]:
+    value = effort.use(row.get(name))
+    if value is None or isinstance(value, bytes):
+        return (value,)
+    return dict.fromkeys(map(grouped_as, effort.paced(elements_of(value)))) or (None,)
+
+
+def ordered(rows: Iterable[Row], sort: Sort, caseless: set[bytes], view: View, effort: Effort) -> Iterator[Row]:
+    """Equal rows keep their order. The texts of the `caseless` properties are compared in lower case."""
+    kept: list[Row] = []
+    held = 0
+    for row in rows:
+        size = effort.size_of_row(row)
+        effort.hold(size)
+        held += size
+        kept.append(row)
+        if sort.most is not None and len(kept) >= 2 * sort.most + min(_LEAST_SURPLUS, THRESHOLDS.sorted_at_once):
+            kept = _first_rows(kept, sort, caseless, view, effort)
+            size = sum(map(effort.size_of_row, effort.paced(kept)))
+            effort.hold(size - held)
+            held = size
+    kept = _first_rows(kept, sort, caseless, view, effort)
+    kept.reverse()
+    while kept:
+        yield kept.pop()
+
+
+def _first_rows(rows: list[Row], sort: Sort, caseless: set[bytes], view: View, effort: Effort) -> list[Row]:
+    """In both directions, numbers come first, then texts, and then the rows without a value."""
+    for name, descending in reversed(sort.keys):
+        numbers: list[tuple[Single, Row]] = []
+        texts: list[tuple[Single, Row]] = []
+        others: list[Row] = []
+        text_bytes = 0
+        for row in rows:
+            effort.work(1)
+            value = ordered_as(row.get(name))
+            if isinstance(value, bytes):
+                effort.use(value)
+                texts.append((lowered(value) if name in caseless else value, row))
+                text_bytes += len(value)
+            elif value is None:
+                others.append(row)
+            else:
+                numbers.append((float(value), row))
+        are_long = text_bytes > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step
+        numbers = paced_sorted(view, numbers, itemgetter(0), descending)
+        texts = paced_sorted(view, texts, _counting_comparisons(effort) if are_long else itemgetter(0), descending)
+        rows = [row for pairs in (numbers, texts) for _, row in view.paced(pairs)] + others
+    while sort.most is not None and len(rows) > sort.most:
+        effort.work(1)
+        rows.pop()
+    return rows
+
+
+def _counting_comparisons(effort: Effort) -> Callable[[Any], Any]:
+    """A key for texts that are so long that the sorting itself must pause."""
+
+    def compare(one: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:
+        effort.work(1 + min(len(one[0]), len(other[0])) // THRESHOLDS.bytes_per_step)
+        return -1 if one[0] < other[0] else int(one[0] != other[0])
+
+    return cmp_to_key(compare)

@@ -1,0 +1,147 @@
+"""Reads the arguments of FT.AGGREGATE that follow the query."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.aggregation.cursors import Paging
+from elastickv.redis_api.search.aggregation.reducers import Reduction, read_reduction
+from elastickv.redis_api.search.aggregation.values import Work
+from elastickv.redis_api.search.query.options import QueryOptions
+from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
+
+MOST_STEPS: Final = 128
+MOST_LOADED_WORDS: Final = 4096
+MOST_PROPERTIES: Final = 32
+"""Of one GROUPBY or SORTBY."""
+MOST_REDUCERS: Final = 256
+_ALL_ROWS: Final = 1 << 61
+_DIRECTIONS: Final = (b"ASC", b"DESC")
+
+
+@dataclass(slots=True)
+class Load:
+    sources: dict[bytes, bytes] = field(default_factory=dict)
+    """Fields and JSON paths, by the names that they get in the row."""
+    everything: bool = False
+
+
+@dataclass(slots=True)
+class Apply:
+    expression: bytes
+    name: bytes
+
+
+@dataclass(slots=True)
+class Filter:
+    expression: bytes
+
+
+@dataclass(slots=True)
+class Group:
+    names: list[bytes]
+    reductions: list[Reduction]
+
+
+@dataclass(slots=True)
+class Sort:
+    keys: list[tuple[bytes, bool]]
+    """Names, each with whether it is descending."""
+    most: int | None
+
+
+@dataclass(slots=True)
+class Limit:
+    offset: int
+    count: int
+
+
+Step = Load | Apply | Filter | Group | Sort | Limit
+
+
+@dataclass(slots=True)
+class Request:
+    options: QueryOptions = field(default_factory=QueryOptions)
+    steps: list[Step] = field(default_factory=list)
+    adds_scores: bool = False
+    paging: Paging | None = None
+    """Set by WITHCURSOR."""
+
+
+def read_request(arguments: Arguments, work: Work) -> Request:
+    request = Request()
+    while arguments:
+        start, option = arguments.at, arguments.keyword()
+        if option in _STEPS:
+            if len(request.steps) == MOST_STEPS:
+                raise RedisError(b"ERR an aggregation may have at most %d steps" % MOST_STEPS)
+            request.steps.append(_STEPS[option](arguments))
+        elif option == b"ADDSCORES":
+            request.adds_scores = True
+        elif option == b"WITHCURSOR":
+            request.paging = Paging().changed_by(arguments, work)
+        elif option == b"WITHSCHEMA":
+            raise not_supported(option)
+        elif option not in (b"WITHCOUNT", b"WITHOUTCOUNT") and not request.options.read(option, arguments):
+            raise arguments.unknown(b"in FT.AGGREGATE")
+        work(arguments.at - start)
+    return request
+
+
+def _load(arguments: Arguments) -> Step:
+    if arguments.accept(b"*"):
+        return Load(everything=True)
+    load, words = Load(), Arguments(arguments.counted(b"LOAD", MOST_LOADED_WORDS))
+    while words:
+        source = words.value(b"LOAD").removeprefix(b"@")
+        load.sources[words.value(b"AS") if words.accept(b"AS") else source] = source
+    return load
+
+
+def _apply(arguments: Arguments) -> Step:
+    expression = arguments.value(b"APPLY")
+    return Apply(expression, arguments.value(b"AS") if arguments.accept(b"AS") else expression)
+
+
+def _filter(arguments: Arguments) -> Step:
+    return Filter(arguments.value(b"FILTER"))
+
+
+def _group(arguments: Arguments) -> Step:
+    group = Group([word.removeprefix(b"@") for word in arguments.counted(b"GROUPBY", MOST_PROPERTIES)], [])
+    while arguments.accept(b"REDUCE"):
+        if len(group.reductions) == MOST_REDUCERS:
+            raise RedisError(b"ERR a GROUPBY may have at most %d reducers" % MOST_REDUCERS)
+        group.reductions.append(read_reduction(arguments))
+    names = set()
+    for name in (*group.names, *[reduction.name for reduction in group.reductions]):
+        if name in names:
+            raise RedisError(b"ERR Property %b specified more than once in GROUPBY" % shown(name))
+        names.add(name)
+    return group
+
+
+def _sort(arguments: Arguments) -> Step:
+    keys, words = [], Arguments(arguments.counted(b"SORTBY"))
+    while words:
+        if words.peek() in _DIRECTIONS or len(keys) == MOST_PROPERTIES:
+            raise RedisError(b"ERR SORTBY needs up to %d properties, each before its ASC or DESC" % MOST_PROPERTIES)
+        keys.append((words.value(b"SORTBY").removeprefix(b"@"), not words.accept(b"ASC") and words.accept(b"DESC")))
+    most = arguments.integer(b"MAX") if arguments.accept(b"MAX") else 0
+    return Sort(keys, min(most, _ALL_ROWS) or None)
+
+
+def _limit(arguments: Arguments) -> Step:
+    return Limit(min(arguments.integer(b"LIMIT"), _ALL_ROWS), min(arguments.integer(b"LIMIT"), _ALL_ROWS))
+
+
+_STEPS: Final = {
+    b"LOAD": _load,
+    b"APPLY": _apply,
+    b"FILTER": _filter,
+    b"GROUPBY": _group,
+    b"SORTBY": _sort,
+    b"LIMIT": _limit,
+}
