@@ -26,8 +26,11 @@ from elastickv.redis_api.table.registry import Reply
         [params: PARAMS count <parameter: name value>...] [DIALECT dialect:integer]
     Groups, sorts and transforms the documents of a search index that match a query.
     since: 8.0.0, complexity: O(N) for N matching documents, and O(N log N) with SORTBY
-    example: FT.AGGREGATE index * GROUPBY 1 @tag REDUCE SUM 1 @number AS sum SORTBY 1 @tag
-    example: FT.AGGREGATE index hello APPLY @number*2 AS twice SORTBY 1 @twice LIMIT 0 5
+    example (linear): FT.AGGREGATE index m{i} APPLY @number*2 AS twice
+    large: FT.AGGREGATE index * GROUPBY 1 @text REDUCE SUM 1 @number AS sum SORTBY 1 @sum LIMIT 0 {n}
+    large: FT.AGGREGATE index * GROUPBY 0 REDUCE TOLIST 1 @text REDUCE QUANTILE 2 @number 0.5
+    large: FT.AGGREGATE index * LOAD * WITHCURSOR COUNT 100 MAXIDLE 1000
+    many: FT.CREATE many SCHEMA tag TAG => FT.AGGREGATE many * INKEYS {n} [k{j}]
 """)
 @reading("ft.aggregate", arity=-3)
 def ft_aggregate(call: Call) -> Reply:

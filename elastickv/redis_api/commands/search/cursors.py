@@ -74,7 +74,7 @@ container("ft.cursor", group="search", module=modules.SEARCH, format_version=Sin
     FT.CURSOR READ index:string cursor:integer [COUNT count] [MAXIDLE milliseconds]
     Returns the next rows of an aggregation with WITHCURSOR.
     since: 8.0.0, complexity: O(N) for N returned rows
-    example: FT.CURSOR READ index 1 COUNT 10
+    example (may fail): FT.CURSOR READ index 1 COUNT 10
 """)
 @_cursor_command("ft.cursor|read", arity=-4)
 def ft_cursor_read(call: Call) -> Reply:
@@ -88,7 +88,7 @@ def ft_cursor_read(call: Call) -> Reply:
     FT.CURSOR DEL index:string cursor:integer
     Deletes a cursor before its end.
     since: 8.0.0, complexity: O(N) for N remaining rows
-    example: FT.CURSOR DEL index 1
+    example (may fail): FT.CURSOR DEL index 1
 """)
 @_cursor_command("ft.cursor|del", arity=4)
 def ft_cursor_del(call: Call) -> Reply:

@@ -46,8 +46,11 @@ def _check_new_name(call: Call, name: bytes) -> None:
         <field: identifier [AS name] <type: TEXT | TAG | NUMERIC | GEO | VECTOR> [option]...>...
     Creates a search index over the hashes or JSON documents whose keys have certain prefixes.
     since: 8.0.0, complexity: O(N) in the background for a database with N keys
-    key (index): FT.CREATE index PREFIX 1 indexed: SCHEMA text TEXT tag TAG number NUMERIC
-    example: FT.CREATE new{i} PREFIX 1 nothing: SCHEMA text TEXT
+    key (index): FT.CREATE index PREFIX 1 indexed: SCHEMA text TEXT tag TAG number NUMERIC ;
+        [HSET indexed:{j} text m{j} tag t{j%10} number {j}]
+    example (once): FT.CREATE new PREFIX 1 nothing: SCHEMA text TEXT
+    large: FT.CREATE all-hashes SCHEMA field TAG
+    many: FT.CREATE many SCHEMA [f{j} TAG]*{min(n,1000)}
 """)
 @command("ft.create", arity=-5, flags=Flag.WRITE | Flag.DENYOOM)
 def ft_create(call: Call) -> Reply:
@@ -70,7 +73,9 @@ def ft_create(call: Call) -> Reply:
         <field: identifier [AS name] <type: TEXT | TAG | NUMERIC | GEO | VECTOR> [option]...>...
     Adds fields to a search index.
     since: 8.0.0, complexity: O(N) in the background for a database with N keys
-    example: FT.ALTER index SCHEMA ADD field{i} TAG
+    example (once): FT.ALTER index SCHEMA ADD field TAG
+    large: FT.ALTER index SCHEMA ADD other TAG
+    many: FT.CREATE many SCHEMA text TEXT => FT.ALTER many SCHEMA ADD [f{j} TAG]*{min(n,1000)}
 """)
 @command("ft.alter", arity=-6, flags=Flag.WRITE | Flag.DENYOOM)
 def ft_alter(call: Call) -> Reply:
@@ -89,6 +94,7 @@ def ft_alter(call: Call) -> Reply:
     Drops a search index and, with DD, deletes its documents.
     since: 8.0.0, complexity: O(1), and O(N) for N documents with DD
     example: FT.CREATE dropped PREFIX 1 nothing: SCHEMA text TEXT ; FT.DROPINDEX dropped DD
+    large: FT.DROPINDEX index DD
 """)
 @command("ft.dropindex", arity=-2, flags=Flag.WRITE, categories=("dangerous",))
 def ft_dropindex(call: Call) -> Reply:
@@ -138,11 +144,13 @@ def _remove_alias(call: Call, alias: bytes) -> None:
     Gives a search index a further name.
     since: 8.0.0, complexity: O(1)
     example: FT.ALIASADD alias{i} index
+    large: none
 
     FT.ALIASUPDATE alias index:string
     Gives a search index a further name, which another index loses at the same time.
     since: 8.0.0, complexity: O(1)
     example: FT.ALIASUPDATE alias index
+    large: none
 """)
 @command("ft.aliasadd", arity=3, flags=Flag.WRITE | Flag.DENYOOM)
 @command("ft.aliasupdate", arity=3, flags=Flag.WRITE | Flag.DENYOOM)
@@ -165,6 +173,7 @@ def ft_aliasadd(call: Call) -> Reply:
     Removes an alias of a search index.
     since: 8.0.0, complexity: O(1)
     example: FT.ALIASUPDATE removed index ; FT.ALIASDEL removed
+    large: none
 """)
 @command("ft.aliasdel", arity=2, flags=Flag.WRITE)
 def ft_aliasdel(call: Call) -> Reply:

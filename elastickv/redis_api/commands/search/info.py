@@ -47,6 +47,7 @@ _SETTINGS: Final = {
     Returns the names of the search indexes in the selected database.
     since: 8.0.0, complexity: O(N) for N indexes
     example: FT._LIST
+    large: none
 """)
 @reading("ft._list", arity=1)
 def ft_list(call: Call) -> Reply:
@@ -58,6 +59,7 @@ def ft_list(call: Call) -> Reply:
     Returns the definition of a search index, its size, and how far it is filled.
     since: 8.0.0, complexity: O(N) for N fields and segments
     example: FT.INFO index
+    large: FT.INFO index
 """)
 @reading("ft.info", arity=2)
 def ft_info(call: Call) -> Reply:

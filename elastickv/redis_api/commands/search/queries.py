@@ -79,8 +79,11 @@ def _returned(arguments: Arguments) -> dict[bytes, bytes]:
         [params: PARAMS count <parameter: name value>...] [DIALECT dialect:integer]
     Returns the documents of a search index that match a query.
     since: 8.0.0, complexity: O(N) for N documents that have the query's words and tags, or else for all documents
-    example: FT.SEARCH index @tag:{{red}}
-    example: FT.SEARCH index hello WITHSCORES SORTBY number LIMIT 0 5 DIALECT 2
+    example (linear): FT.SEARCH index @tag:{{t1}}
+    example (linear): FT.SEARCH index m{i} WITHSCORES SORTBY number LIMIT 0 5 DIALECT 2
+    large: FT.SEARCH index * LIMIT 0 {n}
+    large: FT.SEARCH index m* SORTBY text DESC
+    large: FT.SEARCH index * INKEYS {n} [indexed:{j}]
 """)
 @reading("ft.search", arity=-3)
 def ft_search(call: Call) -> Reply:

@@ -124,7 +124,8 @@ def _group(arguments: Arguments) -> Step:
 
 
 def _sort(arguments: Arguments) -> Step:
-    keys, words = [], Arguments(arguments.counted(b"SORTBY"))
+    keys: list[tuple[bytes, bool]] = []
+    words = Arguments(arguments.counted(b"SORTBY"))
     while words:
         if words.peek() in _DIRECTIONS or len(keys) == MOST_PROPERTIES:
             raise RedisError(b"ERR SORTBY needs up to %d properties, each before its ASC or DESC" % MOST_PROPERTIES)
