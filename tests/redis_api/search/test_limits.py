@@ -67,6 +67,12 @@ def test_a_document_with_too_large_values_is_stored_and_counted(client):
     assert client.info("Index Errors")[b"last indexing error"] == b"the indexed values have more than 4194304 bytes"
 
 
+def test_a_wildcard_passes_over_a_word_of_more_than_64_kb(client):
+    client.run("HSET", "fits", "text", "y" * 65_536)
+    client.run("HSET", "longer", "text", "y" * 65_537)
+    assert (client.keys("w'y?y*'"), client.keys("*yy")) == ("fits", "fits longer")
+
+
 def test_rows_count_towards_the_size_of_a_request(client):
     client.store.view.most_bytes = 10_000
     client.do("MULTI", *[f"HSET {key} text {'x' * 3000}" for key in "ab"])

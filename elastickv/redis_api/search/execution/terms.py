@@ -22,10 +22,13 @@ from elastickv.redis_api.search.segments.arrays import NOTHING, Array, runs, ste
 from elastickv.redis_api.search.segments.pages import Dictionary, Page
 from elastickv.redis_api.search.segments.segment import Part, Segment
 from elastickv.redis_api.search.segments.stemming import stems_of
+from elastickv.thresholds import THRESHOLDS
 
 Postings = tuple[Page, slice | Array]
 """A page, and the indexes of some of its postings."""
 
+LONGEST_FOR_WILDCARDS: Final = 64 << 10
+"""One comparison cannot pause, and may take the product of both lengths."""
 _SINGLE: Final = (Form.EXACT, Form.STEM)
 _BRACKET_OR_ESCAPE: Final = re.compile(rb"(\\.)|\[", re.DOTALL)
 _STEPS_PER_LOOKUP: Final = 8
@@ -111,12 +114,19 @@ class Terms:
     def _walk(self, dictionary: Dictionary, select: Callable[[list[bytes]], Array]) -> Iterator[Postings]:
         for number in range(len(dictionary.firsts)):
             terms = dictionary.terms(number)
-            selected = select(terms)
-            self._search.work(_STEPS_PER_LOOKUP + len(terms) // 4)
+            selected = self._selected(terms, select)
             if len(selected):
                 page = dictionary.page(number)
                 self._search.work(steps_for(page.owners))
                 yield page, runs(page.starts[selected], page.starts[selected + 1] - page.starts[selected])
+
+    def _selected(self, terms: list[bytes], select: Callable[[list[bytes]], Array]) -> Array:
+        size = sum(map(len, terms))
+        if size > THRESHOLDS.text_piece_bytes and len(terms) > 1:
+            half = len(terms) // 2
+            return np.concatenate([self._selected(terms[:half], select), self._selected(terms[half:], select) + half])
+        self._search.work(_STEPS_PER_LOOKUP + len(terms) // 4 + size // 256)
+        return select(terms)
 
 
 @lru_cache(256)
@@ -125,7 +135,8 @@ def _selector(pattern: Pattern) -> Callable[[list[bytes]], Array]:
     if pattern.form is Form.FUZZY:
         return partial(_similar, pattern.text.decode(errors="replace"), pattern.distance)
     if pattern.form is Form.WILDCARD:  # only * and ? have a meaning
-        return partial(_matching, glob.matcher(_BRACKET_OR_ESCAPE.sub(lambda one: one[1] or rb"\[", pattern.text)))
+        matches = glob.matcher(_BRACKET_OR_ESCAPE.sub(lambda one: one[1] or rb"\[", pattern.text))
+        return partial(_matching, lambda term: len(term) <= LONGEST_FOR_WILDCARDS and matches(term))
     return partial(_matching, methodcaller("endswith" if pattern.form is Form.SUFFIX else "__contains__", pattern.text))
 
 

@@ -21,13 +21,13 @@ WORD: Final = rb"(?>(?:[^%b\\]++|\\[^\0])+)" % re.escape(_SEPARATORS)
 _TO_SPACES: Final = bytes.maketrans(_SEPARATORS, b" " * len(_SEPARATORS))
 _find_words: Final = re.compile(WORD).findall
 _find_boundary: Final = re.compile(rb"(?<!\\)" + _SEPARATOR).search
-_ESCAPE: Final = re.compile(rb"\\(.)", re.DOTALL)
 _ZERO_IN_TAGS: Final = b"\xc0\x80"
 """UTF-8 never has these bytes."""
 
 
 def unescaped(word: bytes) -> bytes:
-    return b"".join(_ESCAPE.split(word)) if b"\\" in word else word
+    """The word must match WORD, so it has no zero byte."""
+    return word.replace(b"\\\\", b"\0").replace(b"\\", b"").replace(b"\0", b"\\")
 
 
 def words_of(text: bytes) -> list[bytes]:
