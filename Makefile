@@ -179,6 +179,10 @@ older-clients: $(READY) ## test Debian 12's Redis libraries and previous major v
 	@.ci/older-clients
 	@pytest -q -m slow tests/older_clients
 
+.PHONY: libraries
+libraries: older-clients ## also test the libraries for search that need environments of their own, such as LlamaIndex and LiteLLM
+	@pytest -q -m slow tests/libraries
+
 .PHONY: interruptions
 interruptions: $(READY) ## kill 30 playbooks at moments that SEED=1 chooses, and run each again
 	@$(PYTHON) images/dockerd.py start && $(PYTHON) images/build.py
