@@ -27,7 +27,9 @@ class SearchClient(DirectClient):
         return b" ".join(keys).decode()
 
     def info(self, name, index="index"):
-        return self.run("FT.INFO", index)[name.encode()]
+        protocol, self.call.protocol = self.call.protocol, 3
+        info, self.call.protocol = self.run("FT.INFO", index), protocol
+        return info[name.encode()]
 
     async def upkeep(self):
         """Wait until nothing is filled, sealed or merged any more."""

@@ -150,7 +150,7 @@ async def test_an_added_field_covers_the_existing_documents(client):
 
 async def test_an_alias_moves_between_indexes(client):
     client.do("FT.CREATE second PREFIX 1 other SCHEMA tag TAG", "FT.ALIASADD live index")
-    assert client.keys(index="live") == "d:1 d:2"
+    assert (client.keys(index="live"), client.do("FT.ALIASLIST index")) == ("d:1 d:2", [b"live"])
     assert client.refusal("FT.ALIASADD live second") == client.refusal("FT.ALIASUPDATE index second")
     client.do("FT.ALIASUPDATE live second")
     assert (client.keys(index="live"), client.info("index_name", "live")) == ("other", b"second")
@@ -192,7 +192,6 @@ def test_info_has_the_attributes_in_both_protocols():
         4,
     ]
     assert (info[b"stopwords_list"], info[b"indexing"], info[b"percent_indexed"]) == ([], 0, b"1")
-    client.call.protocol = 3
     assert client.info("attributes")[0][b"flags"] == [b"SORTABLE", b"UNF", b"NOSTEM"]
 
 

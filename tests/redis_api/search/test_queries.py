@@ -44,6 +44,8 @@ def client():
         ("*ing", "a"),
         ("*hu*", "a"),
         ("w's?o?'", "c"),
+        ("w'?rhus'", "a"),
+        (r"w'[r]ed' | w'r\?d'", ""),
         ("%arhus%", "a"),
         ("%shxxs%", ""),
         ("%%shxxs%%", "a b"),
@@ -81,6 +83,7 @@ def test_a_query_finds_its_documents(client, query, keys):
         ('shop runs | "red" shoes', "a b", "a b c"),
         ("-red running", "b c", "c"),
         ("@title:red town", "", "a"),
+        ("(@title:'shoe red')", "a b", ""),
         ("@unknown:{x} | shop", "c", None),
     ],
 )
@@ -174,6 +177,10 @@ def test_resp3_has_a_map_except_for_glide():
     assert (reply[b"total_results"], reply[b"warning"]) == (1, [])
     assert reply[b"results"] == [{b"id": b"k", b"score": 1.0, b"extra_attributes": {b"n": b"1"}, b"values": []}]
     assert client.do("CLIENT SETINFO LIB-NAME GlidePy", "FT.SEARCH index *") == [1, b"k", [b"n", b"1"]]
+    assert client.do("FT.INFO index")[4:6] == [
+        b"index_definition",
+        [b"key_type", b"HASH", b"prefixes", [b""], b"default_score", 1],
+    ]
 
 
 def packed(type, numbers):

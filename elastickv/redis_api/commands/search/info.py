@@ -1,4 +1,4 @@
-"""FT.INFO, FT._LIST and FT.CONFIG."""
+"""FT.INFO, FT._LIST, FT.ALIASLIST and FT.CONFIG."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Final
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import Members
-from elastickv.redis_api.commands.search.access import command, find_index, reading
+from elastickv.redis_api.commands.search.access import command, find_index, reading, wants_maps
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.query.options import MOST_RESULTS
 from elastickv.redis_api.search.rows.catalog import read_catalog
@@ -55,6 +55,17 @@ def ft_list(call: Call) -> Reply:
 
 
 @manual("""
+    FT.ALIASLIST index:string
+    Returns the aliases of a search index.
+    since: 8.0.0, complexity: O(N) for N aliases
+    example: FT.ALIASLIST index
+""")
+@reading("ft.aliaslist", arity=2)
+def ft_aliaslist(call: Call) -> Reply:
+    return Members(find_index(call, call.argv[1]).listing.aliases)
+
+
+@manual("""
     FT.INFO index:string
     Returns the definition of a search index, its size, and how far it is filled.
     since: 8.0.0, complexity: O(N) for N fields and segments
@@ -73,7 +84,7 @@ def ft_info(call: Call) -> Reply:
         b"index_name": index.listing.name,
         b"index_options": sorted(definition.options - {b"SKIPINITIALSCAN"}),
         b"index_definition": _shown_definition(definition),
-        b"attributes": [_shown_field(field, call.protocol) for field in definition.fields],
+        b"attributes": [_shown_field(field, wants_maps(call)) for field in definition.fields],
         b"num_docs": head.documents,
         b"max_doc_id": head.next_number - 1,
         b"total_index_memory_sz_mb": size_bytes / (1 << 20),
@@ -92,7 +103,12 @@ def ft_info(call: Call) -> Reply:
     }
     if definition.stop_words != STOP_WORDS:
         info[b"stopwords_list"] = sorted(definition.stop_words)
-    return info
+    return info if wants_maps(call) else _flat(info)
+
+
+def _flat(pairs: dict[bytes, object]) -> list[object]:
+    """A map as RESP2 has it."""
+    return [one for name, value in pairs.items() for one in (name, _flat(value) if isinstance(value, dict) else value)]
 
 
 def _shown_definition(definition: Definition) -> dict[bytes, object]:
@@ -105,7 +121,7 @@ def _shown_definition(definition: Definition) -> dict[bytes, object]:
     return shown | {b"default_score": definition.score}
 
 
-def _shown_field(field: Field, protocol: int) -> object:
+def _shown_field(field: Field, as_map: bool) -> object:
     shown: dict[bytes, object] = {b"identifier": field.identifier, b"attribute": field.name, b"type": field.type}
     if field.type == TEXT:
         shown[b"WEIGHT"] = field.weight
@@ -120,7 +136,7 @@ def _shown_field(field: Field, protocol: int) -> object:
             if b"EF_RUNTIME" in field.tuning:
                 shown[b"ef_runtime"] = field.tuning[b"EF_RUNTIME"]
     flags = [flag for flag in _FLAGS if flag in field.flags]
-    return shown | {b"flags": flags} if protocol == 3 else [one for pair in shown.items() for one in pair] + flags
+    return shown | {b"flags": flags} if as_map else _flat(shown) + flags
 
 
 @manual("""

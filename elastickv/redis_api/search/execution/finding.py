@@ -26,7 +26,7 @@ from elastickv.redis_api.search.schema.definition import HNSW
 from elastickv.redis_api.search.segments.opening import open_segments
 from elastickv.redis_api.search.segments.segment import Segment
 
-_HITS_AT_ONCE: Final = 1024
+_HITS_AT_ONCE: Final = 256
 
 
 @dataclass(slots=True)

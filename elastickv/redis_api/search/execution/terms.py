@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator
@@ -14,7 +15,6 @@ from rapidfuzz.distance import Levenshtein
 from rapidfuzz.process import extract
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.search.execution.search import Search
 from elastickv.redis_api.search.query.nodes import Form, Pattern, Tags, Word
 from elastickv.redis_api.search.schema.definition import Field
@@ -30,7 +30,7 @@ Postings = tuple[Page, slice | Array]
 LONGEST_FOR_WILDCARDS: Final = 64 << 10
 """One comparison cannot pause, and may take the product of both lengths."""
 _SINGLE: Final = (Form.EXACT, Form.STEM)
-_BRACKET_OR_ESCAPE: Final = re.compile(rb"(\\.)|\[", re.DOTALL)
+_BRACKET_OR_ESCAPE: Final = re.compile(r"\\.|\[", re.DOTALL)
 _STEPS_PER_LOOKUP: Final = 8
 
 
@@ -134,10 +134,20 @@ def _selector(pattern: Pattern) -> Callable[[list[bytes]], Array]:
     """A function that returns the indexes of the matching terms."""
     if pattern.form is Form.FUZZY:
         return partial(_similar, pattern.text.decode(errors="replace"), pattern.distance)
-    if pattern.form is Form.WILDCARD:  # only * and ? have a meaning
-        matches = glob.matcher(_BRACKET_OR_ESCAPE.sub(lambda one: one[1] or rb"\[", pattern.text))
-        return partial(_matching, lambda term: len(term) <= LONGEST_FOR_WILDCARDS and matches(term))
+    if pattern.form is Form.WILDCARD:
+        matches = re.compile(fnmatch.translate(_BRACKET_OR_ESCAPE.sub(_as_literal, _letters(pattern.text)))).match
+        return partial(_matching, lambda term: 0 < len(term) <= LONGEST_FOR_WILDCARDS and matches(_letters(term)))
     return partial(_matching, methodcaller("endswith" if pattern.form is Form.SUFFIX else "__contains__", pattern.text))
+
+
+def _letters(text: bytes) -> str:
+    return text.decode(errors="surrogateescape")
+
+
+def _as_literal(found: re.Match[str]) -> str:
+    """In a wildcard, only * and ? have a meaning."""
+    sign = found[0][-1]
+    return f"[{sign}]" if sign in "*?[" else sign
 
 
 def _matching(matches: Callable[[bytes], object], terms: list[bytes]) -> Array:

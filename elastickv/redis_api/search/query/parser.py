@@ -6,6 +6,7 @@ The dialects differ in how far operators reach:
     a b | "c" d      (a b | "c") d        (a b) | ("c" d)
     -a b             -(a b)               (-a) b
     @title:a b       @title:(a b)         (@title:a) b
+    'a b'            a b                  "a b"
 
 A part that consists of stop words is None, and its parent leaves it out.
 """

@@ -24,6 +24,7 @@ _WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
 
 _IGNORED: Final = re.compile(rb"(?>(?:[\0- \x7f!#&+,./<>?^`]++|=(?!>)|\\(?![^\0]))*)")
 """Spaces, and the punctuation that has no meaning between terms."""
+_IGNORED_IN_DIALECT_1: Final = re.compile(_IGNORED.pattern.replace(b"`]", b"`']"))
 _NAME: Final = re.compile(WORD)
 
 
@@ -41,7 +42,7 @@ class Scanner:
 
     def peek(self) -> bytes:
         """Pass what is ignored, and return the next byte; empty at the end."""
-        self.match(_IGNORED)
+        self.match(_IGNORED_IN_DIALECT_1 if self.options.dialect == 1 else _IGNORED)
         return self.text[self.at : self.at + 1]
 
     def match(self, pattern: re.Pattern[bytes]) -> re.Match[bytes] | None:
