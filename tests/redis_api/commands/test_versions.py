@@ -69,7 +69,8 @@ def test_the_zone_of_the_node() -> None:
     ("command", "reason"),
     [
         ("JSON.GET a $", b"json-and-search yes"),
-        ("ft._list", b"search indexes"),
+        ("ft._list", b"json-and-search yes"),
+        ("FT.SUGADD a b 1", b"suggestions"),
         ("BF.ADD a b", b"Bloom filters"),
         ("TS.GET a", b"time series"),
         ("VCARD a", b"vector sets"),

@@ -34,7 +34,9 @@ class Function(NamedTuple):
     takes_null: bool = False
     """Otherwise the result is null if any argument is."""
     steps: int = 1
-    """The work of a call, besides that for long texts."""
+    """The work of a call with short arguments."""
+    bytes_per_step: int = 0
+    """Set if it takes much longer for a text than copying does."""
 
 
 def _text(value: Value, function: bytes, most_bytes: int = MOST_TEXT_BYTES) -> bytes:
@@ -185,17 +187,17 @@ FUNCTIONS: Final = {
     b"exists": Function(lambda value: float(value is not None), takes_null=True),
     b"to_number": Function(lambda value: needed_number(value, b"to_number")),
     b"to_str": Function(partial(_printed, b"to_str")),
-    b"upper": Function(partial(_converted, b"upper", str.upper)),
-    b"lower": Function(partial(_converted, b"lower", str.lower)),
+    b"upper": Function(partial(_converted, b"upper", str.upper), bytes_per_step=64),
+    b"lower": Function(partial(_converted, b"lower", str.lower), bytes_per_step=64),
     b"strlen": Function(lambda value: float(len(_text(value, b"strlen", _ANY_LENGTH)))),
     b"startswith": Function(_startswith, 2, 2),
-    b"contains": Function(_contains, 2, 2),
+    b"contains": Function(_contains, 2, 2, bytes_per_step=128),
     b"substr": Function(_substr, 3, 3),
-    b"format": Function(_format, 1, 256, takes_null=True, steps=8),
-    b"split": Function(_split, 1, 3, steps=4),
-    b"timefmt": Function(_timefmt, 1, 2, steps=16),
-    b"parsetime": Function(_parsetime, 2, 2, steps=32),
-    b"geodistance": Function(_geodistance, 2, 4, steps=8),
+    b"format": Function(_format, 1, 256, takes_null=True, steps=4, bytes_per_step=8),
+    b"split": Function(_split, 1, 3, steps=4, bytes_per_step=16),
+    b"timefmt": Function(_timefmt, 1, 2, steps=8, bytes_per_step=1),
+    b"parsetime": Function(_parsetime, 2, 2, steps=16, bytes_per_step=1),
+    b"geodistance": Function(_geodistance, 2, 4, steps=8, bytes_per_step=4),
     **{name: Function(partial(_numeric, compute)) for name, compute in _NUMERIC.items()},
     **{name: Function(partial(_date_part, part)) for name, part in dates.PARTS.items()},
 }

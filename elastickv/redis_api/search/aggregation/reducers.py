@@ -11,7 +11,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.effort import VALUE_BYTES, Effort
-from elastickv.redis_api.search.aggregation.values import Row, Single, Value, as_number, elements_of
+from elastickv.redis_api.search.aggregation.values import Row, Single, Value, as_number, elements_of, property_name
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
 MOST_SAMPLED: Final = 1000
@@ -250,20 +250,20 @@ def read_reduction(arguments: Arguments) -> Reduction:
         raise not_supported(b"the reducer COLLECT")
     function = arguments.choice(b"REDUCE", _REDUCERS)
     option = b"REDUCE " + function
-    words = arguments.counted(option, 4)
+    words = [property_name(word) for word in arguments.counted(option, 4)]
     if arguments.accept(b"AS"):
-        name = arguments.value(b"AS")
+        name = property_name(arguments.value(b"AS"))
     else:
-        name = b"__generated_alias" + (function + b",".join([word.lstrip(b"@") for word in words])).lower()
+        name = b"__generated_alias" + (function + b",".join(words)).lower()
     reduction, own = _REDUCERS[function](name), Arguments(words)
     if function != b"COUNT":
-        reduction.property = own.value(option).removeprefix(b"@")
+        reduction.property = own.value(option)
     if function == b"QUANTILE":
         reduction.number = own.real(option, 0, 1)
     elif function == b"RANDOM_SAMPLE":
         reduction.number = own.integer(option, 0, MOST_SAMPLED)
     elif function == b"FIRST_VALUE" and own.accept(b"BY"):
-        reduction.by = own.value(b"BY").removeprefix(b"@")
+        reduction.by = own.value(b"BY")
         reduction.descending = not own.accept(b"ASC") and own.accept(b"DESC")
     if own:
         raise RedisError(b"ERR Unknown argument %b in %b" % (shown(words[own.at]), option))

@@ -8,12 +8,13 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.cursors import Paging
 from elastickv.redis_api.search.aggregation.reducers import Reduction, read_reduction
-from elastickv.redis_api.search.aggregation.values import Work
+from elastickv.redis_api.search.aggregation.values import Work, property_name
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
 MOST_STEPS: Final = 128
-MOST_LOADED_WORDS: Final = 4096
+MOST_LOADED: Final = 1024
+"""Of all LOAD steps together."""
 MOST_PROPERTIES: Final = 32
 """Of one GROUPBY or SORTBY."""
 MOST_REDUCERS: Final = 256
@@ -86,23 +87,25 @@ def read_request(arguments: Arguments, work: Work) -> Request:
             raise not_supported(option)
         elif option not in (b"WITHCOUNT", b"WITHOUTCOUNT") and not request.options.read(option, arguments):
             raise arguments.unknown(b"in FT.AGGREGATE")
-        work(arguments.at - start)
+        work(2 * (arguments.at - start))
+    if sum([len(step.sources) for step in request.steps if isinstance(step, Load)]) > MOST_LOADED:
+        raise RedisError(b"ERR an aggregation may LOAD at most %d properties" % MOST_LOADED)
     return request
 
 
 def _load(arguments: Arguments) -> Step:
     if arguments.accept(b"*"):
         return Load(everything=True)
-    load, words = Load(), Arguments(arguments.counted(b"LOAD", MOST_LOADED_WORDS))
+    load, words = Load(), Arguments(arguments.counted(b"LOAD", 3 * MOST_LOADED))
     while words:
-        source = words.value(b"LOAD").removeprefix(b"@")
-        load.sources[words.value(b"AS") if words.accept(b"AS") else source] = source
+        source = property_name(words.value(b"LOAD"))
+        load.sources[property_name(words.value(b"AS")) if words.accept(b"AS") else source] = source
     return load
 
 
 def _apply(arguments: Arguments) -> Step:
     expression = arguments.value(b"APPLY")
-    return Apply(expression, arguments.value(b"AS") if arguments.accept(b"AS") else expression)
+    return Apply(expression, property_name(arguments.value(b"AS")) if arguments.accept(b"AS") else expression)
 
 
 def _filter(arguments: Arguments) -> Step:
@@ -110,7 +113,7 @@ def _filter(arguments: Arguments) -> Step:
 
 
 def _group(arguments: Arguments) -> Step:
-    group = Group([word.removeprefix(b"@") for word in arguments.counted(b"GROUPBY", MOST_PROPERTIES)], [])
+    group = Group([property_name(word) for word in arguments.counted(b"GROUPBY", MOST_PROPERTIES)], [])
     while arguments.accept(b"REDUCE"):
         if len(group.reductions) == MOST_REDUCERS:
             raise RedisError(b"ERR a GROUPBY may have at most %d reducers" % MOST_REDUCERS)
@@ -129,7 +132,7 @@ def _sort(arguments: Arguments) -> Step:
     while words:
         if words.peek() in _DIRECTIONS or len(keys) == MOST_PROPERTIES:
             raise RedisError(b"ERR SORTBY needs up to %d properties, each before its ASC or DESC" % MOST_PROPERTIES)
-        keys.append((words.value(b"SORTBY").removeprefix(b"@"), not words.accept(b"ASC") and words.accept(b"DESC")))
+        keys.append((property_name(words.value(b"SORTBY")), not words.accept(b"ASC") and words.accept(b"DESC")))
     most = arguments.integer(b"MAX") if arguments.accept(b"MAX") else 0
     return Sort(keys, min(most, _ALL_ROWS) or None)
 
