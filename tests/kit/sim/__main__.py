@@ -9,6 +9,7 @@ python -m tests.kit.sim --links --seeds 1000                     lasting faults 
 python -m tests.kit.sim --founding --seeds 1000                  several nodes have --raftBootstrap
 python -m tests.kit.sim --damage --seeds 1000                    like --server, and one state must be repaired
 python -m tests.kit.sim --failing --seeds 20000                  like --server, and one operation of one node fails
+python -m tests.kit.sim --search --seeds 10000                   indexes; the faults of --server, --damage, --failing
 """
 
 from __future__ import annotations
@@ -41,6 +42,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--founding", dest="kind", action="store_const", const="founding", help="test --raftBootstrap")
     kinds.add_argument("--damage", dest="kind", action="store_const", const="damage", help="test damaged states")
     kinds.add_argument("--failing", dest="kind", action="store_const", const="failing", help="test error paths")
+    kinds.add_argument("--search", dest="kind", action="store_const", const="search", help="test search indexes")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if options.show:

@@ -22,6 +22,7 @@ from tests.kit.sim.failing.cluster import FailingCluster
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
 from tests.kit.sim.links.cluster import LinksCluster
+from tests.kit.sim.search.clusters import search_cluster
 from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.violation import Violation
 from tests.kit.sim.zones import draw_zones
@@ -34,6 +35,7 @@ KINDS = {
     "founding": FoundingCluster,
     "damage": DamageCluster,
     "failing": FailingCluster,
+    "search": search_cluster,
 }
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""

@@ -109,7 +109,7 @@ class Client:
     def _of_databases(self) -> Words:
         choices = ["SELECT 0", "SELECT 0", "SELECT 1", "SELECT 1", "DBSIZE", "MOVE from 1"]
         if "flushes" in self._features:
-            choices += ["FLUSHDB", "FLUSHDB", "FLUSHALL"]
+            choices += ["FLUSHDB", "FLUSHDB", "FLUSHDB" if "search" in self._features else "FLUSHALL"]
             choices += ["SWAPDB 0 1"] * ("tracking" not in self._features)  # as in Valkey, it invalidates nothing
         return parse(self._rng.choice(choices))
 
@@ -239,11 +239,11 @@ class Client:
         if "large" in self._features:
             commands.append(words("SET", "large0", self._large_value()))
         if self._commands.documents:
-            await self._turn_on_documents()
+            await self.turn_on_modules()
             commands += self._commands.documents.preparation()
         await self.connection.send(*map(Request, commands))
 
-    async def _turn_on_documents(self) -> None:
+    async def turn_on_modules(self) -> None:
         while not await self.connection.send(request := Request(documents.TURN_ON)) or request.reply != OK:
             await asyncio.sleep(0.05)
             self.connection = Connection(self._cluster, await self._cluster.serving())

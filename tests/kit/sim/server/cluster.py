@@ -13,6 +13,8 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
+from tests.kit.sim.search.judge import SearchJudge
+from tests.kit.sim.search.searches import Searches
 from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
@@ -68,16 +70,25 @@ def draw(rng: Random) -> Profile:
 
 
 class ServerCluster(ShortRun):
+    only_search = False
+    """Whether all clients are those of `tests.kit.sim.search`, so that no real server is needed."""
+
     def __init__(self, seed: int) -> None:
         rng = Random(f"server/{seed}")
         super().__init__(seed, draw(rng), rng)
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
         documents = DocumentCommands(seed) if seed % 10 == 4 or seed in DOCUMENT_SEEDS else None
-        if documents:  # they need the newest format
-            self.features = [*(name for name in self.features if name != "format 1"), "documents"]
+        modules = ["documents"] * bool(documents) + ["search"] * (self.only_search or seed % 25 == 24)
+        if modules:  # they need the newest format
+            self.features = [*(name for name in self.features if name != "format 1"), *modules]
+        if self.only_search:
+            self.features = [name for name in self.features if name in ("disconnects", "search")]
+            documents = None
         if "format 1" in self.features:  # it forwards these over gRPC
             self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
-        elif seed % 10 == 7:  # not drawn, so that a new example does not change the other seeds
+        elif (
+            seed % 10 == 7 and not self.only_search
+        ):  # not drawn, so that a new example does not change the other seeds
             self.features.append("examples")
         if seed % 10 == 3:
             self.features.append("administration")
@@ -88,6 +99,7 @@ class ServerCluster(ShortRun):
             self.thresholds.pop("slice_ns", None)
         if "large" not in self.features and rng.random() < 0.6:
             self.entry_bytes = ROOMY_BYTES
+        self.search = Searches(self) if "search" in self.features else None
         self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
         self.large_bytes = int(self.entry_bytes * rng.uniform(0.2, 0.9))
         self.connects_redis_servers = any(one in self.features for one in ("tracking", "messages", "format 1"))
@@ -97,13 +109,15 @@ class ServerCluster(ShortRun):
         self.hot_keys = rng.sample([name for name in READ_OF if name != HOT_KEY], rng.randint(1, 3))
         if documents:
             self.hot_keys[0] = HOT_KEY
+        if self.only_search:
+            self.hot_keys = [b"to"]  # the model of search knows no other command of `Client`
         self.wait = rng.choice(WAITS)
         self.history = History()
         self.aimed_faults = AimedFaults(self)
         self._journals: list[Journals] = [DynamoDB(self)] * ("dynamodb" in self.features)
         if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
             self._journals.append(TransactionalKV(self))
-        self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 and not documents else []
+        self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 and not modules else []
         """These nodes run an earlier release."""
         self._clients: list[Client] = []
         self._exchanges_left = EXCHANGES
@@ -115,6 +129,8 @@ class ServerCluster(ShortRun):
 
     def started(self, node: SimNode) -> None:
         self.history.listen_to(node)
+        if self.search:
+            node.clock.wall = 0.0  # so that a key which one node has removed has also expired on the others
 
     # -- clients ------------------------------------------------------------------------------------------------------
 
@@ -134,6 +150,12 @@ class ServerCluster(ShortRun):
 
     async def _work(self) -> None:
         leader = await self.serving(every_seconds=0.01)
+        if self.search:
+            await Client(self, leader).turn_on_modules()
+        tasks = [] if self.only_search else await self._start_clients(leader)
+        await asyncio.wait(tasks + (await self.search.start_clients() if self.search else []))
+
+    async def _start_clients(self, leader: SimNode) -> list[asyncio.Task[None]]:
         await Client(self, leader).prepare()
         for journals in self._journals:
             await journals.prepare(leader)
@@ -155,12 +177,15 @@ class ServerCluster(ShortRun):
                 tasks.append(self.spawn(self._clients[-1].subscribe()))
             if "blocking" in self.features:
                 self._start_client(node, ["wait"])  # it may wait for ever
-        await asyncio.wait(tasks)
+        return tasks
 
     # -- the run ------------------------------------------------------------------------------------------------------
 
     def _run(self) -> Result:
-        judge = Judge(reference(self.server), self.invariants.committed)
+        server = None if self.only_search else reference(self.server)
+        judge = (SearchJudge if self.search else Judge)(server, self.invariants.committed)
+        if self.search:
+            self.search.reset_process()
         for id in self.founders:
             node = self.add_node(id)
             if "format 1" in self.features:
@@ -171,12 +196,15 @@ class ServerCluster(ShortRun):
         self._elect_early()
         self._finish(self._work(), "a client gets no reply")
         self._repair()
+        if self.search:
+            self.search.wait_for_upkeep()
         if self._judge(judge):
             self.counts["waited until the cluster was quiet"] += 1
             self.world.run_until(self.world.now + QUIET_SECONDS)
             overdue = self._judge(judge)
             expect(not overdue, overdue)
         self._compare_nodes()
+        self.counts.update(judge.counts)
         requests = self.history.requests
         self.counts["Redis: outcome unknown"] = sum(one.unknown for one in requests)
         self.counts["Redis: nothing was done"] = sum(one.refused for one in requests)
@@ -213,7 +241,8 @@ class ServerCluster(ShortRun):
         return judge.overdue(cached, [request for one in connections for request in one.unanswered])
 
     async def _read_everything(self) -> None:
-        reads = [lambda node: Client(self, node).read_everything(), *[one.read for one in self._journals]]
+        reads = [] if self.only_search else [lambda node: Client(self, node).read_everything()]
+        reads += [one.read for one in (*self._journals, self.search) if one]
         while reads:
             if await reads[-1](await self.serving()):
                 reads.pop()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from itertools import count
 from math import inf
@@ -37,6 +38,9 @@ class Request:
     """The key whose invalidation removes the reply to the last command from the cache of its client."""
     changes: bytes = b""
     """The key that its client removes from its cache, because with NOLOOP it gets no invalidation."""
+    of_search: bool = False
+    """The model in `tests.kit.search` judges it."""
+    sent_ms: int = 0
     client: str = ""
     protocol: int = 2
     database: int = 0
@@ -111,6 +115,8 @@ class Execution:
     request: Request
     moment: int
     settlement: Settlement
+    now_ms: int
+    """The time with which the node has compared deadlines."""
 
 
 class History:
@@ -119,6 +125,8 @@ class History:
         self.moment = count(1).__next__
         """Returns a greater number at each call. Unlike the virtual time, it orders the events of one turn."""
         self._by_client: dict[str, list[Request]] = {}
+        self.executed_by: dict[SimNode, Callable[[Request], None]] = {}
+        """Records a write that no client has asked for, as a request whose reply is lost."""
 
     def add(self, request: Request) -> None:
         request.sent = self.moment()
@@ -127,7 +135,7 @@ class History:
 
     def listen_to(self, node: SimNode) -> None:
         """Record what a new process executes."""
-        replica, settle = node.group.replica, node.store.settle
+        replica, settle, follower_snapshot = node.group.replica, node.store.settle, node.store.follower_snapshot
         unsettled = Settlement()
 
         def executed(session, argv: Words) -> None:
@@ -136,7 +144,7 @@ class History:
             # A follower reports a transaction only when it refuses it.
             if request is not None and (request.queue is None or node.store.serving):
                 node.cluster.note(node.id, "executes", f"#{request.sent}")
-                unsettled.executions.append(Execution(request, self.moment(), unsettled))
+                unsettled.executions.append(Execution(request, self.moment(), unsettled, replica.view.now_ms))
 
         def settle_and_record():
             nonlocal unsettled
@@ -151,5 +159,20 @@ class History:
                 execution.request.executions.append(execution)
             return ticket
 
+        def snapshot_and_record(*arguments):
+            """A follower's job has just been reported. Its reply waits for nothing."""
+            view = follower_snapshot(*arguments)
+            if unsettled.executions:
+                execution = unsettled.executions.pop()
+                execution.settlement = Settlement([execution], replica.node.term, replica.machine.index)
+                execution.now_ms = view.now_ms
+                execution.request.executions.append(execution)
+            return view
+
+        def executed_by_itself(request: Request) -> None:
+            self.add(request)
+            unsettled.executions.append(Execution(request, self.moment(), unsettled, replica.view.now_ms))
+
+        self.executed_by[node] = executed_by_itself
         node.process.redis.state.on_executed = executed
-        node.store.settle = settle_and_record
+        node.store.settle, node.store.follower_snapshot = settle_and_record, snapshot_and_record

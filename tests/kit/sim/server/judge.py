@@ -46,11 +46,13 @@ class Objection:
 
 
 class Judge:
-    def __init__(self, reference: Reference, committed: Mapping[int, int]) -> None:
+    def __init__(self, reference: Reference | None, committed: Mapping[int, int]) -> None:
         self._reference = reference
         self._committed = committed
         self._executed: list[Request] = []
-        self._comparison = Comparison(reference.rules)
+        self._comparison = reference and Comparison(reference.rules)
+        self.counts: Counter[str] = Counter()
+        """Of the last replay."""
 
     def check(self, requests: list[Request]) -> None:
         """Raise Violation if no order explains the replies. Afterwards the real server has the final data."""
@@ -98,7 +100,7 @@ class Judge:
         return found or [None]
 
     def _replay(self, order: list[Execution]) -> Objection | None:
-        self._reference.clear()
+        self._clear()
         newest: dict[str, Request] = {}
         """Of each client, the request so far that was sent last."""
         for place in range(len(order)):
@@ -109,9 +111,15 @@ class Judge:
                 if precedes(request, other):
                     return Objection(order, place, f"#{request.sent} was before #{other.sent}, but took effect later")
             newest[request.client] = max(request, newest.get(request.client, request), key=lambda one: one.sent)
-            if complaint := self._difference(request):
+            if complaint := self._difference_of(order[place]):
                 return Objection(order, place, complaint)
         return None
+
+    def _clear(self) -> None:
+        self._reference.clear()
+
+    def _difference_of(self, execution: Execution) -> str:
+        return self._difference(execution.request)
 
     def _awaits_push(self, pair: list[Execution]) -> bool:
         pop = pair[0].request
