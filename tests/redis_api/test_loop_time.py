@@ -169,12 +169,22 @@ async def store() -> MeasuredStore:
 
 
 @pytest.fixture
-async def client(store: MeasuredStore) -> AsyncIterator[Client]:
+def keys() -> list[str]:
+    return list(large_keys(ELEMENTS))
+
+
+@pytest.fixture
+async def client(store: MeasuredStore, keys: list[str]) -> AsyncIterator[Client]:
     async with RedisNode(store=store) as node:
-        store.reload = node.databases.load
+
+        def reload() -> None:
+            node.databases.load()
+            node.server.state.indexes.reload()
+
+        store.reload = reload
         reader, writer = await asyncio.open_connection("127.0.0.1", node.port)
         client = Client(reader, writer)
-        for words in chain([TURN_ON_MODULES], *large_keys(ELEMENTS).values()):
+        for words in chain([TURN_ON_MODULES], *[large_keys(ELEMENTS)[key] for key in keys]):
             assert not (await client.run(encoded(words))).startswith(b"-")
         store.before.clear()
         yield client
@@ -202,7 +212,8 @@ async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredS
             wire, name = encoded(words), str(words[:4])[:80]
             await asyncio.sleep(0)
             meter.most = [0, 0, 0.0]
-            await client.run(wire)
+            reply = await client.run(wire)
+            assert example.command.group != "search" or not reply.startswith(b"-"), f"{name}: {reply!r}"
             reads, objects, seconds = meter.most
             times.append((seconds, name))
             if reads > ELEMENTS // 10 or objects > ELEMENTS // 2:
@@ -229,6 +240,7 @@ MANY_KEYS = [f"key:{number}" for number in range(ELEMENTS)]
     ],
     ids=["EXEC", "SWAPDB", "BLPOP", "XREAD"],
 )
+@pytest.mark.parametrize("keys", [["*"]], ids=["small keys"])
 async def test_watching_many_keys_does_not_block_the_event_loop(client: Client, store: MeasuredStore, commands) -> None:
     set_thresholds(watched_singly=100)
     meter = Meter(store)

@@ -1,4 +1,4 @@
-"""Sends a command to all other members, and collects their answers: for CLIENT LIST, KILL and UNBLOCK.
+"""Sends a command to all other members, and collects their answers: for CLIENT LIST, KILL, UNBLOCK and FT.CURSOR.
 
 Each question has a channel of its own. The question is the command in RESP, and the answer an array of one string.
 """
@@ -71,7 +71,7 @@ class MemberQuestions:
         network.listen(SERVICE, lambda _: _Answerer(answer))
         network.watch(self._give_up_on_silent_members)
 
-    async def ask(self, argv: Words) -> list[bytes]:
+    async def ask(self, argv: Words, *, first: bool = False) -> list[bytes]:
         status, encoded = self._control.status(), encode_command(argv)
         questions: dict[_Question, str] = {}
         for member in status.members:
@@ -82,8 +82,12 @@ class MemberQuestions:
                     questions[question] = member.id
         self._open |= questions
         try:
-            if questions:
-                await asyncio.wait([question.ended for question in questions], timeout=self._timeout_seconds)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self._timeout_seconds):
+                    while waiting := [question.ended for question in questions if not question.ended.done()]:
+                        await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
+                        if first and (answers := [question.answer for question in questions if question.answer]):
+                            return answers
         finally:
             for question in questions:
                 del self._open[question]

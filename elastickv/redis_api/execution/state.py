@@ -68,8 +68,9 @@ class ScriptHost(Protocol):
 class Members(Protocol):
     """The other members of the cluster (`member_questions.MemberQuestions`)."""
 
-    async def ask(self, argv: list[bytes]) -> list[bytes]:
-        """Return the answers of the members to a command. Members that are down or cut off are left out.
+    async def ask(self, argv: list[bytes], *, first: bool = False) -> list[bytes]:
+        """Return the answers of the members to a command. Members that are down or cut off are left out. With `first`,
+        an answer that is not empty ends the wait for the others.
 
         Raises RedisError if a member can be reached, but has not answered."""
 

@@ -192,6 +192,11 @@ async def test_no_page_follows_one_that_was_lost_between_the_nodes(cluster, id):
     assert "Cursor not found" in str(await read(cluster, "n2", id))
 
 
+async def test_a_third_node_that_does_not_answer_delays_no_page(cluster, id):
+    cluster.nodes["n3"].network.listen(SERVICE, lambda _: asyncio.Protocol())
+    assert [numbers(await read(cluster, "n2", id)) for _ in range(2)] == [[5, 6], [7, 8]]
+
+
 async def test_an_owner_that_does_not_answer_is_reported(cluster, id):
     cluster.nodes["n1"].network.listen(SERVICE, lambda _: asyncio.Protocol())
     async with cluster.client("n2") as client:

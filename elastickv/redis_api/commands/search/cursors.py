@@ -144,24 +144,22 @@ def _may_still_read(state: ServerState, cursor: Cursor, argv: Words) -> bool:
 
 async def _ask_members(state: ServerState, request: _Request, missing: RedisError) -> Reply:
     try:
-        answer = next(filter(None, await state.members.ask(request.question())), None)
+        answer = next(filter(None, await state.members.ask(request.question(), first=True)), None)
     except RedisError:
         raise _NO_ANSWER from None
     if answer is None:
         raise missing
     if answer.startswith(b"*") and not answer.endswith(b"\r\n:0\r\n"):
         with suppress(RedisError):  # then the next READ fails
-            await state.members.ask([QUESTION, _CONFIRM, request.argv[3]])
+            await state.members.ask([QUESTION, _CONFIRM, request.argv[3]], first=True)
     return Raw(answer)
 
 
 def answer_about_cursor(state: ServerState, question: Words) -> bytes:
     """Return the encoded reply for the client of another member; nothing if this node does not have the cursor.
     That member has checked the arguments, and that the user may run the command."""
-    if len(question) == 3:
-        if (confirmed := state.cursors.find(int(question[2]))) is not None:
-            confirmed.is_unconfirmed = False
-        return b""
+    if len(question) == 3:  # a confirmation
+        return _confirm(state.cursors.find(int(question[2])))
     request = _Request(question[1], int(question[2]), int(question[3]), question[4] == b"1", question[5:])
     cursor = state.cursors.find(int(request.argv[3]))
     reply = None if cursor is None else _execute(state, cursor, request)
@@ -169,3 +167,10 @@ def answer_about_cursor(state: ServerState, question: Words) -> bytes:
         return b""
     cursor.is_unconfirmed = True
     return encode(reply, request.protocol)
+
+
+def _confirm(cursor: Cursor | None) -> bytes:
+    if cursor is None:
+        return b""
+    cursor.is_unconfirmed = False
+    return encode(OK)

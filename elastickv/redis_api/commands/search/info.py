@@ -59,6 +59,7 @@ def ft_list(call: Call) -> Reply:
     Returns the aliases of a search index.
     since: 8.0.0, complexity: O(N) for N aliases
     example: FT.ALIASLIST index
+    large: none
 """)
 @reading("ft.aliaslist", arity=2)
 def ft_aliaslist(call: Call) -> Reply:
