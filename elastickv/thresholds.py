@@ -212,6 +212,8 @@ class Thresholds:
     of type HNSW."""
     filled_documents: int = _threshold(64, least=1)
     """So many existing documents are added to a new index in one step."""
+    few_prefixes: int = _threshold(8, least=1)
+    """If the indexes of a database have more prefixes, each write is first compared with their beginnings."""
     search_jobs: int = _threshold(4, least=1)
     """How many searches have a snapshot at the same time. They do not count as `reading_jobs`."""
 

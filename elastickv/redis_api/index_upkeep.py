@@ -23,7 +23,7 @@ from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
 from elastickv.redis_api.search.rows.filling import fill_some
 from elastickv.redis_api.search.rows.layout import Manifest, read_manifest
-from elastickv.redis_api.search.rows.merging import next_merge
+from elastickv.redis_api.search.rows.merging import is_half_deleted, next_merge
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
@@ -33,6 +33,7 @@ log = logging.getLogger(__name__)
 
 RETRY_SECONDS: Final = 0.2
 RETRY_AFTER_FAULT_SECONDS: Final = 10.0
+_OVERLOAD_SECONDS: Final = 0.01
 _GONE: Final = "the index was dropped or changed"
 
 Work = Callable[[Index, Manifest], Awaitable[bool]]
@@ -105,7 +106,7 @@ class IndexUpkeep:
         """Return after how many seconds a failed attempt is repeated."""
         state = self._state
         try:
-            await state.jobs.wait_for_turn()
+            await self._wait_for_turn()
             index = state.indexes.by_prefix.get(prefix)
             if index is not None and await work(index, self._manifest(index)):
                 self._wake(prefix)
@@ -118,6 +119,13 @@ class IndexUpkeep:
         except Exception:
             log.exception("work on a search index failed")
             return RETRY_AFTER_FAULT_SECONDS
+
+    async def _wait_for_turn(self) -> None:
+        """Like the writes of clients, a step waits while too many bytes are not committed or not flushed."""
+        state = self._state
+        while state.view.overloaded and state.store.serving:
+            await asyncio.sleep(_OVERLOAD_SECONDS)
+        await state.jobs.wait_for_turn()
 
     def _manifest(self, index: Index) -> Manifest:
         """No reply depends on this read."""
@@ -153,6 +161,10 @@ class IndexUpkeep:
         entries = next_merge(manifest.segments)
         if not entries:
             return False
+        if self._state.view.full:  # only a merge that frees much may use the reserve
+            entries = tuple(filter(is_half_deleted, manifest.segments))[:1]
+            if not entries:
+                self._state.view.check_space()
         loading.load()
         from elastickv.redis_api.search.segments.building import Merging
 
@@ -181,7 +193,7 @@ class IndexUpkeep:
         self._buildings.append(building)
         try:
             while True:
-                await state.jobs.wait_for_turn()
+                await self._wait_for_turn()
                 if await state.store.execute(step):
                     return
                 await asyncio.sleep(0)
@@ -228,6 +240,8 @@ class IndexUpkeep:
         # Without a database, the index is left to a leader with a larger --redisDatabases.
         if all(db.generation != index.listing.generation for db in state.databases.numbered):
             return False
+        if state.routes.growth_refused is not None:
+            raise KvError(Fault.OVERLOAD, "the disk is full, or maxmemory is exceeded")
         job = _Filling(state, index)
         state.view.now_ms = state.clock.wall_ms()
         state.jobs.start(job)

@@ -657,7 +657,7 @@ class Databases:
         """Called for every keyspace event. None when notifications are off, and then events cost nothing."""
         self.indexing = Indexing()
         self.unindexed: dict[bytes, Database] = {}
-        """The physical keys that search indexes cover, and that the present command has changed."""
+        """The physical keys that search indexes may cover, and that the present command has changed."""
 
     def new_incarnation(self) -> bytes:
         """A new ID for the elements of a split collection, which no leader has used before.

@@ -13,7 +13,7 @@ class Indexing:
 
     def __init__(self) -> None:
         self.prefixes: dict[int, tuple[bytes, ...]] = {}
-        """The prefixes of the keys that indexes cover, for each generation that has an index."""
+        """The `Database.indexed_prefixes` of each generation that has an index."""
 
     def before_write(self, db: Any, keys: list[bytes], argument_bytes: int) -> None:
         """Raise TooLong if `update` may take long after a write of these keys in this `Database`, so that the write

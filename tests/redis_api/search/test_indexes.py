@@ -138,6 +138,17 @@ async def test_dd_deletes_the_indexed_documents_also_for_other_indexes(client):
     assert sorted(client.keys(index="second").split()) == ["d:unfit", "other"]
 
 
+async def test_a_key_enters_each_index_that_covers_it_once_among_many(client):
+    for number in range(30):
+        client.do(f"FT.CREATE of{number} PREFIX 3 t{number}: t{number}:x t{number} SCHEMA tag TAG")
+    client.do("HSET t21:x tag red", "HSET t tag red", "HSET u tag red")
+    assert {number: keys for number in range(30) if (keys := client.keys(index=f"of{number}"))} == {
+        2: "t21:x",
+        21: "t21:x",
+    }
+    assert client.info("max_doc_id", "of21") == 1
+
+
 async def test_an_added_field_covers_the_existing_documents(client):
     client.do("HSET d:1 title 'Red shoes'", "FT.ALTER index SCHEMA ADD title TEXT INDEXMISSING")
     assert (client.keys("shoe"), client.keys("ismissing(@title)")) == ("d:1", "d:2")

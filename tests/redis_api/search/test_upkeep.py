@@ -54,6 +54,24 @@ async def test_a_search_fails_if_filling_takes_too_long(client):
     assert (await client.later()).startswith(b"-ERR the index 'index' is still being filled (")
 
 
+async def test_a_full_disk_stops_filling_and_the_merges_that_free_nothing(client):
+    THRESHOLDS.block_rows, THRESHOLDS.merged_segments, THRESHOLDS.filled_documents = 1, 2, 1
+    write(client, range(20))
+    client.do(CREATE)
+    client.store.view.full = "the disk is full"
+    client.state.update_growth_refusal()
+    before = client.info("num_docs")
+    await client.upkeep()
+    assert (client.info("num_docs"), client.info("indexing")) == (before, 1)
+    client.state.routes.refuse_growth(None)  # only filling goes on
+    await eventually(lambda: not client.info("indexing"))
+    await client.upkeep()
+    assert client.info("segments") >= 10
+    client.run("DEL", *[f"k{number}" for number in range(20)])
+    await client.upkeep()
+    assert client.info("segments") == 0
+
+
 async def test_skipinitialscan_indexes_only_later_writes(client):
     write(client, range(3))
     client.do("FT.CREATE index SKIPINITIALSCAN SCHEMA n NUMERIC", "HSET k1 other 1")

@@ -19,6 +19,7 @@ from elastickv.redis_api.search.rows.catalog import (
     write_definition,
 )
 from elastickv.redis_api.search.rows.layout import HEAD, HEAD_FORMAT, Head, Manifest, prefix_of, read_manifest
+from elastickv.redis_api.search.rows.prefixes import Prefixes
 from elastickv.redis_api.search.rows.writing import index_key
 from elastickv.redis_api.search.schema.definition import Definition
 from elastickv.redis_api.values.collections import incarnation_of
@@ -41,10 +42,8 @@ class Indexes(Indexing):
         self._view = databases.view
         self.all: list[Index] = []
         self.by_prefix: dict[bytes, Index] = {}
-        self._by_generation: dict[int, list[Index]] = {}
-        self._all_prefixes: tuple[bytes, ...] = ()
-        self._fields = 0
-        """Of all indexes."""
+        self._by_generation: dict[int, Prefixes] = {}
+        self._of_all = Prefixes([])
         self.on_work: Callable[[bytes], None] = _nothing
         """Called with the prefix of an index that may have something to seal, to merge or to fill, or is gone."""
         self.building_bytes = 0
@@ -59,12 +58,12 @@ class Indexes(Indexing):
         listings = read_catalog(view).listings if view.writable else []
         self.all = [known.get(listing) or open_index(view, listing) for listing in listings]
         self.by_prefix = {index.prefix: index for index in self.all}
-        self._by_generation = {}
+        grouped: dict[int, list[Index]] = {}
         for index in self.all:
-            self._by_generation.setdefault(index.listing.generation, []).append(index)
-        self.prefixes = {generation: _prefixes_of(indexes) for generation, indexes in self._by_generation.items()}
-        self._all_prefixes = _prefixes_of(self.all)
-        self._fields = sum([len(index.definition.fields) for index in self.all])
+            grouped.setdefault(index.listing.generation, []).append(index)
+        self._by_generation = {generation: Prefixes(indexes) for generation, indexes in grouped.items()}
+        self._of_all = Prefixes(self.all)
+        self.prefixes = {generation: prefixes.few for generation, prefixes in self._by_generation.items()}
         for database in self._databases.numbered:
             database.indexed_prefixes = self.prefixes.get(database.generation, ())
         for index in (*known.values(), *self.all):
@@ -73,17 +72,18 @@ class Indexes(Indexing):
     # changes of keys
 
     def before_write(self, db: Database, keys: list[bytes], argument_bytes: int) -> None:
-        for key in keys:
-            if key.startswith(self._all_prefixes):
-                break
-        else:
+        fields = 0
+        for key in keys:  # they may be in any database
+            for index in self._of_all.covering(key):
+                fields += len(index.definition.fields)
+        if not fields:
             return
         size = argument_bytes
         for key in keys:
             raw = self._view.get(db.physical(key))
             if raw is not None:
                 size += len(raw) if incarnation_of(raw) is None else self._view.most_bytes
-        if size * self._fields * _MOST_GROWTH > self._view.most_bytes // SHARED:
+        if size * fields * _MOST_GROWTH > self._view.most_bytes // SHARED:
             reached("a write becomes a job because of its rows")
             raise TooLong
 
@@ -98,10 +98,7 @@ class Indexes(Indexing):
                     self.on_work(index.prefix)
 
     def covering(self, db: Database, physical: bytes) -> list[Index]:
-        indexes = self._by_generation[db.generation]
-        if len(indexes) == 1:
-            return indexes
-        return [index for index in indexes if physical.startswith(index.definition.prefixes, HASH_END)]
+        return self._by_generation[db.generation].covering(physical[HASH_END:])
 
     def reclaimable_bytes(self) -> int:
         size = self.building_bytes
@@ -142,7 +139,3 @@ class Indexes(Indexing):
     def _change(self, listings: list[Listing]) -> None:
         write_catalog(self._view, listings)
         self.reload()
-
-
-def _prefixes_of(indexes: list[Index]) -> tuple[bytes, ...]:
-    return tuple(dict.fromkeys([prefix for index in indexes for prefix in index.definition.prefixes]))

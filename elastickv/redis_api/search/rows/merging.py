@@ -16,11 +16,15 @@ def next_merge(segments: tuple[SegmentEntry, ...]) -> tuple[SegmentEntry, ...]:
     best: tuple[SegmentEntry, ...] = ()
     for start, entry in enumerate(segments):
         window = _window(segments[start : start + THRESHOLDS.merged_segments])
-        if not window and 2 * entry.deleted >= entry.size:
+        if not window and is_half_deleted(entry):
             window = (entry,)
         if window and (not best or _live(window) < _live(best)):
             best = window
     return best
+
+
+def is_half_deleted(entry: SegmentEntry) -> bool:
+    return 2 * entry.deleted >= entry.size
 
 
 def _live(entries: tuple[SegmentEntry, ...]) -> int:
