@@ -55,6 +55,7 @@ from elastickv.storage.engine import Applied
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
+from tests.formats import search_index
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clients.examples import TURN_ON_MODULES, large_keys
@@ -206,6 +207,11 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
         changed.append(ConfChange((ConfChangeStep(kind, "n1", "host:1", "instance", "host:2", ""),)))
     for change in changed:
         yield f"change {change}", Encoded(codec.encode_conf_change(change), codec.decode_conf_change, change)
+
+    if version >= Since.FIRST_RECORDS:
+        first = effects.encode(layer)
+        data = codec.encode_conf_change(ConfChange(format_version=version), first)
+        yield "first entry", Encoded(data, lambda data: codec.effects_in(Entry(1, 1, data, EntryKind.CONFIG)), first)
 
     applied = Applied(7, 3, state, 5, "instance")
     yield "applied mark", Encoded(codec.encode_applied(applied), codec.decode_applied, applied)
@@ -418,6 +424,18 @@ def _read_documents(data: Data) -> Replies:
     paths = ("$.array[41]", "$.object.m20", "$.object.m23", "$.object.m3")
     commands = (("JSON.GET", "document"), ("JSON.GET", "document", *paths), ("JSON.STRLEN", "document", "text"))
     return _read_redis(data, commands) if data else {}
+
+
+def _write_index(version: int) -> tuple[Data, Replies]:
+    if version < Since.SEARCH:
+        return {}, {}
+    data = search_index.with_index().store.engine.data
+    return dict(data), _read_index(data)
+
+
+@thresholds(**search_index.WITH_SIGNS)
+def _read_index(data: Data) -> Replies:
+    return _read_redis(data, search_index.READS) if data else {}
 
 
 def _write_users(version: int) -> tuple[Data, Replies]:
@@ -678,6 +696,7 @@ APIS = (
     Api("field deadlines", _write_field_deadlines, _read_field_deadlines),
     Api("large strings", _write_large_strings, _read_large_strings),
     Api("documents", _write_documents, _read_documents),
+    Api("index", _write_index, _read_index),
     Api("dynamodb", _write_dynamodb, _read_dynamodb),
     Api("rawkv", _write_raw, _read_raw),
     Api("transactions", _write_transactions, _read_transactions),
