@@ -260,3 +260,12 @@ groups:
         annotations:
           summary: "{{ $labels.node_id }} refuses connections, because there are too many"
           runbook: docs/runbooks.md#elastickvconnectionsrefused
+
+      - alert: ElastickvSealingIsBehind
+        expr: >-
+          max by (cluster) (elastickv_search_unsealed_blocks and on (instance) elastickv_raft_local_state{state="leader"} == 1) > 12
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} blocks of a search index wait for sealing, which slows searches and writes down"
+          runbook: docs/runbooks.md#elastickvsealingisbehind

@@ -323,3 +323,21 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="ElastickvLearnerLags", member_id="n5"}', value: 1}
+
+  - name: Sealing is behind at the leader; a short burst and the old figure of a follower do not count
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_raft_local_state{instance="a", state="leader"}', values: 1x20}
+      - {series: 'elastickv_raft_local_state{instance="b", state="leader"}', values: 0x20}
+      - {series: 'elastickv_search_unsealed_blocks{instance="a"}', values: 20x3 1x5 22x10}
+      - {series: 'elastickv_search_unsealed_blocks{instance="b"}', values: 24x20}
+    alert_rule_test:
+      - alertname: ElastickvSealingIsBehind
+        eval_time: 8m
+      - alertname: ElastickvSealingIsBehind
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 22 blocks of a search index wait for sealing, which slows searches and writes down
+              runbook: docs/runbooks.md#elastickvsealingisbehind

@@ -20,6 +20,7 @@ from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
 from elastickv.observability.status import BACKUP_TASKS
+from elastickv.redis_api.commands.search.figures import search_figures
 
 
 class Figures:
@@ -140,6 +141,24 @@ class Figures:
         metrics.register_value(m.CLOCK_DIFFERENCE, lambda: group.replica.clock.difference)
         metrics.register_source(self._other_points)
         metrics.register_source(self._storage_faults)
+        metrics.register_source(self._search)
+
+    def _search(self) -> Iterator[m.Point]:
+        state, replica = self._parts.redis.state, self._parts.replica
+        yield m.SEARCH_WRITES_WAIT(int(state.sealing_is_behind))
+        yield m.SEARCH_CACHE_BYTES(state.search_cache.size_bytes)
+        yield m.SEARCH_CACHE_LIMIT(state.search_cache.most_bytes)
+        if replica.paused or replica.stopping or replica.damage or replica.awaits_snapshot:
+            return  # the state is closed or incomplete
+        figures = search_figures(replica.view)
+        yield m.SEARCH_INDEXES(figures.indexes)
+        yield m.SEARCH_FILLING(figures.filling)
+        yield m.SEARCH_DOCUMENTS(figures.documents)
+        yield m.SEARCH_FAILURES(figures.failures)
+        yield m.SEARCH_BYTES(figures.size_bytes)
+        yield m.SEARCH_SEGMENTS(figures.segments)
+        yield m.SEARCH_UNSEALED_ROWS(figures.unsealed_rows)
+        yield m.SEARCH_UNSEALED_BLOCKS(figures.most_blocks)
 
     def _storage_faults(self) -> Iterator[m.Point]:
         parts = self._parts

@@ -271,6 +271,26 @@ REDIS_CONNECTIONS_REJECTED = _counter(
 REDIS_INPUT_BYTES = _counter("elastickv_redis_input_bytes_total", "Bytes received on the Redis port.")
 REDIS_OUTPUT_BYTES = _counter("elastickv_redis_output_bytes_total", "Bytes sent on the Redis port.")
 
+SEARCH_INDEXES = _gauge("elastickv_search_indexes", "Search indexes in all databases.")
+SEARCH_FILLING = _gauge("elastickv_search_filling_indexes", "Indexes that are still being filled with existing keys.")
+SEARCH_DOCUMENTS = _gauge("elastickv_search_documents", "Documents in all indexes.")
+SEARCH_FAILURES = _gauge(
+    "elastickv_search_indexing_failures",
+    "Writes of documents that an index could not take, since its creation. FT.INFO has the last reason.",
+)
+SEARCH_BYTES = _gauge("elastickv_search_index_bytes", "Size of the rows and segments of all indexes.")
+SEARCH_SEGMENTS = _gauge("elastickv_search_segments", "Sealed segments of all indexes.")
+SEARCH_UNSEALED_ROWS = _gauge(
+    "elastickv_search_unsealed_rows", "Rows of all indexes that are not sealed yet, and that queries read one by one."
+)
+SEARCH_UNSEALED_BLOCKS = _gauge(
+    "elastickv_search_unsealed_blocks",
+    "The most blocks of rows that wait for sealing in one index that is filled. Above 24, writes wait.",
+)
+SEARCH_WRITES_WAIT = _gauge("elastickv_search_writes_wait", "1 on the leader while writes wait for sealing.")
+SEARCH_CACHE_BYTES = _gauge("elastickv_search_cache_bytes", "Memory of the parts of indexes that this node caches.")
+SEARCH_CACHE_LIMIT = _gauge("elastickv_search_cache_limit_bytes", "The limit of this cache.")
+
 DYNAMODB_REQUESTS = _counter(
     "elastickv_dynamodb_requests_total",
     "Requests for known operations by outcome: ok, or the name of the exception. A forwarded request counts on both "

@@ -349,6 +349,18 @@ def too_many_connections(world: World) -> Iterator[None]:
             yield
 
 
+@contextmanager
+def leader_that_cannot_seal(world: World) -> Iterator[None]:
+    cluster = world.cluster
+    node = cluster.followers()[0]
+    with faulty_follower(world, OLD_CPU="1"), node.redis() as client:
+        cluster.wait_until_ready()
+        administer(world, "leader", f"--to={node.id}", f"--raftDataDir={cluster['n1'].data_dir}")
+        client.execute_command("FT.CREATE", "index", "PREFIX", 1, "indexed", "SCHEMA", "number", "NUMERIC")
+        client.eval("for n = 1, 4000 do redis.call('HSET', 'indexed', 'number', n) end", 0)
+        yield
+
+
 Fault = Callable[[World], AbstractContextManager[None]]
 
 TOGETHER: list[dict[Fault, list[str]]] = [
@@ -367,6 +379,7 @@ TOGETHER: list[dict[Fault, list[str]]] = [
     {other_data_and_no_third_voter: ["DataDiffer", "ComparisonOverdue"]},
     {damage_without_a_leader: ["StateDamaged"]},
     {repeated_damage: ["RepairedOften"]},
+    {leader_that_cannot_seal: ["SealingIsBehind"]},
     {too_many_connections: ["ConnectionsRefused"], stuttering_follower: ["SlowNetwork"]},
     {
         leader_changes: ["LeaderChangesOften"],

@@ -21,6 +21,7 @@ from typing import Final
 from elastickv.observability.memory import total_memory
 from elastickv.problems import Code
 from elastickv.redis_api.codecs.replies import Verbatim
+from elastickv.redis_api.commands.search.figures import search_figures
 from elastickv.redis_api.commands.server import redis_address, replicas
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.session import Call
@@ -370,6 +371,22 @@ def _modules(call: Call) -> Lines:
         yield "module", f"name={name},ver={version},api=1,filters=0,usedby=[],using=[],options=[]"
 
 
+def _search(call: Call) -> Lines:
+    """The first four names are those of Redis 8."""
+    figures = search_figures(call.view)
+    if not (call.state.routes.has_modules or figures.indexes):
+        return
+    yield "search_number_of_indexes", figures.indexes
+    yield "search_total_num_docs_in_indexes", figures.documents
+    yield "search_used_memory_indexes", figures.size_bytes
+    yield "search_errors_indexing_failures", figures.failures
+    yield "search_filling_indexes", figures.filling
+    yield "search_segments", figures.segments
+    yield "search_unsealed_rows", figures.unsealed_rows
+    yield "search_writes_wait", int(call.state.sealing_is_behind)
+    yield "search_cache_bytes", call.state.search_cache.size_bytes
+
+
 def _used(call: Call) -> list[CommandStats]:
     return [stats for stats in call.state.commands.values() if stats.ns or stats.rejected]
 
@@ -457,6 +474,7 @@ _SECTIONS: Final[dict[str, Callable[[Call], Lines]]] = {
     "Replication": _replication,
     "CPU": _cpu,
     "Modules": _modules,
+    "Search": _search,
     "Commandstats": _commandstats,
     "Errorstats": _errorstats,
     "Latencystats": _latencystats,
@@ -464,7 +482,7 @@ _SECTIONS: Final[dict[str, Callable[[Call], Lines]]] = {
     "Keyspace": _keyspace,
     "Elastickv": _elastickv,
 }
-_NOT_DEFAULT: Final = {"Commandstats", "Latencystats"}
+_NOT_DEFAULT: Final = {"Search", "Commandstats", "Latencystats"}
 
 
 @manual("""
@@ -482,10 +500,13 @@ _NOT_DEFAULT: Final = {"Commandstats", "Latencystats"}
 )
 def info(call: Call) -> Reply:
     requested = {word.decode("latin-1").lower() for word in call.argv[1:]} or {"default"}
+    if "modules" in requested:
+        requested.add("search")
     parts = []
     for title, lines in _SECTIONS.items():
         default = title not in _NOT_DEFAULT
         if requested & {title.lower(), "all", "everything"} or ("default" in requested and default):
             body = "".join([f"{name}:{value}\r\n" for name, value in lines(call)])
-            parts.append(f"# {title}\r\n{body}")
+            if body or title != "Search":
+                parts.append(f"# {title}\r\n{body}")
     return Verbatim(b"txt", "\r\n".join(parts).encode("utf-8", "replace"))

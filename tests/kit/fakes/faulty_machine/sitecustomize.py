@@ -2,7 +2,7 @@
 
 Python imports this module when it starts. SLOW_SYNC is the time that each fdatasync takes, and WRONG_CLOCK how far the
 clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that writes the log never end. Nor does an
-fsync of a file whose path contains HANGING_FILES.
+fsync of a file whose path contains HANGING_FILES. With OLD_CPU, numpy cannot be imported.
 
 FAULTS names a directory in which a test changes the faults of a running process: its syncs hang while the file
 `<pid>.hang` exists, and fail while `<pid>.broken` does.
@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 import threading
 import time
 from pathlib import Path
@@ -53,5 +54,7 @@ os.fdatasync = slow_sync
 time.time_ns = wrong_clock
 if "HANGING_FILES" in os.environ:
     os.fsync = hanging_fsync
+if "OLD_CPU" in os.environ:
+    sys.modules["numpy"] = None
 if _FAULTS:
     time.clock_gettime = paused_clock
