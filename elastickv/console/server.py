@@ -49,12 +49,13 @@ _REDIS_TYPES: Final = {
     for type, kind in KINDS.items()
 }
 """By the reply to TYPE."""
-REDIS_COMMANDS: Final = {"dbsize", "memory|usage", "object|encoding", "pttl", "scan", "type"} | {
+_OF_ALL_KEYS: Final = {"dbsize", "memory|usage", "object|encoding", "pttl", "scan", "type"}
+REDIS_COMMANDS: Final = {"ft._list", "ft.info", "ft.search", *_OF_ALL_KEYS} | {
     name.decode().lower()
     for kind in KINDS.values()
     for name in filter(None, (kind.length_command, kind.read_command[0], *kind.browsing))
 }
-"""What the page needs to show keys. None of them changes anything, and the page limits how much each returns."""
+"""What the page needs for keys and indexes. None changes anything, and the page limits how much each returns."""
 DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "DescribeTimeToLive", "Query", "Scan"))
 MOST_COMMANDS: Final = 1000
 TRANSFER_SECONDS: Final = 5.0
@@ -202,6 +203,7 @@ class Console:
                 "slow_log": session.may("slowlog", "get"),
                 "hot_keys": session.may("monitor"),
                 "clients": session.may("client", "list"),
+                "search": session.may("ft._list"),
                 "administer": session.may(ADMINISTRATION),
             },
         }

@@ -29,6 +29,7 @@ from elastickv.observability.http import Request
 from elastickv.redis_api.acl.rules import hash_password
 from elastickv.redis_api.acl.users import DEFAULT
 from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.codecs.errors import RedisError
 
 IDLE_SECONDS: Final = 3600.0
 MOST_SESSIONS: Final = 100
@@ -61,10 +62,14 @@ class Session:
         return self.link.session.user.name.decode("utf-8", "replace")
 
     def may(self, *command: str) -> bool:
-        """Return whether the user may run this Redis command."""
+        """Return whether the user may run this Redis command. Nobody may run one that a setting has turned off."""
         session = self.link.session
         argv = [word.encode() for word in command]
-        return session.call.denial(self.link.find_route(argv).command, argv) is None
+        try:
+            declared = self.link.find_route(argv).command
+        except RedisError:
+            return False
+        return session.call.denial(declared, argv) is None
 
 
 class Sessions:

@@ -65,7 +65,14 @@ async def test_the_permissions_of_the_user_apply(browser: Browser) -> None:
     assert state["user"] == {
         "name": "ann",
         "can_log_out": True,
-        "may": {"info": False, "slow_log": False, "hot_keys": False, "clients": False, "administer": False},
+        "may": {
+            "info": False,
+            "slow_log": False,
+            "hot_keys": False,
+            "clients": False,
+            "search": False,
+            "administer": False,
+        },
     }
     assert (state["figures"], state["notices"]) == ({}, [])
     for name, parameters in (

@@ -24,7 +24,17 @@ from tests.kit.tools import program
 
 PASSWORD = "s3cret"
 HOSTILE = '<img src=x onerror="window.attacked=1">'
-PAGES = ("", "redis", "redis/large/0", "redis/hot", "dynamodb/orders", "slow-log", "clients", "reports")
+PAGES = (
+    "",
+    "redis",
+    "redis/large/0",
+    "redis/hot",
+    "search/4/books",
+    "dynamodb/orders",
+    "slow-log",
+    "clients",
+    "reports",
+)
 
 expect.set_options(timeout=TIMEOUT_MS)
 
@@ -47,6 +57,16 @@ def fill(node: Node) -> None:
         client.sadd("set", "member of the set")
         client.zadd("zset", {"member of the zset": 1.5})
         client.xadd("stream", {"field": "entry of the stream"})
+    with node.redis(password=PASSWORD, db=4) as client:
+        vector = ["v", "VECTOR", "FLAT", 6, "TYPE", "INT8", "DIM", 2, "DISTANCE_METRIC", "L2"]
+        schema = ["title", "TEXT", "SORTABLE", "year", "NUMERIC", HOSTILE, "TAG", *vector]
+        client.execute_command("FT.CREATE", "books", "PREFIX", 1, "book:", "SCHEMA", *schema)
+        client.execute_command("FT.CREATE", HOSTILE, "PREFIX", 1, "secret:", "SCHEMA", *vector)
+        for number in range(25):
+            client.hset(f"book:{number}", mapping={"title": f"Machines, part {number}", "year": 2000 + number})
+        client.hset(f"book:{HOSTILE}", mapping={"title": "Zoë " + "é" * 300, HOSTILE: HOSTILE, "v": "ab"})
+        client.hset("book:wrong", "year", HOSTILE)
+        client.hset("secret:1", "v", "ab")
     tables = dynamodb(f"http://{node.dynamo_address}")
     tables.create_table(
         TableName="orders",
@@ -322,6 +342,43 @@ def test_a_document_is_a_tree_that_is_read_in_parts(page: Page, cluster: LocalCl
         expect(page.locator("section.value")).to_contain_text("CONFIG SET json-and-search yes")
         client.config_set("json-and-search", "yes")
         client.delete("document")
+
+
+def test_search_indexes_and_their_queries(page: Page, cluster: LocalCluster) -> None:
+    def search(text: str) -> None:
+        page.get_by_label("Query").fill(text)
+        page.keyboard.press("Enter")
+
+    page.get_by_role("link", name="Search", exact=True).click()
+    expect(page.get_by_text("This database has no index.")).to_be_visible()
+    open_page(page, "search/4")
+    results, books = page.locator(".results"), page.get_by_role("row").filter(has_text="book:*")
+    page.get_by_role("link", name=HOSTILE).click()
+    expect(results).to_contain_text("secret:1")
+    expect(books).to_contain_text(re.compile(r"26\s*[\d.]+ kB\s*1\s*ready"))
+    books.get_by_role("link").click()
+    expect(page.get_by_role("row").filter(has_text="@v")).to_contain_text("ALGORITHM FLAT, DATA_TYPE INT8, DIM 2")
+    expect(page.get_by_text("could not be indexed")).to_contain_text("book:wrong")
+    results.get_by_role("button", name="Next").click()
+    expect(results).to_contain_text("21 to 26 of 26 documents")
+    search("zoë | (machine @year:[2003 2003])")
+    for text in ("2 documents", "Machines, part 3", f"{HOSTILE} {HOSTILE}", "éé …"):
+        expect(results).to_contain_text(text)
+    search("@nothing:{a}")
+    expect(results.get_by_role("alert")).to_contain_text("nothing")
+
+    with cluster.nodes[0].redis(password=PASSWORD) as client:
+        client.execute_command("ACL", "SETUSER", "reader", "on", ">word", "~book:*", "+@read", "+select")
+        visit(page, cluster.nodes[0])
+        page.get_by_label("Redis user").fill("reader")
+        page.get_by_label("Password").fill("word")
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("heading", name="Members")).to_be_visible()
+        open_page(page, "search/4")
+        page.get_by_role("link", name=HOSTILE).click()
+        expect(page.get_by_role("alert")).to_contain_text("NOPERM")
+        expect(books).to_contain_text("ready")
+        client.execute_command("ACL", "DELUSER", "reader")
 
 
 def test_a_value_that_is_too_large(page: Page, cluster: LocalCluster) -> None:

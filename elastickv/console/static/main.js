@@ -5,6 +5,7 @@ import {call, Refused} from "./api.js";
 import {add, missing} from "./history.js";
 import * as overview from "./overview.js";
 import * as redis from "./redis.js";
+import * as search from "./search.js";
 import * as dynamodb from "./dynamodb.js";
 import * as slowLog from "./slow_log.js";
 import * as clients from "./clients.js";
@@ -12,7 +13,7 @@ import * as reports from "./reports.js";
 import {dialog} from "./parts.js";
 
 const PAUSE = 2000;     // milliseconds
-const PAGES = {"": overview, redis, dynamodb, "slow-log": slowLog, clients, reports};
+const PAGES = {"": overview, redis, search, dynamodb, "slow-log": slowLog, clients, reports};
 
 /** What all pages share. */
 const app = {
@@ -118,6 +119,7 @@ function frame() {
       <nav aria-label="Pages">
         ${link("", overview, html`Cluster${badge}`)}
         ${link("redis", redis, html`Redis<span class="extra"> keys</span>`)}
+        ${state.user.may.search ? link("search", search, "Search") : nothing}
         ${link("dynamodb", dynamodb, "DynamoDB")}
         ${state.user.may.slow_log ? link("slow-log", slowLog, html`Slow<span class="extra"> log</span>`) : nothing}
         ${state.user.may.clients ? link("clients", clients, "Clients") : nothing}
@@ -143,10 +145,10 @@ function lost() {
 addEventListener("hashchange", () => { redraw(); scrollTo(0, 0); });
 addEventListener("keydown", (event) => {
   if (event.key !== "/" || event.ctrlKey || event.metaKey || event.target.matches("input, textarea, select")) return;
-  const search = document.querySelector("input[type=search]");
-  if (search) {
+  const field = document.querySelector("input[type=search]");
+  if (field) {
     event.preventDefault();
-    search.select();
+    field.select();
   }
 });
 
