@@ -21,7 +21,7 @@ class CompareSettings(RedisClientSettings):
         BOOLEAN,
         "false",
         "if all keys of the cluster are equal on the target, delete the keys that only the target has, and copy the "
-        "functions",
+        "functions and search indexes",
     )
     expiry_slack: float = flag(
         "expirySlack",
@@ -49,9 +49,10 @@ class CompareSettings(RedisClientSettings):
 USAGE = """\
 Usage: elastickv compare TARGET [flags]
 
-Compares every Redis key of a cluster, with its value and expiry time, and all functions with a copy on Redis or Valkey
-7.0 or newer. TARGET is its URL, such as redis://user:password@new.example.com:6379, or rediss://… for TLS. No client
-may write to either meanwhile. The exit code is 0 only if both have the same data. Nothing is changed without --cleanUp.
+Compares every Redis key of a cluster, with its value and expiry time, all functions and the definitions of search
+indexes with a copy on Redis or Valkey 7.0 or newer. TARGET is its URL, such as
+redis://user:password@new.example.com:6379, or rediss://… for TLS. No client may write to either meanwhile. The exit
+code is 0 only if both have the same data. Nothing is changed without --cleanUp.
 
 """
 

@@ -28,7 +28,8 @@ Usage: elastickv export FILE [flags]
 
 Writes all Redis keys and functions of a cluster to an RDB file, as they are at one moment, while clients write. Valkey
 and Redis 7.0 and newer load the file when they start. If fields of hashes have deadlines, it needs Valkey 9, or
-Redis 7.4 with --rdbDialect redis. The command compares the file with the cluster, and fails if they differ.
+Redis 7.4 with --rdbDialect redis. The command compares the file with the cluster, and fails if they differ. Search
+indexes are not in the file; the command prints the FT.CREATE of each.
 
 """
 

@@ -15,7 +15,8 @@ from elastickv.tools.settings import RedisClientSettings
 class ImportSettings(RedisClientSettings):
     """Flags of `elastickv import`"""
 
-    replace: bool = flag("replace", BOOLEAN, "false", "replace keys and functions that exist in the cluster")
+    replace: bool = flag("replace", BOOLEAN, "false", "replace keys, functions and indexes that exist in the cluster")
+    indexes: bool = flag("indexes", BOOLEAN, "true", "create the search indexes that the running server has")
     finish: bool = flag(
         "finish", BOOLEAN, "false", "copy nothing, and give the keys of an interrupted import their real expiry times"
     )
@@ -49,7 +50,7 @@ Usage: elastickv import SOURCE [flags]
 
 Copies all keys and functions of Redis or Valkey into a cluster. SOURCE is an RDB file, "-" for one on standard input,
 or the URL of a running server, such as redis://user:password@old.example.com:6379, or rediss://… for TLS. With any node
-of a Redis Cluster, all shards are copied.
+of a Redis Cluster, all shards are copied. Search indexes are only copied from a running server.
 
 From a running server, the command first copies all data, and then every change, until you stop it. To move an
 application, wait until the command says that it is up to date, and stop the application. Then press Ctrl-C once: the
@@ -61,7 +62,7 @@ with the address of the cluster.
 
 
 def _import(call: Call[ImportSettings]) -> None:
-    from elastickv.tools.migration.dry_run import dry_run, readers_of
+    from elastickv.tools.migration.dry_run import dry_run, dry_run_of_server
     from elastickv.tools.migration.expiry import resume_expiry
     from elastickv.tools.migration.from_file import import_file, readers_of_file
     from elastickv.tools.migration.from_server import import_server
@@ -74,9 +75,9 @@ def _import(call: Call[ImportSettings]) -> None:
     if settings.finish and settings.dry_run:
         raise UsageError("--dryRun cannot be used with --finish")
     if settings.finish:
-        call.warn_unused("with --finish", "replace", "sourcePassFile", *_OF_TLS)
+        call.warn_unused("with --finish", "replace", "indexes", "sourcePassFile", *_OF_TLS)
     elif "://" not in source:
-        call.warn_unused("when SOURCE is a file", "sourcePassFile", *_OF_TLS)
+        call.warn_unused("when SOURCE is a file", "indexes", "sourcePassFile", *_OF_TLS)
     if re.fullmatch(r"[^/]+:[0-9]+", source) and not Path(source).exists():
         raise UsageError("SOURCE is no file; the URL of a running server begins with redis:// or rediss://")
     tls = Tls(settings.source_ca_file, settings.source_cert_file, settings.source_key_file)
@@ -86,11 +87,13 @@ def _import(call: Call[ImportSettings]) -> None:
             reach(server.client, SOURCE)
         if settings.finish:
             resume_expiry(cluster, show)
+        elif server and settings.dry_run:
+            dry_run_of_server(cluster, server, show, replace=settings.replace, with_indexes=settings.indexes)
         elif settings.dry_run:
-            readers = readers_of(server) if server else readers_of_file(Path(source))
-            dry_run(cluster, readers, show, replace=settings.replace)
+            dry_run(cluster, readers_of_file(Path(source)), show, replace=settings.replace)
         elif server:
-            import_server(cluster, server, show, signals.expect_request, replace=settings.replace)
+            requests = signals.expect_request
+            import_server(cluster, server, show, requests, replace=settings.replace, with_indexes=settings.indexes)
         else:
             import_file(cluster, Path(source), show, replace=settings.replace)
 

@@ -85,7 +85,7 @@ Brings Redis keys or a DynamoDB table of an earlier time back into a running clu
 
 Keys and items that are missing come back, and those that exist stay as they are. With --replace, the selection becomes
 what it was: later changes of it are lost, and so are keys and items that were added to it. Try --dryRun first.
-After an interruption, run the same command again.
+Search indexes of the selected keys are created again. After an interruption, run the same command again.
 
 {locations.HELP}
 """
@@ -109,7 +109,8 @@ def _undo(call: Call[UndoSettings]) -> None:
         finally:
             report.summarize()
     if refused := report.counts[Outcome.REFUSED]:
-        raise Failure(f"the cluster has refused {refused} of the items; the others are done")
+        what = "items" if settings.table else "search indexes"
+        raise Failure(f"the cluster has refused {refused} of the {what}; the others are done")
     if incomplete := report.counts[Outcome.INCOMPLETE]:
         what = "writing their idempotent IDs, the times of consumers or the order of deliveries"
         raise Failure(

@@ -27,8 +27,9 @@ class VerifySettings(ProtectedSettings):
 USAGE = f"""\
 Usage: elastickv verify FILE [flags]
 
-Proves that a backup can be used: restores it to a temporary directory, compares the data, starts a node with it on this
-machine's loopback address, and reads keys of every type. FILE can be "-" for standard input, or an archive.
+Proves that a backup can be used: restores it to a temporary directory, compares the data, checks the search indexes,
+starts a node with it on this machine's loopback address, and reads keys of every type. FILE can be "-" for standard
+input, or an archive.
 
 With --address, the time of the backup is recorded in that cluster. All its nodes show it as the metric
 elastickv_backup_verified_timestamp_seconds, so that an old one can raise an alert.
@@ -57,6 +58,8 @@ def _verify(call: Call[VerifySettings]) -> None:
         record(settings.address_texts, reader.header.unix_ms, secret)
     read = ", ".join(f"{count} of type {kind}" for kind, count in found.redis_keys.items()) or "none"
     text = f"the backup can be used; keys that were read: {read}; DynamoDB tables: {found.dynamodb_tables}"
+    if found.search_indexes:
+        text += f"; search indexes: {found.search_indexes}"
     call.result({**asdict(reader.header), **asdict(found)}, text)
 
 

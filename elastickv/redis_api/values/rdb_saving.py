@@ -76,11 +76,15 @@ def databases_with_keys(view: View) -> list[Database]:
         for key, sizes in view.scan(SIZE_PREFIX, prefix_end(SIZE_PREFIX))
         if read_sizes(sizes)[0]
     }
+    return databases_of(view, used)
+
+
+def databases_of(view: View, generations: set[int]) -> list[Database]:
     count = 16
     while True:
         databases = Databases(view, count, Random())
         databases.follow()
-        found = [db for db in databases.numbered if db.generation in used]
-        if len(found) == len(used) or count >= FIRST_FREE_GENERATION:
+        found = [db for db in databases.numbered if db.generation in generations]
+        if len(found) == len(generations) or count >= FIRST_FREE_GENERATION:
             return found
         count *= 2

@@ -20,9 +20,12 @@ from typing import Any, Final, cast
 import redis
 import xxhash
 
+from elastickv.clock import SystemClock
 from elastickv.config.flags import ENVIRONMENT_PREFIX
 from elastickv.dynamodb_api.model.signature import sign
+from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import USERS_KEY
+from elastickv.kv.view import View
 from elastickv.metadata import access_keys
 from elastickv.raft.types import Entry
 from elastickv.redis_api.table import modules
@@ -32,6 +35,7 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.tools.backups.directories import restore
+from elastickv.tools.backups.index_check import check_indexes
 
 _START_SECONDS: Final = 120.0
 _KEYS_OF_EACH_TYPE: Final = 3
@@ -49,6 +53,8 @@ class Verified:
     """How many keys were read, by type."""
     dynamodb_tables: int
     """How many tables were read."""
+    search_indexes: int
+    """How many indexes were checked."""
 
 
 def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]] = ()) -> Verified:
@@ -58,6 +64,8 @@ def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]]
     assert reader.end is not None
     if not later and _digest(scratch) != reader.end.digest:
         raise Corruption("the restored data differs from the backup")
+    with closing(LmdbEngine(scratch / "state")) as engine:
+        indexes = check_indexes(View(engine, HybridClock(SystemClock())))
     _remove_credentials(scratch)
     password = secrets.token_hex(16)
     password_file, key_file = scratch / "password", scratch / "access-key"
@@ -84,7 +92,7 @@ def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]]
             keys, tables = _read_redis(client), _read_dynamodb(dynamo_port, password)
         except (redis.RedisError, http.client.HTTPException) as error:
             raise Corruption(f"the restored data cannot be read: {error}") from error
-        return Verified(reader.end.keys, reader.end.digest, keys, tables)
+        return Verified(reader.end.keys, reader.end.digest, keys, tables, indexes)
 
 
 def _remove_credentials(path: Path) -> None:

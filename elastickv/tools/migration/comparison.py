@@ -32,6 +32,9 @@ class Comparison:
     def note(self, text: str) -> None:
         self._lines.append(text)
 
+    def differs(self, text: str) -> None:
+        self._differences.append(text)
+
     def counts(self, database: int, in_source: int, in_copy: int, excuse: str = "") -> None:
         """Different numbers are a difference, unless there is an `excuse`."""
         line = f"database {database}: {in_source} keys in {self._source}, {in_copy} in {self._copy}"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable
 from contextlib import ExitStack, closing
 from functools import cached_property
 from typing import Final
@@ -19,6 +19,7 @@ from elastickv.tools.migration.pieces import Pieces
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Function, Key, LargeKey, RdbReader, Refused
 from elastickv.tools.migration.source import Server, Shards
+from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import cause_of
 
@@ -26,20 +27,36 @@ _DEFAULT_MOST_BYTES: Final = 32 << 20
 _KEYS_PER_BATCH: Final = 500
 
 
-def readers_of(given: Server) -> Iterable[RdbReader]:
-    """Yield the data of all shards, one after the other."""
+def dry_run_of_server(cluster: redis.Redis, given: Server, show: Show, *, replace: bool, with_indexes: bool) -> None:
     with ExitStack() as stack:
         shards = Shards(stack.enter_context(closing(given)))
         for server in shards.servers:
             stack.callback(server.close)
-        for server in shards.servers:
-            with closing(server.replication()) as replication:
-                yield replication.begin()
+        indexes = SourceIndexes(cluster, shards.servers if with_indexes else (), show, replace=replace)
+        dry_run(cluster, stack.enter_context(closing(_readers(shards))), show, replace=replace, indexes=indexes)
 
 
-def dry_run(cluster: redis.Redis, readers: Iterable[RdbReader], show: Show, *, replace: bool) -> None:
+def _readers(shards: Shards) -> Generator[RdbReader]:
+    """Yield the data of all shards, one after the other."""
+    for server in shards.servers:
+        with closing(server.replication()) as replication:
+            yield replication.begin()
+
+
+def dry_run(
+    cluster: redis.Redis,
+    readers: Iterable[RdbReader],
+    show: Show,
+    *,
+    replace: bool,
+    indexes: SourceIndexes | None = None,
+) -> None:
     """Raises TransferError if anything would not fit, and redis.RedisError, OSError and ValueError."""
     examination, progress = _Examination(cluster, show, replace=replace), Progress(show)
+    if indexes is not None and indexes.wanted:
+        for problem in indexes.problems():
+            examination.problem(problem)
+        show(f"{len(indexes.wanted)} search indexes examined")
     for reader in readers:
         for item in reader.items():
             if isinstance(item, Function):
@@ -47,7 +64,7 @@ def dry_run(cluster: redis.Redis, readers: Iterable[RdbReader], show: Show, *, r
             else:
                 examination.key(item)
                 progress(f"{examination.keys} keys examined")
-        for warning in reader.warnings():
+        for warning in reader.warnings(indexes is not None and indexes.are_copied):
             show(warning)
     examination.ask_whether_keys_exist()
     if examination.problems:
@@ -72,7 +89,7 @@ class _Examination:
         self._types: set[RecordType] = set()
         """Those that were found so far."""
 
-    def _problem(self, text: str) -> None:
+    def problem(self, text: str) -> None:
         self.problems += 1
         self._show(text)
 
@@ -82,21 +99,21 @@ class _Examination:
         self._libraries.add(code)
         engine, name = _head(code)
         if engine.lower() != b"#!lua":
-            self._problem(f"the library {key_text(name)} is not written in Lua")
+            self.problem(f"the library {key_text(name)} is not written in Lua")
         elif not self._replace and name in (_head(other)[1] for other in libraries(self._cluster)):
-            self._problem(f"the library {key_text(name)} exists in the cluster; --replace would replace it")
+            self.problem(f"the library {key_text(name)} exists in the cluster; --replace would replace it")
 
     def key(self, key: Key | LargeKey | Refused) -> None:
         self.keys += 1
         if isinstance(key, Refused):
-            self._problem(str(key))
+            self.problem(str(key))
         elif self._has_database(key.database):
             if key.type not in self._types:
                 self._types.add(key.type)
                 if problem := self._turned_off.problem(key.database, key.name, key.type):
-                    self._problem(problem)
+                    self.problem(problem)
             if cause := self._cause(key if isinstance(key, LargeKey) else LargeKey.of(key)):
-                self._problem(f"the key {key_text(key.name)} of database {key.database} would not fit: {cause}")
+                self.problem(f"the key {key_text(key.name)} of database {key.database} would not fit: {cause}")
             if key.database != self._database or len(self._names) >= _KEYS_PER_BATCH:
                 self.ask_whether_keys_exist()
             self._database = key.database
@@ -109,7 +126,7 @@ class _Examination:
                 ask(self._cluster, database, [])
             except TransferError as error:
                 self._databases[database] = False
-                self._problem(str(error))
+                self.problem(str(error))
         return self._databases[database]
 
     def _cause(self, key: LargeKey) -> str:
@@ -146,7 +163,7 @@ class _Examination:
             answers = ask(self._cluster, self._database, [("EXISTS", name) for name in names])
             for name in (name for name, exists in zip(names, answers, strict=True) if exists):
                 where = f"exists in database {self._database} of the cluster"
-                self._problem(f"the key {key_text(name)} {where}; --replace would replace it")
+                self.problem(f"the key {key_text(name)} {where}; --replace would replace it")
 
 
 def _head(code: bytes) -> tuple[bytes, bytes]:

@@ -10,10 +10,12 @@ from itertools import chain
 
 import redis
 
+from elastickv.tools.frame import Show
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.forwarding import Forwarding
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.source import Server, Shards, ShardsChanged
+from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.writing import KeyWriter
 
 
@@ -25,7 +27,8 @@ class Follower:
         self.primary = server.primary()
         self.forwarding = Forwarding(cluster, 0, one_of_several=one_of_several)
         self.keys = 0
-        self.warnings: list[str] = []
+        self.warnings: Callable[[bool], list[str]] = lambda _: []
+        """Those of the RDB file."""
         self.begun = False
         """Whether the source has begun to send its data."""
         self.copied = False
@@ -48,7 +51,7 @@ class Follower:
                     self.keys = done
                 if rdb.arriving_slots:
                     raise ShardsChanged(f"slot {min(rdb.arriving_slots)} is being moved to {self.server}")
-                self.warnings = rdb.warnings()
+                self.warnings = rdb.warnings
                 self.forwarding.offset = replication.offset
                 self.copied = True
                 # A replica passes on the stream of its primary, which does not begin with SELECT.
@@ -90,8 +93,11 @@ class Follower:
 class Following:
     """The followers of all shards. Methods raise TransferError as soon as one of them has failed."""
 
-    def __init__(self, shards: Shards, cluster: redis.Redis, show: Callable[[str], object], *, replace: bool) -> None:
+    def __init__(
+        self, shards: Shards, cluster: redis.Redis, indexes: SourceIndexes, show: Show, *, replace: bool
+    ) -> None:
         self.shards = shards
+        self._indexes = indexes
         self._show = show
         writer = KeyWriter(cluster, replace=replace, postpone_expiry=True)
         several = len(shards.servers) > 1
@@ -107,13 +113,21 @@ class Following:
                 done = sum(each.keys for each in self.followers)
                 begun = any(each.begun for each in self.followers)
                 self._show(f"{done} keys copied" if begun else "waiting for the data of the source")
-        for warning in sorted({line for each in self.followers for line in each.warnings}):
+        # After the keys, because each piece of a large value would be indexed.
+        self.update_indexes()
+        for warning in sorted({line for each in self.followers for line in each.warnings(self._indexes.are_copied)}):
             self._show(warning)
         return sum(each.keys for each in self.followers)
+
+    def update_indexes(self) -> None:
+        queues = [each.forwarding.index_changes for each in self.followers]
+        self._indexes.update([queue.popleft() for queue in queues for _ in range(len(queue))])
 
     def follow(self, until: Callable[[], bool]) -> None:
         """Regularly show how much is missing."""
         for due in self._waiting(until):
+            if any(each.forwarding.index_changes for each in self.followers):
+                self.update_indexes()
             if due:
                 try:
                     self.shards.check()

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import math
 import queue
+import re
 import threading
+from collections import deque
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import redis
 
@@ -25,6 +27,17 @@ _OF_NEW_TYPES: Final = {
     **dict.fromkeys((b"VADD", b"VREM", b"VSETATTR"), "a vector set"),
 }
 _IN_PROGRESS: Final = 10_000
+_OF_INDEXES: Final = re.compile(
+    rb"_?FT\._?(CREATE|ALTER|DROP|DROPINDEX|ALIASADD|ALIASUPDATE|ALIASDEL|INTERNAL_UPDATE)(?:IFN?X)?"
+)
+"""Replicas may get an internal form, such as FT._CREATEIFNX."""
+
+
+class IndexChange(NamedTuple):
+    database: int
+    command: bytes
+    """Such as CREATE, or FLUSHALL."""
+    arguments: list[bytes]
 
 
 class Forwarding:
@@ -39,6 +52,9 @@ class Forwarding:
         self._limit = math.inf
         self._stopped = False
         self._changed = threading.Condition()
+        self._database = 0
+        self.index_changes: deque[IndexChange] = deque()
+        """The commands that have changed search indexes in the source. Another thread takes them."""
         self.failure = ""
         """Why a command has failed. The data differ from then on."""
         self.offset = offset
@@ -85,10 +101,11 @@ class Forwarding:
         name = words[0].upper()
         if name in _NOT_FORWARDED:
             return [b"PING"]
-        if name == b"SELECT" and words[1] not in self._databases:
-            # If it failed in the pipeline, the next commands would change another database.
-            ask(self._cluster, int(words[1]), [])
-            self._databases.add(words[1])
+        if name == b"SELECT":
+            self._select(words[1])
+        if found := _OF_INDEXES.fullmatch(name):
+            self._note_index_change(found[1], words[1:])
+            return [b"PING"]
         if name == b"RESTORE-ASKING":
             raise TransferError(f"the key {key_text(words[1])} was moved to this shard, but slots must not move")
         if name in (b"CLUSTER", b"TRIMSLOTS"):
@@ -105,6 +122,22 @@ class Forwarding:
                 case b"RESTORE" if words[-1].upper() != b"FLUSH":
                     return [name, b"RESTORE", words[2], b"REPLACE"]
         return words
+
+    def _select(self, database: bytes) -> None:
+        self._database = int(database)
+        if database not in self._databases:
+            # If it failed in the pipeline, the next commands would change another database.
+            ask(self._cluster, self._database, [])
+            self._databases.add(database)
+
+    def _note_index_change(self, command: bytes, arguments: list[bytes]) -> None:
+        options = {word.upper() for word in arguments[1:]}
+        if (command == b"DROPINDEX" and b"DD" in options) or (command == b"DROP" and b"KEEPDOCS" not in options):
+            raise TransferError(
+                f"the source has dropped the search index {key_text(arguments[0])} together with its documents, "
+                "which cannot be followed"
+            )
+        self.index_changes.append(IndexChange(self._database, command, arguments))
 
     def _read_replies(self, connection: Any) -> None:
         while True:
@@ -127,6 +160,8 @@ class Forwarding:
                     command = " ".join([name.decode(errors="replace"), *map(key_text, words[1:])])
                     self.failure = f"{command} failed in the cluster: {each}"
             if not self.failure:
+                if name in (b"FLUSHALL", b"FLUSHDB", b"SWAPDB"):  # it may have hit an index that is newer
+                    self.index_changes.append(IndexChange(0, name, []))
                 if name not in _ALSO_WHEN_IDLE:
                     self.last_write = end
                 self.offset = end

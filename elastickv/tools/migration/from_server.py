@@ -19,6 +19,7 @@ from elastickv.tools.migration.following import Follower, Following
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Key
 from elastickv.tools.migration.source import Server, Shards
+from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.turned_off import TurnedOff
 
 StopRequests = Callable[[], Callable[[], bool]]
@@ -33,7 +34,9 @@ _INCOMPLETE: Final = (
 )
 
 
-def import_server(cluster: redis.Redis, given: Server, show: Show, requests: StopRequests, *, replace: bool) -> None:
+def import_server(
+    cluster: redis.Redis, given: Server, show: Show, requests: StopRequests, *, replace: bool, with_indexes: bool = True
+) -> None:
     """Raises TransferError, redis.RedisError and OSError."""
     with ExitStack() as stack:
         shards = Shards(stack.enter_context(closing(given)))
@@ -43,10 +46,12 @@ def import_server(cluster: redis.Redis, given: Server, show: Show, requests: Sto
         turned_off = TurnedOff(cluster)
         for server in shards.servers:
             turned_off.check_server(server)
+        indexes = SourceIndexes(cluster, shards.servers if with_indexes else (), show, replace=replace)
+        indexes.check(ending="; nothing was written")
         if len(shards.servers) > 1:
             show(f"copying {len(shards.servers)} shards of a Redis Cluster: {', '.join(map(str, shards.servers))}")
         before = census(cluster)
-        following = Following(shards, cluster, show, replace=replace)
+        following = Following(shards, cluster, indexes, show, replace=replace)
         try:
             with closing(following):
                 _run(cluster, following, before, show, requests)
@@ -81,6 +86,7 @@ def _run(cluster: redis.Redis, following: Following, before: Census, show: Show,
             _compare_values(cluster, following, follower, comparison, progress)
         _compare_counts(cluster, following, before, comparison)
         following.shards.check()
+        following.update_indexes()
     except TransferError as error:
         raise following.shards.explain(error) from None
     comparison.conclude(show)

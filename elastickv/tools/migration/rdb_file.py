@@ -29,6 +29,7 @@ _LONGEST_NAME: Final = 64 << 20
 """Of a key, and the code of a library."""
 _LONGEST_EMPTY: Final = 64
 _MOST_FIELDS: Final = 100
+_SEARCH_MODULES: Final = {"ft_index0"}
 _EMPTY_AUX_BYTES: Final = 5
 """The modules of Redis Stack write a count of 0 if they have no data. A field for the phase and an end surround it."""
 
@@ -161,10 +162,17 @@ class RdbReader:
         except rdb.BadFormat as error:
             raise ValueError(f"the RDB file is damaged {self._place()}{f': {error}' if str(error) else ''}") from None
 
-    def warnings(self) -> list[str]:
-        """Say what was left out."""
+    def warnings(self, has_indexes: bool = False) -> list[str]:
+        """Say what was left out. With `has_indexes`, the search indexes are copied in another way."""
         lines = [
-            f"the module {name} has data of its own, such as indexes, which are not copied" for name in self._modules
+            f"the module {name} has data of its own, such as indexes, which are not copied"
+            for name in self._modules - _SEARCH_MODULES
+        ]
+        lines += [
+            f"the module {name} has search indexes, whose definitions cannot be read from an RDB file and are not "
+            "copied; create them with FT.CREATE"
+            for name in self._modules & _SEARCH_MODULES
+            if not has_indexes
         ]
         if self.arriving_slots:
             lines.append(f"{len(self.arriving_slots)} slots were being moved to this node; their keys are not copied")

@@ -20,6 +20,7 @@ from elastickv.redis_api.values import rdb_values
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.frame import Show
+from elastickv.tools.migration.cluster_indexes import show_indexes
 from elastickv.tools.migration.comparison import Comparison, difference, libraries
 from elastickv.tools.migration.databases import Census, Count, census, read, sample, scan
 from elastickv.tools.migration.download import download
@@ -69,6 +70,7 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
         if KINDS[type].module:
             name = KINDS[type].type_name(type).decode()
             show(f"{count} keys have the type {name}; only a server with a module for it can load the file")
+    show_indexes(cluster, show)
     show(f"{written.total()} keys written to {path}")
 
 

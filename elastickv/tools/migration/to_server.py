@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import redis
 
+from elastickv.tools.migration.cluster_indexes import compare_indexes
 from elastickv.tools.migration.comparison import Comparison, libraries
 from elastickv.tools.migration.databases import ask, census, counts_in, read, scan
 from elastickv.tools.migration.errors import TransferError
@@ -49,6 +50,7 @@ def compare(
     if cleans:
         target.function_restore(cluster.function_dump(), "REPLACE")  # type: ignore[arg-type]  # it takes bytes, too
     comparison.functions(libraries(cluster), libraries(target))
+    compare_indexes(cluster, target, comparison, creates=cleans)
     comparison.conclude(show)
 
 

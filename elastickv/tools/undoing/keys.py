@@ -1,4 +1,4 @@
-"""Gives Redis keys the values of an earlier time.
+"""Gives Redis keys the values of an earlier time, and then their search indexes.
 
 Whether a key exists is decided by the command that writes it. A value that needs several commands is written under
 another name, as a *draft*, and then renamed, so that no client sees a part of it.
@@ -17,6 +17,7 @@ from typing import IO, Any, Final
 import redis
 
 from elastickv.redis_api.codecs import glob
+from elastickv.redis_api.search.rows.writing import DRAFT_MARK
 from elastickv.redis_api.values import key_scans, rdb_saving
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS
@@ -27,8 +28,9 @@ from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey
 from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import KeyWriter, not_written
+from elastickv.tools.undoing.indexes import selected_indexes, undo_indexes
 from elastickv.tools.undoing.past import Past
-from elastickv.tools.undoing.patience import patiently
+from elastickv.tools.undoing.patience import is_temporary, patiently
 from elastickv.tools.undoing.report import Outcome, Report
 
 KEYS_AT_ONCE: Final = 100
@@ -37,8 +39,6 @@ LARGE_BYTES: Final = 32 << 10
 a log entry."""
 _DRAFT_MS: Final = 3_600_000
 """The draft of a run that was killed expires after this time."""
-_TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
-"""The last one is about a draft that has expired or was evicted."""
 _TOO_NEW: Final = ("unknown command", "needs format version")
 """In the errors of a leader of an earlier release, and of a cluster that is not finalized."""
 
@@ -58,18 +58,19 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
     then = {db.number: db for db in rdb_saving.databases_with_keys(past.view)}
     numbers = sorted(then) if selection.database is None else [selection.database]
     chosen = [number for number in numbers if number in then and any(key_scans.records(then[number], matches=matches))]
-    if not chosen:
+    indexes = selected_indexes(past.view, selection.database, None if selection.pattern == b"*" else matches)
+    if not chosen and (not indexes or selection.prefix):
         where = "" if selection.database is None else f" in database {selection.database}"
         what = "" if selection.pattern == b"*" else f" that matches {key_text(selection.pattern)}"
         others = ", ".join(map(str, then)) or "none"
         raise TransferError(f"{past} had no key{where}{what}; the databases with keys were: {others}")
-    patiently(partial(TurnedOff, cluster), _is_temporary).check_keys(
+    patiently(partial(TurnedOff, cluster), is_temporary).check_keys(
         (number, name, record.type)
         for number in chosen
         for name, record in key_scans.records(then[number], matches=matches)
     )
     if replace and selection.database is None:
-        info: Any = patiently(partial(cluster.info, "keyspace"), _is_temporary)
+        info: Any = patiently(partial(cluster.info, "keyspace"), is_temporary)
         chosen = sorted({*chosen, *counts_in(info)})
     targets = {number: _Target(cluster, past, number, selection, report, replace=replace) for number in chosen}
     for number, target in targets.items():
@@ -77,14 +78,10 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
             target.write(then[number], key_scans.records(then[number], matches=matches))
         if replace:
             target.delete_others(then.get(number), selection.pattern)
-
-
-def _is_temporary(error: BaseException) -> bool:
-    if isinstance(error, TransferError):
-        return error.__cause__ is not None and _is_temporary(error.__cause__)
-    if isinstance(error, redis.ConnectionError | redis.TimeoutError | redis.exceptions.ClusterDownError):
-        return not isinstance(error, redis.AuthenticationError)
-    return isinstance(error, redis.ResponseError) and str(error).startswith(_TEMPORARY)
+    if indexes and selection.prefix:
+        report.show("search indexes are not restored with --prefix, because they would not cover the new names")
+    elif indexes:
+        undo_indexes(cluster, indexes, selection.into_database, report, replace=replace)
 
 
 class _Target:
@@ -97,7 +94,7 @@ class _Target:
         self._number = number if selection.into_database is None else selection.into_database
         self._place, self._prefix = f"keys of database {self._number}", selection.prefix
         self._writer = KeyWriter(cluster, replace=True, lifetime_ms=_DRAFT_MS)
-        patiently(self._now_ms, _is_temporary)  # a database that cannot be selected is found before anything is written
+        patiently(self._now_ms, is_temporary)  # a database that cannot be selected is found before anything is written
 
     def _ask(self, commands: Iterable[Sequence[Any]], *, strict: bool = True) -> list[Any]:
         return ask(self._cluster, self._number, commands, strict=strict)
@@ -111,7 +108,7 @@ class _Target:
 
     def write(self, db: Database, records: Iterator[tuple[bytes, Record]]) -> None:
         while pending := {self._prefix + name: record for name, record in islice(records, KEYS_AT_ONCE)}:
-            patiently(partial(self._write_pending, db, pending), _is_temporary)
+            patiently(partial(self._write_pending, db, pending), is_temporary)
 
     def _write_pending(self, db: Database, pending: dict[bytes, Record]) -> None:
         """Remove each key from `pending` when it is done, so that another attempt continues with the others."""
@@ -167,7 +164,7 @@ class _Target:
 
     def _write_draft(self, key: LargeKey, details: Iterator[list[bytes]], success: Outcome) -> Outcome:
         """Each attempt has its own draft, because requests may arrive late."""
-        draft = b"%b:elastickv-undo:%b" % (key.name, secrets.token_hex(8).encode())
+        draft = key.name + DRAFT_MARK + secrets.token_hex(8).encode()
         try:
             for _ in self._writer.write([key._replace(name=draft, expires_ms=0)]):
                 self._report.show_progress(self._place)
@@ -179,7 +176,7 @@ class _Target:
                 raise not_written(key, renamed) from renamed
             return outcome if renamed else Outcome.KEPT
         finally:
-            patiently(partial(self._ask, [("UNLINK", draft)]), _is_temporary)
+            patiently(partial(self._ask, [("UNLINK", draft)]), is_temporary)
 
     def _add_details(self, key: LargeKey, draft: bytes, details: Iterator[list[bytes]]) -> bool:
         """Report whether the cluster knows all these commands."""
@@ -211,5 +208,5 @@ class _Target:
             return int(following)
 
         cursor = 0
-        while cursor := patiently(partial(step, cursor), _is_temporary):
+        while cursor := patiently(partial(step, cursor), is_temporary):
             self._report.show_progress(self._place)

@@ -6,12 +6,25 @@ import time
 from collections.abc import Callable
 from typing import Final, TypeVar
 
+import redis
+
 from elastickv.tools.migration.errors import TransferError
 
 T = TypeVar("T")
 
 PATIENCE_SECONDS = 60.0
 _PAUSE_SECONDS: Final = 0.25
+_TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
+"""The last one is about a draft that has expired or was evicted."""
+
+
+def is_temporary(error: BaseException) -> bool:
+    """For the errors of the Redis API."""
+    if isinstance(error, TransferError):
+        return error.__cause__ is not None and is_temporary(error.__cause__)
+    if isinstance(error, redis.ConnectionError | redis.TimeoutError | redis.exceptions.ClusterDownError):
+        return not isinstance(error, redis.AuthenticationError)
+    return isinstance(error, redis.ResponseError) and str(error).startswith(_TEMPORARY)
 
 
 def patiently(work: Callable[[], T], is_temporary: Callable[[Exception], bool]) -> T:

@@ -100,6 +100,8 @@ def checked(path, server):
 
 
 def _encoded(reply):
+    if isinstance(reply, Exception):
+        return b"-%b\r\n" % str(reply).encode()
     if isinstance(reply, list):
         return b"*%d\r\n%b" % (len(reply), b"".join(map(_encoded, reply)))
     return b":%d\r\n" % reply if isinstance(reply, int) else b"$%d\r\n%b\r\n" % (len(reply), reply)
@@ -115,9 +117,13 @@ class Primary(socketserver.ThreadingTCPServer):
         self.flavor, self.values, self.expiry_times = flavor, after, expiry_times
         self.file = flavor.file(before, expiry_times)
         self.stream = b"".join(_encoded(change.encode().split()) for change in changes)
+        self.received = []
+        self.indexes = {}
+        """The replies to FT.INFO by name. Without any, the server has no search."""
         self.url = f"redis://127.0.0.1:{self.server_address[1]}"
 
     def answer(self, words):
+        self.received.append(words)
         match [words[0].upper(), *words[1:]]:
             case [b"INFO", *_]:
                 return (
@@ -138,6 +144,10 @@ class Primary(socketserver.ThreadingTCPServer):
                 return len(self.values[name])
             case [b"FUNCTION" | b"FUNCTION LIST", *_]:
                 return []
+            case [b"FT._LIST"]:
+                return list(self.indexes) or ValueError("ERR unknown command 'FT._LIST'")
+            case [b"FT.INFO", name]:
+                return self.indexes[name]
         return None
 
 

@@ -1,0 +1,66 @@
+"""Checks that the search indexes in restored data have all their records (`redis_api.search.rows.layout`)."""
+
+from __future__ import annotations
+
+import zlib
+
+from xxhash import xxh3_64, xxh3_64_intdigest
+
+from elastickv.kv.keyspace import prefix_end, u32, u64
+from elastickv.kv.view import View
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.rows import layout
+from elastickv.redis_api.search.rows.catalog import Listing, open_index, read_catalog
+from elastickv.storage.codec import Corruption
+from elastickv.tools.migration.errors import key_text
+
+
+def check_indexes(view: View) -> int:
+    """Return their number. Raises Corruption."""
+    listings = read_catalog(view).listings
+    for listing in listings:
+        try:
+            _check_index(view, listing)
+        except (ValueError, RedisError, zlib.error) as error:
+            raise Corruption(f"the search index {key_text(listing.name)} is damaged: {error}") from error
+    return len(listings)
+
+
+def _record(view: View, key: bytes, what: str) -> bytes:
+    record = view.get(key)
+    if record is None:
+        raise ValueError(f"{what} is missing")
+    return record
+
+
+def _require(holds: bool, what: str) -> None:
+    if not holds:
+        raise ValueError(f"{what} is wrong")
+
+
+def _check_index(view: View, listing: Listing) -> None:
+    prefix = layout.prefix_of(listing.incarnation)
+    definition = _record(view, prefix + layout.DEFINITION, "its definition")
+    _require(xxh3_64_intdigest(definition) == listing.digest, "the digest of its definition")
+    open_index(view, listing)
+    _require(len(_record(view, prefix + layout.HEAD, "its head")) == layout.HEAD_FORMAT.size, "the size of its head")
+    _record(view, prefix + layout.MANIFEST, "its manifest")
+    head, manifest = layout.read_head(view, prefix), layout.read_manifest(view, prefix)
+    unsealed = range(manifest.first_unsealed, head.next_number)
+    _require(len(unsealed) == head.open_rows + sum(rows for rows, _ in manifest.blocks), "the number of its rows")
+    for number in unsealed:
+        _record(view, prefix + layout.ROW + u64(number), f"row {number}")
+    keys = sum(1 for _ in view.scan(prefix + layout.KEY, prefix_end(prefix + layout.KEY)))
+    _require(keys == head.documents, "the number of its documents")
+    for entry in manifest.segments:
+        _check_segment(view, entry)
+
+
+def _check_segment(view: View, entry: layout.SegmentEntry) -> None:
+    prefix, segment, digest = layout.prefix_of(entry.incarnation), f"segment {entry.incarnation}", xxh3_64()
+    for number in range(-(-entry.size_bytes // entry.chunk_bytes)):
+        digest.update(_record(view, prefix + layout.CHUNK + u32(number), f"chunk {number} of {segment}"))
+    _require(digest.intdigest() == entry.digest, f"the digest of {segment}")
+    if entry.deleted:
+        bitmap = zlib.decompress(_record(view, prefix + layout.DELETED, f"the bitmap of {segment}"))
+        _require(xxh3_64_intdigest(bitmap) == entry.deleted_digest, f"the bitmap of {segment}")

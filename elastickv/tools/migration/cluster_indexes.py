@@ -1,0 +1,74 @@
+"""The search indexes of a cluster that is exported. No RDB file can hold them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from itertools import groupby
+from typing import Any
+
+import redis
+
+from elastickv.tools.frame import Show
+from elastickv.tools.migration.comparison import Comparison
+from elastickv.tools.migration.databases import ask
+from elastickv.tools.migration.errors import TransferError, key_text
+from elastickv.tools.migration.index_definitions import SearchIndex, command_line
+from elastickv.tools.migration.indexes import create, has_search, read_indexes
+
+
+def _indexes_of(cluster: redis.Redis, show: Show) -> list[SearchIndex]:
+    try:
+        if has_search(cluster):
+            return list(read_indexes(cluster).values())
+        with suppress(redis.exceptions.NoPermissionError):
+            info: Any = cluster.info("search")
+            if count := info.get("search_number_of_indexes"):
+                show(f"warning: {count} search indexes are left out; their definitions are hidden while search is off")
+    except redis.exceptions.NoPermissionError as error:
+        show(f"warning: search indexes are left out, if the cluster has any, because it does not show them: {error}")
+    return []
+
+
+def _show_commands(indexes: list[SearchIndex], show: Show) -> None:
+    for database, some in groupby(indexes, lambda index: index.database):
+        show(f"  SELECT {database}")
+        for words in (words for index in some for words in index.commands()):
+            show(f"  {command_line(words)}")
+
+
+def show_indexes(cluster: redis.Redis, show: Show) -> None:
+    if indexes := _indexes_of(cluster, show):
+        show(f"warning: the file lacks {len(indexes)} search indexes; these commands create them in redis-cli:")
+        _show_commands(indexes, show)
+
+
+def compare_indexes(cluster: redis.Redis, target: redis.Redis, comparison: Comparison, *, creates: bool) -> None:
+    """With `creates`, the target gets the indexes that it lacks."""
+    indexes = _indexes_of(cluster, comparison.note)
+    if not indexes:
+        return
+    if not has_search(target):
+        comparison.note(f"warning: the target has no search, so it lacks {len(indexes)} search indexes:")
+        _show_commands(indexes, comparison.note)
+        return
+    present = read_indexes(target)
+    for index in indexes:
+        copy = present.get(index.place)
+        if copy is None and creates:
+            _create(target, index, comparison)
+        elif copy is None or not copy.is_like(index):
+            what = "is missing" if copy is None else "has another definition"
+            comparison.differs(f"{index} {what} in the target: {command_line(index.commands()[0])}")
+
+
+def _create(target: redis.Redis, index: SearchIndex, comparison: Comparison) -> None:
+    try:
+        create(target, index)
+    except TransferError as error:
+        comparison.differs(f"{error}: {command_line(index.commands()[0])}")
+        return
+    comparison.note(f"{index} was created; FT.INFO shows when the target has filled it")
+    answers = ask(target, index.database, index.commands()[1:], strict=False)
+    for alias, answer in zip(index.aliases, answers, strict=True):
+        if isinstance(answer, Exception):
+            comparison.differs(f"the alias {key_text(alias)} of {index} cannot be created: {answer}")

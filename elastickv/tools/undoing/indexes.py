@@ -1,0 +1,79 @@
+"""Creates the search indexes of an earlier time again. It follows the keys, so no search sees only a part of them."""
+
+from __future__ import annotations
+
+from dataclasses import replace as replaced
+from functools import partial
+
+import redis
+
+from elastickv.kv.view import View
+from elastickv.redis_api.codecs.glob import Matcher
+from elastickv.redis_api.search.rows.catalog import open_index, read_catalog
+from elastickv.redis_api.values import key_scans, rdb_saving
+from elastickv.tools.migration.databases import ask
+from elastickv.tools.migration.errors import TransferError, key_text
+from elastickv.tools.migration.index_definitions import SearchIndex, index_of
+from elastickv.tools.migration.indexes import create, read_indexes, wait_until_filled
+from elastickv.tools.undoing.patience import is_temporary, patiently
+from elastickv.tools.undoing.report import Outcome, Report
+
+
+def selected_indexes(view: View, database: int | None, matches: Matcher | None) -> list[SearchIndex]:
+    """With `matches`, only those that have the prefix of a matching key."""
+    catalog, found = read_catalog(view), []
+    for db in rdb_saving.databases_of(view, {listing.generation for listing in catalog.listings}):
+        if database not in (None, db.number):
+            continue
+        indexes = [open_index(view, listing) for listing in catalog.of_generation(db.generation)]
+        unmatched = [] if matches is None else list(indexes)
+        for name, _ in key_scans.records(db, matches=matches) if matches else ():
+            unmatched = [index for index in unmatched if not name.startswith(index.definition.prefixes)]
+            if not unmatched:
+                break
+        found += [
+            index_of(db.number, index.listing.name, index.definition, index.listing.aliases)
+            for index in indexes
+            if index not in unmatched
+        ]
+    return found
+
+
+def undo_indexes(
+    cluster: redis.Redis, indexes: list[SearchIndex], into_database: int | None, report: Report, *, replace: bool
+) -> None:
+    """Raises TransferError and redis.RedisError."""
+    written = []
+    for former in indexes:
+        index = former if into_database is None else replaced(former, database=into_database)
+        try:
+            outcome = patiently(partial(_restore, cluster, index, report, replace=replace), is_temporary)
+        except (TransferError, redis.ResponseError) as error:
+            report.show(str(error) if isinstance(error, TransferError) else f"{index} cannot be created: {error}")
+            outcome = Outcome.REFUSED
+        report.note(f"search indexes of database {index.database}", outcome, partial(key_text, index.name))
+        if outcome in (Outcome.RESTORED, Outcome.REPLACED) and not report.dry_run:
+            written.append(index)
+    patiently(partial(wait_until_filled, cluster, written, report.show), is_temporary)
+
+
+def _restore(cluster: redis.Redis, index: SearchIndex, report: Report, *, replace: bool) -> Outcome:
+    ask(cluster, index.database, [("FT._LIST",)])  # fails if search is turned off
+    present = read_indexes(cluster, [index.database])
+    same_name = present.get(index.place)
+    owners = {name: one.name for one in present.values() for name in (one.name, *one.aliases)}
+    if index.name in owners and (not replace or same_name is None or same_name.is_like(index)):
+        outcome = Outcome.KEPT
+    else:
+        outcome = Outcome.RESTORED if same_name is None else Outcome.REPLACED
+        if not report.dry_run:
+            create(cluster, index, same_name)
+    for alias in index.aliases:
+        if alias not in owners or (replace and owners[alias] not in (index.name, alias)):
+            if not report.dry_run:
+                ask(cluster, index.database, [("FT.ALIASUPDATE", alias, index.name)])
+            of_alias = Outcome.REPLACED if alias in owners else Outcome.RESTORED
+        else:
+            of_alias = Outcome.KEPT
+        report.note(f"aliases of search indexes of database {index.database}", of_alias, partial(key_text, alias))
+    return outcome
