@@ -32,6 +32,21 @@
       delegate_to: localhost
       become: false
 
+    - name: Search on each node with an index that this node has created
+      ansible.builtin.command:
+        argv: "{{ molecule_redis_cli + ['-h', ansible_host] }}"
+        stdin: |-
+          FT.CREATE {{ inventory_hostname }} PREFIX 1 molecule:search:{{ inventory_hostname }} SCHEMA title TEXT
+          HSET molecule:search:{{ inventory_hostname }} title "Running machines"
+          FT.SEARCH {{ inventory_hostname }} "run %mashines%" NOCONTENT
+          FT.DROPINDEX {{ inventory_hostname }} DD
+      environment: "{{ molecule_environment }}"
+      register: molecule_search
+      changed_when: false
+      failed_when: molecule_search.stdout_lines != ['OK', '1', '1', 'molecule:search:' ~ inventory_hostname, 'OK']
+      delegate_to: localhost
+      become: false
+
     - name: Get the state of the cluster
       ansible.builtin.include_tasks: ../shared/tasks/state.yml
 
