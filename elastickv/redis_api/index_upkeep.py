@@ -33,7 +33,6 @@ log = logging.getLogger(__name__)
 
 RETRY_SECONDS: Final = 0.2
 RETRY_AFTER_FAULT_SECONDS: Final = 10.0
-_OVERLOAD_SECONDS: Final = 0.01
 _GONE: Final = "the index was dropped or changed"
 
 Work = Callable[[Index, Manifest], Awaitable[bool]]
@@ -72,6 +71,8 @@ class IndexUpkeep:
         """The prefix of the index in which a merge is running, and the number of its segments at the beginning."""
         self._behind: set[bytes] = set()
         """The prefixes of the indexes for whose sealing writes must wait."""
+        self._load_changed = asyncio.Event()
+        state.store.hooks.on_overload.append(self._load_changed.set)
         state.indexes.on_work = self._wake
         state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
 
@@ -98,11 +99,11 @@ class IndexUpkeep:
             prefix = await queue.take()
             pause = await self._work_on(prefix, work)
             self._update_behind()
-            if pause and self._state.store.serving:
+            if pause is not None and self._state.store.serving:
                 queue.add(prefix)
-            await asyncio.sleep(pause)
+            await asyncio.sleep(pause or 0)
 
-    async def _work_on(self, prefix: bytes, work: Work) -> float:
+    async def _work_on(self, prefix: bytes, work: Work) -> float | None:
         """Return after how many seconds a failed attempt is repeated."""
         state = self._state
         try:
@@ -110,7 +111,7 @@ class IndexUpkeep:
             index = state.indexes.by_prefix.get(prefix)
             if index is not None and await work(index, self._manifest(index)):
                 self._wake(prefix)
-            return 0
+            return None
         except KvError as error:
             log.debug("work on a search index was interrupted: %s", error)
             return RETRY_SECONDS
@@ -123,8 +124,9 @@ class IndexUpkeep:
     async def _wait_for_turn(self) -> None:
         """Like the writes of clients, a step waits while too many bytes are not committed or not flushed."""
         state = self._state
-        while state.view.overloaded and state.store.serving:
-            await asyncio.sleep(_OVERLOAD_SECONDS)
+        while state.view.overloaded:
+            self._load_changed.clear()
+            await self._load_changed.wait()
         await state.jobs.wait_for_turn()
 
     def _manifest(self, index: Index) -> Manifest:

@@ -154,7 +154,7 @@ async def test_an_added_field_covers_the_existing_documents(client):
     assert (client.keys("shoe"), client.keys("ismissing(@title)")) == ("d:1", "d:2")
     assert "Duplicate field" in client.refusal("FT.ALTER index SCHEMA ADD n TAG")
     assert "name of an option" in client.refusal("FT.ALTER index SCHEMA ADD sortable TAG")
-    assert "the type of the field 'WEIGHT'" in client.refusal("FT.ALTER index SCHEMA ADD WEIGHT 2 other TAG")
+    assert "the option 'WEIGHT' does not fit" in client.refusal("FT.ALTER index SCHEMA ADD WEIGHT 2 other TAG")
     client.do("HSET d:2 weight 70", "FT.ALTER index SCHEMA ADD weight NUMERIC hidden TAG NOINDEX", "HSET d:2 hidden x")
     assert (client.keys("@weight:[70 70]"), client.keys("@hidden:{x}")) == ("d:2", "")
 
@@ -162,7 +162,8 @@ async def test_an_added_field_covers_the_existing_documents(client):
 async def test_an_alias_moves_between_indexes(client):
     client.do("FT.CREATE second PREFIX 1 other SCHEMA tag TAG", "FT.ALIASADD live index")
     assert (client.keys(index="live"), client.do("FT.ALIASLIST index")) == ("d:1 d:2", [b"live"])
-    assert client.refusal("FT.ALIASADD live second") == client.refusal("FT.ALIASUPDATE index second")
+    assert client.refusal("FT.ALIASADD live second") == "Alias already exists"
+    assert "is the name of an index" in client.refusal("FT.ALIASUPDATE index second")
     client.do("FT.ALIASUPDATE live second")
     assert (client.keys(index="live"), client.info("index_name", "live")) == ("other", b"second")
     assert client.refusal("FT.ALIASDEL second") == "Alias does not exist"
@@ -211,7 +212,10 @@ def test_info_has_the_attributes_in_both_protocols():
     [
         ("ON HASH title TEXT", "Unknown argument 'title' before SCHEMA"),
         ("ON SET SCHEMA t TEXT", "ON must be one of HASH, JSON"),
-        ("PREFIX d: SCHEMA t TEXT", "PREFIX needs a whole number"),
+        ("PREFIX d: SCHEMA t TEXT", "PREFIX must be followed by the number of its arguments"),
+        ("SCHEMA t TEXT year", "the field 'year' lacks its type"),
+        ("SCHEMA t TEXT PREFIX 1 d:", "the option 'PREFIX' does not fit here"),
+        ("SCHEMA v VECTOR FLAT 3 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2", "counts all their words"),
         ("PREFIX 9 d: SCHEMA t TEXT", "PREFIX announces 9 arguments"),
         ("SCHEMA t STRING", "the type of the field 't' must be one of"),
         ("SCHEMA t TEXT t TAG", "Duplicate field"),

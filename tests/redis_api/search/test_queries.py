@@ -120,6 +120,7 @@ def test_an_option_narrows_the_matches(client, options, keys):
     ("query", "reason"),
     [
         ("(red", "expected )"),
+        ('"red', "closing quote"),
         ("red)", "offset 3"),
         ("me@example.org", ": after the name of a field"),
         ("5$ off", "escape punctuation"),

@@ -159,7 +159,9 @@ def ft_aliasadd(call: Call) -> Reply:
     taken = read_catalog(call.view).find(call.db.generation, alias)
     if taken is None:
         _check_new_name(call, alias)
-    elif taken.name == alias or call.argv[0].lower() == b"ft.aliasadd":
+    elif taken.name == alias:
+        raise RedisError(b"ERR the alias, which is the first argument, is the name of an index")
+    elif call.argv[0].lower() == b"ft.aliasadd":
         raise _ALIAS_EXISTS
     else:
         _remove_alias(call, alias)

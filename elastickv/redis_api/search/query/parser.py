@@ -235,6 +235,8 @@ class _Parser:
             return And()
         if scanner.accept(b"'"):  # an apostrophe
             return None
+        if scanner.peek() == b'"':
+            raise scanner.error(b"the phrase lacks its closing quote")
         raise scanner.error(b"expected a word, a phrase, ( or @field; escape punctuation with a backslash")
 
     def _word(self, form: Form, text: bytes, distance: int = 0, fields: list[Field] | None = None) -> Word:

@@ -11,7 +11,7 @@ from elastickv.redis_api.search.query.nodes import Form, Pattern
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.words import WORD, unescaped
 from elastickv.redis_api.search.schema.arguments import shown
-from elastickv.redis_api.search.schema.definition import Definition, Field
+from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 
 MOST_BYTES: Final = 1 << 20
 MOST_TERMS: Final = 16_384
@@ -21,6 +21,14 @@ MOST_WALKS: Final = 64
 MOST_PATTERN_BYTES: Final = 256
 """Of such a term."""
 _WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
+
+_FORMS: Final = {
+    TEXT: b"word",
+    TAG: b"{tag}",
+    NUMERIC: b"[min max]",
+    GEO: b"[longitude latitude radius km]",
+    VECTOR: b"[VECTOR_RANGE radius $vector]",
+}
 
 _IGNORED: Final = re.compile(rb"(?>(?:[\0- \x7f!#&+,./<>?^`]++|=(?!>)|\\(?![^\0]))*)")
 """Spaces, and the punctuation that has no meaning between terms."""
@@ -77,7 +85,7 @@ class Scanner:
     def parameter(self, name: bytes) -> bytes:
         value = self.options.parameters.get(name)
         if value is None:
-            raise RedisError(b"ERR No such parameter %b; write \\$ for a dollar sign" % shown(name))
+            raise RedisError(b"ERR No such parameter %b in PARAMS; for a dollar sign, write \\$" % shown(name))
         return value
 
     def value(self, word: bytes) -> bytes:
@@ -107,7 +115,10 @@ class Scanner:
         if field is None:
             return RedisError(b"ERR Unknown field at offset %d near %b" % (self.at, shown(name)))
         wanted = b" or ".join(types)
-        return RedisError(b"ERR the field %b is %b, but the query uses it as %b" % (shown(name), field.type, wanted))
+        return RedisError(
+            b"ERR the field %b is %b, but the query uses it as %b; its conditions look like @field:%b"
+            % (shown(name), field.type, wanted, _FORMS[field.type])
+        )
 
     def count_term(self) -> None:
         self._terms += 1

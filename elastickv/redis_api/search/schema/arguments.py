@@ -76,6 +76,11 @@ class Arguments:
 
     def counted(self, option: bytes, most: int = INT64_MAX) -> list[bytes]:
         """A count, and so many words: `PREFIX 2 a b`."""
+        if self and not self.words[self.at].isdigit():
+            raise RedisError(
+                b"ERR %b must be followed by the number of its arguments, not by %b"
+                % (option, shown(self.words[self.at]))
+            )
         count = self.integer(option, 0, most)
         words = self.words[self.at : self.at + count]
         if len(words) < count:

@@ -54,6 +54,9 @@ _TUNING: Final[dict[bytes, tuple[bytes, ...]]] = {
     FLAT: (b"INITIAL_CAP", b"BLOCK_SIZE"),
     HNSW: (b"INITIAL_CAP", b"BLOCK_SIZE", b"M", b"EF_CONSTRUCTION", b"EF_RUNTIME"),
 }
+_OPTION_NAMES: Final = frozenset(
+    b"ON PREFIX LANGUAGE SCORE STOPWORDS WEIGHT SEPARATOR TYPE DIM DISTANCE_METRIC EPSILON".split()
+).union(_OPTIONS, *_FLAGS.values(), *_TUNING.values())
 
 
 def parse_definition(words: list[bytes]) -> Definition:
@@ -115,6 +118,8 @@ def _read_field(definition: Definition, arguments: Arguments) -> None:
     name = arguments.value(b"AS") if arguments.accept(b"AS") else identifier
     if arguments.peek() == b"GEOSHAPE":
         raise not_supported(b"GEOSHAPE", b"GEO finds points within a radius")
+    if arguments.peek() not in _FLAGS and (identifier.upper() in _OPTION_NAMES or not arguments):
+        raise _without_type(identifier)
     type = arguments.choice(b"the type of the field %b" % shown(identifier), _FLAGS)
     if name in definition.by_name:
         raise RedisError(b"ERR Duplicate field in schema - %b" % name)
@@ -132,6 +137,15 @@ def _read_field(definition: Definition, arguments: Arguments) -> None:
         field.flags.add(b"UNF")
     definition.fields.append(field)
     definition.by_name[name] = field
+
+
+def _without_type(word: bytes) -> RedisError:
+    if word.upper() not in _OPTION_NAMES:
+        return RedisError(b"ERR the field %b lacks its type: %b" % (shown(word), b", ".join(_FLAGS)))
+    return RedisError(
+        b"ERR the option %b does not fit here. Options of the index come before SCHEMA, each type of field has its own, "
+        b"and those of a vector are counted by the number after FLAT or HNSW" % shown(word)
+    )
 
 
 def _members_in(path: Query) -> list[str] | None:
@@ -166,7 +180,7 @@ def _read_vector(field: Field, arguments: Arguments) -> None:
         raise not_supported(b"SVS-VAMANA", b"use HNSW or FLAT")
     field.algorithm = arguments.choice(b"the algorithm of a VECTOR", _TUNING)
     attributes = Arguments(arguments.counted(field.algorithm))
-    while attributes:
+    while attributes and not len(attributes.words) % 2:
         name = attributes.keyword()
         if name == b"TYPE":
             field.number_type = attributes.choice(name, NUMBER_BYTES)
