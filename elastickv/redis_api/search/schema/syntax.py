@@ -143,8 +143,8 @@ def _without_type(word: bytes) -> RedisError:
     if word.upper() not in _OPTION_NAMES:
         return RedisError(b"ERR the field %b lacks its type: %b" % (shown(word), b", ".join(_FLAGS)))
     return RedisError(
-        b"ERR the option %b does not fit here. Options of the index come before SCHEMA, each type of field has its own, "
-        b"and those of a vector are counted by the number after FLAT or HNSW" % shown(word)
+        b"ERR the option %b does not fit here. Options of the index come before SCHEMA, each type of field has its "
+        b"own, and those of a vector are counted by the number after FLAT or HNSW" % shown(word)
     )
 
 
