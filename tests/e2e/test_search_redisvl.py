@@ -182,11 +182,13 @@ def test_an_index_is_used_during_a_failover_and_opened_at_another_node(
         assert not index.exists()
         index.create()
         for step in steps_around_a_failover(cluster):
-            notes = {f"{step}-{each}": {"text": f"note {step} of{each}"} for each in range(2)}
+            notes = {f"{step}-{each}": {"text": f"step{step} note{each}"} for each in range(101)}
             index.load(records(notes, storage, datatype), id_field="name")
             assert index.drop_documents(f"{step}-0") == 1
-            assert names(index.query(nearest(f"note {step} of0", 1, dtype=datatype))) == [f"{step}-1"]
-            assert index.query(CountQuery("*")) == step + 1
+            assert names(index.query(nearest(f"step{step} note0", 1, dtype=datatype))) != [f"{step}-0"]
+            assert names(index.query(nearest(f"step0 note{step + 1}", 1, dtype=datatype))) == [f"0-{step + 1}"]
+            assert index.query(CountQuery("*")) == 100 * (step + 1)
+        wait_until(lambda: index.info()["segments"], "the first notes are sealed")
 
     other = next(node for node in cluster.running if node is not follower)
     with SearchIndex.from_existing("products", redis_url=f"redis://{other.redis_address}") as opened:
@@ -194,7 +196,8 @@ def test_an_index_is_used_during_a_failover_and_opened_at_another_node(
         assert {name: field.attrs for name, field in opened.schema.fields.items()} == {
             name: field.attrs for name, field in index.schema.fields.items()
         }
-        assert (opened.listall(), opened.info()["num_docs"]) == (["products"], step + 1)
+        assert (opened.listall(), opened.info()["num_docs"]) == (["products"], 100 * (step + 1))
+        assert names(opened.query(nearest("step1 note7", 1, dtype=datatype))) == ["1-7"]
         opened.delete(drop=True)
         assert (opened.exists(), opened.client.dbsize()) == (False, 0)
 
