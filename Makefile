@@ -206,11 +206,12 @@ scenario-%:
 		echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
-soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server and 5000 with failing operations; then long tests of failover, damage, greedy clients and the archive
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations and 2000 with search; then long tests of failover, damage, greedy clients and the archive
 	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --failing --seeds 5000 --start "$$(date +%s)"
+	@$(PYTHON) -m tests.kit.sim --search --seeds 2000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 	@$(PYTHON) -m tests.e2e.failover --drill --kills 100
 	@$(PYTHON) -m tests.e2e.damage --rounds 300 --seed "$$(date +%s)"

@@ -47,10 +47,6 @@ class Key:
         value = self.value
         return tuple((name, pair[0]) for name, pair in value.items()) if isinstance(value, dict) else value
 
-    @property
-    def deadlines(self):
-        return [self.deadline, *([pair[1] for pair in self.value.values()] if isinstance(self.value, dict) else ())]
-
 
 @dataclass(eq=False)
 class Index:
@@ -95,9 +91,6 @@ class Databases:
                 expected = f"an error: {refusal}"
                 same = reply is None or (reply.startswith(b"-") and b"internal error" not in reply)
         require(same, f"the reply is not {expected!r}")
-
-    def deadlines(self):
-        return {one for db in self.numbered.values() for key in db.keys.values() for one in key.deadlines}
 
     @property
     def db(self):

@@ -35,7 +35,7 @@ class Queries:
         at = rng.randrange(len(word))
         if kind < 2 and word.isalpha():
             return nodes.Pattern(self._pattern(word))
-        if kind == 2 and word.isalpha() and word[at].isascii():
+        if kind == 2 and word.isalpha():
             return nodes.Pattern(word[:at] + rng.choice(["?", "*", "?*"]) + word[at + 1 :], quoted=True)
         if kind == 3 and word.isalpha():
             return nodes.Fuzzy(word[:at] + rng.choice(["z", "zz"]) + word[at + rng.randrange(2) :], rng.randint(1, 3))
@@ -141,5 +141,5 @@ class Queries:
 
     def count(self, index):
         """Return None if the schemas have no field to group by."""
-        numeric = [field for field in self._of_type("NUMERIC") if field.steps]
+        numeric = [field for field in self._of_type("NUMERIC") if field.steps]  # these never show a whole array
         return Count(index, self._query(0.3), self._rng.choice(numeric)) if numeric else None

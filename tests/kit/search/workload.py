@@ -10,9 +10,9 @@ TTLS_MS = (0, 2, 5, 10, 20, 50, 200, 1000, 10**7)
 
 
 class Workload:
-    def __init__(self, rng, now_ms, *, keys, most_fields=10, databases=(0, 1), expires=True):
+    def __init__(self, rng, now_ms, *, keys, most_fields=10, databases=(0, 1)):
         """`now_ms` returns the time. Most commands are for the first of the two databases."""
-        self._rng, self._now_ms, self.databases, self._expires = rng, now_ms, databases, expires
+        self._rng, self._now_ms, self.databases = rng, now_ms, databases
         self.documents = Documents(rng, most_fields=most_fields)
         self.keys = [b"%b:%d" % (rng.choice([b"a"] * 6 + [b"b", b"c"]), number) for number in range(keys)]
         if rng.random() < 0.1:
@@ -45,15 +45,17 @@ class Workload:
         field = rng.choice(self.documents.stored)
         name, value = field.source, self.documents.in_hash(field)
         names = [one.source for one in self.documents.some_fields()] or [name]
-        choices = [("HSET", key, name, value)] * 2 + [("HSETNX", key, name, value), ("HSET", key, "other", "blue")]
-        choices += [("HDEL", key, name), ("HDEL", key, *names)]
-        if self._expires:
-            choices += [
-                ("HPEXPIREAT", key, self._deadline(), "FIELDS", 1, name),
-                ("HPEXPIREAT", key, self._deadline(), "FIELDS", len(names), *names),
-                ("HSETEX", key, "PXAT", self._deadline(), "FIELDS", 1, name, value),
-                ("HPERSIST", key, "FIELDS", len(names), *names),
-            ]
+        choices = [
+            *[("HSET", key, name, value)] * 2,
+            ("HSETNX", key, name, value),
+            ("HSET", key, "other", "blue"),
+            ("HDEL", key, name),
+            ("HDEL", key, *names),
+            ("HPEXPIREAT", key, self._deadline(), "FIELDS", 1, name),
+            ("HPEXPIREAT", key, self._deadline(), "FIELDS", len(names), *names),
+            ("HSETEX", key, "PXAT", self._deadline(), "FIELDS", 1, name, value),
+            ("HPERSIST", key, "FIELDS", len(names), *names),
+        ]
         return rng.choice(choices)
 
     def _of_json(self, key):
@@ -86,9 +88,9 @@ class Workload:
             ("COPY", key, other, "DB", rng.choice(self.databases), "REPLACE"),
             ("MOVE", key, rng.choice([*self.databases, self.databases[1]])),
             rng.choice([("SET", key, "text"), ("DEL", key)]),
+            *[("PEXPIREAT", key, self._deadline())] * 3,
+            ("PERSIST", key),
         ]
-        if self._expires:
-            choices += [("PEXPIREAT", key, self._deadline())] * 3 + [("PERSIST", key)]
         return rng.choice(choices)
 
     def write(self):

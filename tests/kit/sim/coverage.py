@@ -10,8 +10,10 @@ from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.registry import Flag
 
 
-def marks() -> set[str]:
-    sources = Path(elastickv.__file__).parent.rglob("*.py")
+def marks(*places: Path) -> set[str]:
+    """Those in these files and directories, or all."""
+    places = places or (Path(elastickv.__file__).parent,)
+    sources = [path for place in places for path in (place.rglob("*.py") if place.is_dir() else [place])]
     return {mark for path in sources for mark in re.findall(r'\breached\(\s*"([^"]+)"', path.read_text())}
 
 

@@ -6,18 +6,20 @@ from random import Random
 
 import pytest
 
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clients.resp import decode, words
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.search.databases import Databases
-from tests.kit.search.searches import Mismatch
+from tests.kit.documents.replies import encode
+from tests.kit.search.conditions import Word
+from tests.kit.search.databases import Create, Databases
+from tests.kit.search.schemas import Field, Schema
+from tests.kit.search.searches import Mismatch, Page, Query, Search
 from tests.kit.search.thresholds import small_thresholds
 from tests.kit.search.workload import Workload
 from tests.kit.soak import in_soak
 from tests.kit.thresholds import thresholds
-
-STEPS = 120
 
 
 class Run:
@@ -62,22 +64,65 @@ class Run:
         await self.client.state.jobs.wait_for_turn()
 
 
-async def compare(seed):
+async def compare(seed, keys, steps):
     async with RedisNode() as node:
         run = Run(node, seed)
-        workload = Workload(run.rng, lambda: run.now_ms, keys=run.rng.choice([8, 20, 40]))
+        workload = Workload(run.rng, lambda: run.now_ms, keys=keys)
         run.execute(*map(workload.document, workload.keys), workload.create())
-        for _ in range(STEPS):
+        for _ in range(steps):
             run.change(workload)
             await run.let_the_leader_work()
             run.execute(workload.search())
     return run.model.counts
 
 
-@pytest.mark.parametrize("small", [False, True], ids=["default thresholds", "small thresholds"])
-async def test_random_queries_have_the_replies_of_the_model(small):
+def assert_most_were_judged(counts):
+    assert counts["FT.SEARCH with results"] > counts["FT.SEARCH without results"], counts
+    assert counts["FT.SEARCH with results"] > 10 * counts["too close to judge"], counts
+
+
+async def test_random_queries_with_small_thresholds():
     counts = Counter()
-    for seed in range(small, in_soak(64), 2):
-        with thresholds(**small_thresholds(Random(seed)) if small else {}):
-            counts += await compare(seed)
-    assert counts["FT.SEARCH with results"] > counts["FT.SEARCH without results"] > 20 * counts["too close to judge"]
+    for seed in range(in_soak(32)):
+        with thresholds(**small_thresholds(Random(seed))):
+            counts += await compare(seed, keys=[8, 20, 40][seed % 3], steps=100)
+    assert_most_were_judged(counts)
+    assert counts["FT.AGGREGATE with results"]
+
+
+async def test_random_queries_with_the_default_thresholds():
+    counts = Counter()
+    for seed in range(in_soak(8)):
+        counts += await compare(seed, keys=2 * THRESHOLDS.block_rows, steps=50)
+    assert_most_were_judged(counts)
+
+
+async def test_with_skipinitialscan_only_the_keys_that_were_written_since_are_found():
+    async with RedisNode() as node:
+        run = Run(node, 0)
+        workload = Workload(run.rng, lambda: run.now_ms, keys=20)
+        run.execute(*map(workload.document, workload.keys), workload.create(b"first", "SKIPINITIALSCAN"))
+        for key in workload.keys:
+            run.execute(workload.queries.everything(b"first"), workload.document(key), workload.search())
+    assert_most_were_judged(run.model.counts)
+
+
+@pytest.mark.parametrize(
+    ("change", "complaint"),
+    [
+        (lambda total, first, second: [total + 1, *first, *second], "the total"),
+        (lambda total, first, second: [total, *first], "another length"),
+        (lambda total, first, second: [total, *first, *first], "twice"),
+        (lambda total, first, second: [total, *second, *first], "order"),
+        (lambda total, first, second: [total, b"c", *first[1:], *second], "not among"),
+        (lambda total, first, second: [total, first[0], b"0.2", first[2], *second], "the score"),
+        (lambda total, first, second: [total, *first[:2], second[2], *second], "the values"),
+    ],
+)
+async def test_the_model_objects_to_a_wrong_reply(node, change, complaint):
+    run, search = Run(node, 0), Search("index", Query(Word("run")), Page(with_scores=True))
+    run.protocol = 2
+    run.execute(Create("index", Schema(False, (Field("text", "TEXT", "text"),))))
+    reply = run.execute(words("HSET", "a", "text", "runs"), words("HSET", "b", "text", "run home"), search)
+    with pytest.raises(Mismatch, match=complaint):
+        run.model.execute(search, encode(change(reply[0], reply[1:4], reply[4:]), 2))

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from tests.conformance.words import Words
 from tests.kit.clients.resp import decode, words
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.search import other_keys
 from tests.kit.sim.server.commands import Script
 from tests.kit.sim.server.connection import Connection
 from tests.kit.sim.server.history import Request
@@ -14,7 +16,16 @@ from tests.kit.sim.server.history import Request
 if TYPE_CHECKING:
     from tests.kit.sim.server.cluster import ServerCluster
 
-KINDS = {"searches": 10, "pipeline": 5, "multi": 3, "script": 2, "indexes": 2, "restore": 0.7, "drop_all": 0.3}
+KINDS = {
+    "searches": 9,
+    "pipeline": 5,
+    "multi": 3,
+    "script": 2,
+    "indexes": 2,
+    "elsewhere": 1,
+    "restore": 0.7,
+    "drop_all": 0.3,
+}
 """With their weights."""
 
 
@@ -42,14 +53,28 @@ class SearchClient:
             self._connection.close()
         return self._connection.open
 
-    def _request(self, argv: Words, queue: list[Words] | None = None) -> Request:
-        return Request(argv, queue, of_search=True, sent_ms=self._cluster.client_loop._clock.wall_ms())
+    async def search_other_keys(self) -> None:
+        """Go on for as long as the other clients do."""
+        cluster = self._cluster
+        while await cluster.next_request(counted=False):
+            if not self._connection.open:
+                self._connection = Connection(cluster, cluster.running_node())
+            await self.search_other_keys_once()
+
+    async def search_other_keys_once(self) -> None:
+        requests = await self.send(*[other_keys.search(self._rng, name) for name in other_keys.SCHEMAS])
+        if any(other_keys.has_no_index(one.reply) for one in requests):
+            await self.send(*other_keys.creations())
+        await asyncio.sleep(0 if requests else 0.05)
 
     async def send(self, *commands: Words | Request, invites_faults: bool = False) -> list[Request]:
         """Return the requests if all were executed."""
-        requests = [one if isinstance(one, Request) else self._request(one) for one in commands]
+        requests = [one if isinstance(one, Request) else Request(one, of_search=True) for one in commands]
         # The reports of the nodes could not tell equal requests apart.
         requests = list({tuple(one.argv): one for one in requests}.values())
+        leader = self._cluster.leader()
+        for request in requests if leader and leader.store.serving else ():
+            request.leaders_time = leader.group.replica.node.term, leader.group.replica.clock.wall_ms()
         if not self._cluster.fault_schedule.over:
             self._cluster.aimed_faults.aim_at(self._connection, invites_faults)
         return requests if await self._connection.send(*requests) else []
@@ -83,13 +108,25 @@ class SearchClient:
 
     async def multi(self) -> None:
         queue = [self._script()] if self._rng.random() < 0.1 else []
-        await self.send(self._request([b"EXEC"], queue + self._body()), invites_faults=True)
+        await self.send(Request([b"EXEC"], queue + self._body(), of_search=True), invites_faults=True)
 
     async def script(self) -> None:
         await self.send(self._script(), invites_faults=True)
 
     async def indexes(self) -> None:
         await self.send(*self._workload.of_indexes(), self._workload.search(), invites_faults=True)
+
+    async def elsewhere(self) -> None:
+        """Write, and search at once on a follower that hears of the write late."""
+        cluster, workload, leader = self._cluster, self._workload, self._cluster.leader()
+        follower = self._rng.choice([node for node in cluster.nodes.values() if node is not leader])
+        other = SearchClient(cluster, follower)
+        if await other.select(self._connection.database):
+            if leader and follower is not self._connection.node:
+                cluster.world.after(0.03, cluster.network.cut_links([(leader.id, follower.id)]))
+            await self.send(workload.document(workload.key()))
+            await other.send(workload.queries.everything(b"first"))
+        other._connection.close()
 
     async def restore(self) -> None:
         dumped = await self.send(words("DUMP", self._workload.key()))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from tests.conformance.words import Words
 from tests.kit.search.databases import Databases
 from tests.kit.search.searches import Mismatch, require
+from tests.kit.sim.search import other_keys
+from tests.kit.sim.server.clients import DATABASES
 from tests.kit.sim.server.commands import Script
 from tests.kit.sim.server.documents import TURN_ON
 from tests.kit.sim.server.history import Execution, Request
@@ -29,16 +31,15 @@ class SearchJudge(Judge):
         request, model = execution.request, self._model
         if not self._is_of_model(request):
             return super()._difference_of(execution)
-        complaint = self._difference_at(request, execution.now_ms)
-        if complaint and request.only_reads:
-            # A follower's job has the time at which it was created, which is before its report.
-            earlier = [one - 1 for one in model.deadlines() if request.sent_ms < one <= execution.now_ms]
-            if any(not self._difference_at(request, now_ms) for now_ms in earlier):
+        if self._reference and request.database in DATABASES:
+            if not request.only_reads or other_keys.has_no_index(request.reply):
                 return ""
-        return complaint
-
-    def _difference_at(self, request: Request, now_ms: int) -> str:
-        self._model.now_ms, self._model.selected = now_ms, request.database
+            model.numbered[request.database] = other_keys.database_in(self._reference, request.database)
+            self.counts["searches in the keys of other clients"] += 1
+        term, sent_ms = request.leaders_time
+        if execution.settlement.term == term and execution.now_ms < sent_ms:
+            return f"a node has used the time {execution.now_ms} for a request of {sent_ms}: {request}"
+        model.now_ms, model.selected = execution.now_ms, request.database
         reply = None if request.unknown else request.reply
         try:
             if request.queue is not None:
@@ -46,7 +47,7 @@ class SearchJudge(Judge):
             elif request.argv != TURN_ON:
                 self._execute(request.argv, reply, request.protocol)
         except Mismatch as mismatch:
-            return f"the model disagrees at {now_ms} ms, because {mismatch}\n  in {request}"
+            return f"the model disagrees at {execution.now_ms} ms, because {mismatch}\n  in {request}"
         return ""
 
     def _execute_all(self, commands: list[Words], reply: bytes | None, protocol: int) -> None:

@@ -42,8 +42,13 @@ class Searches:
     def __init__(self, cluster: ServerCluster) -> None:
         self._cluster = cluster
         self.rng = rng = Random(f"search/{cluster.seed}")
+        now_ms = cluster.client_loop._clock.wall_ms
         self.workload = Workload(
-            rng, cluster.client_loop._clock.wall_ms, keys=rng.choice([5, 10, 10, 16]), most_fields=6, databases=DATABASES
+            rng,
+            now_ms,
+            keys=rng.choice([5, 10, 10, 16]),
+            most_fields=6,
+            databases=DATABASES,
         )
         if cluster.only_search:
             cluster.thresholds, cluster.entry_bytes = _cheaper(cluster.thresholds, rng), rng.choice(ENTRY_BYTES)
@@ -73,6 +78,9 @@ class Searches:
             commands = [workload.create()]
             await asyncio.sleep(0.05)
         return [cluster.spawn(SearchClient(cluster, node).work()) for node in (leader, *cluster.nodes.values())]
+
+    def start_in_other_keys(self) -> asyncio.Task[None]:
+        return self._cluster.spawn(SearchClient(self._cluster, self._cluster.running_node()).search_other_keys())
 
     async def next_request(self) -> bool:
         cluster, leader = self._cluster, self._cluster.leader()
@@ -112,6 +120,8 @@ class Searches:
         """Search all indexes. Return False if a node could not answer."""
         queries = self.workload.queries
         client = SearchClient(self._cluster, self.rng.choice([leader, self._cluster.running_node()]))
+        if not self._cluster.only_search:
+            await client.search_other_keys_once()
         for database in DATABASES:
             if not (await client.select(database) and (listed := await client.send(words("FT._LIST")))):
                 return False

@@ -18,6 +18,8 @@ respects real time, and replays them on a real Valkey. All replies, and the data
     faults          faults that are aimed at running requests
     cluster         the settings of a seed, and its run
 
+Each 25th seed also has the clients of `tests.kit.sim.search`.
+
 What cannot simply be compared:
 
 | what | how it is judged |

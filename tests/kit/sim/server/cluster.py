@@ -129,8 +129,6 @@ class ServerCluster(ShortRun):
 
     def started(self, node: SimNode) -> None:
         self.history.listen_to(node)
-        if self.search:
-            node.clock.wall = 0.0  # so that a key which one node has removed has also expired on the others
 
     # -- clients ------------------------------------------------------------------------------------------------------
 
@@ -167,6 +165,8 @@ class ServerCluster(ShortRun):
         ]
         tasks = [self._start_client(node, kinds) for node in (leader, *self.nodes.values())]
         tasks += [self.spawn(journals.work()) for journals in self._journals * 2]
+        if self.search:
+            tasks.append(self.search.start_in_other_keys())
         if "administration" in self.features:
             tasks.append(self.spawn(Administrator(self).work()))
         for node in (leader, self.running_node()):
@@ -188,6 +188,8 @@ class ServerCluster(ShortRun):
             self.search.reset_process()
         for id in self.founders:
             node = self.add_node(id)
+            if self.search:  # its clients choose deadlines by their own clock
+                node.clock.wall = 0.0
             if "format 1" in self.features:
                 node.formats = FormatRange(1, 1)
             elif id in self._older:

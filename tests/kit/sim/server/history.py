@@ -40,7 +40,8 @@ class Request:
     """The key that its client removes from its cache, because with NOLOOP it gets no invalidation."""
     of_search: bool = False
     """The model in `tests.kit.search` judges it."""
-    sent_ms: int = 0
+    leaders_time: tuple[int, int] = (0, 0)
+    """For that model: the term of the leader and its time in milliseconds when this was sent."""
     client: str = ""
     protocol: int = 2
     database: int = 0

@@ -1,0 +1,153 @@
+"""Under all faults, each search equals the model at its place in the order of requests. Planted bugs are found.
+
+python -m tests.kit.sim --search --seeds 10000        any number of seeds
+python -m tests.simulation.test_search                the seeds that reach the marks and find the bugs now
+"""
+
+import asyncio
+import os
+import sys
+from collections import Counter
+from itertools import chain, count
+from pathlib import Path
+
+import pytest
+
+import elastickv.redis_api
+from elastickv.redis_api.index_upkeep import IndexUpkeep
+from elastickv.redis_api.search.rows import indexes
+from elastickv.redis_api.search.segments import building
+from elastickv.runtime.store import GroupStore
+from tests.kit.sim import coverage
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
+from tests.kit.sim.search.clusters import KINDS
+
+QUICK = (2, 17, 53, 26, 41)
+"""The first two have a failing operation and a damaged state."""
+SEEDS = range(400)
+SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
+
+
+def marks_of_search():
+    root = Path(elastickv.redis_api.__file__).parent
+    marks = coverage.marks(root / "search", root / "commands/search", root / "index_upkeep.py")
+    return marks | {mark for mark in coverage.marks(root / "execution") if "search" in mark}
+
+
+def passed(seed, kind="search"):
+    outcome = run_seed(seed, kind)
+    assert isinstance(outcome, Result), str(outcome)
+    return outcome
+
+
+def test_the_seeds_pass_and_reach_all_marks_of_search():
+    """If a change moves the marks to other seeds, this takes longer until QUICK has these."""
+    counts, missing = Counter(), marks_of_search() | set(KINDS)
+    for seed in chain(QUICK, SEEDS):
+        outcome = passed(seed)
+        counts.update(outcome.counts)
+        missing -= {*outcome.marks, type(build(seed, "search"))}
+        if not missing:
+            break
+    assert not missing
+    assert counts["FT.SEARCH with results"] > counts["still being filled"] > 0, counts
+
+
+def test_search_meets_the_other_clients_of_the_server():
+    counts = passed(24, "server").counts
+    assert min(counts["searches in the keys of other clients"], counts["request: multi"]) > 0, counts
+
+
+def test_a_seed_determines_its_run():
+    assert passed(8) == passed(8)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(5400)
+def test_many_seeds():
+    failures = [each for each in run_seeds(range(SLOW), processes=2, kind="search") if isinstance(each, Failure)]
+    assert not failures, f"seeds {[each.seed for each in failures]} failed, the first:\n{failures[0]}"
+
+
+# -- planted bugs -----------------------------------------------------------------------------------------------------
+
+BUGS = {}
+
+
+def inject(seed):
+    """Declare a function that plants a bug. `seed` has found it, and is tried first."""
+
+    def declare(function):
+        BUGS[function.__name__] = function, seed
+        return function
+
+    return declare
+
+
+@inject(3)
+def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
+    original, changes = indexes.index_key, count(1)
+
+    def index_key(database, index, physical, sharers):
+        is_skipped = database.view.get(physical) is not None and next(changes) % 10 == 0
+        return not is_skipped and original(database, index, physical, sharers)
+
+    monkeypatch.setattr(indexes, "index_key", index_key)
+
+
+@inject(6)
+def a_merge_forgets_what_was_deleted_meanwhile(monkeypatch):
+    original = building.Merging._switch
+
+    def switch(merging, *arguments, **changes):
+        with monkeypatch.context() as during:
+            during.setattr(building, "with_deleted", lambda _view, entry, _dead: entry)
+            original(merging, *arguments, **changes)
+
+    monkeypatch.setattr(building.Merging, "_switch", switch)
+
+
+@inject(0)
+def a_follower_searches_without_asking_the_leader(monkeypatch):
+    def read_locally(store, read):
+        def at_once():
+            return store._executor.read_locally(lambda: read(True)) if store._may_read() else read(False)
+
+        asyncio.get_running_loop().call_soon(at_once)
+
+    monkeypatch.setattr(GroupStore, "read_locally", read_locally)
+
+
+@inject(7)
+def an_incomplete_segment_is_never_dropped(monkeypatch):
+    async def nothing(*_):
+        return False
+
+    monkeypatch.setattr(IndexUpkeep, "_drop_incomplete", nothing)
+
+
+def find(name, seeds):
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        BUGS[name][0](monkeypatch)
+        return first_violation(build(seed, "search") for seed in seeds)
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@pytest.mark.parametrize("name", BUGS)
+def test_the_simulation_finds_the_bug(name):
+    found = find(name, chain([BUGS[name][1]], SEEDS))
+    assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    passed(found[0])
+
+
+if __name__ == "__main__":
+    marks = {seed: marks_of_search() & set(passed(seed).marks) for seed in range(60)}
+    quick = []
+    while best := max(marks.values(), key=len):
+        quick.append(next(seed for seed in marks if marks[seed] == best))
+        marks = {seed: some - best for seed, some in marks.items()}
+    sys.stdout.write(f"the marks: {quick}\n")
+    for name in BUGS:
+        sys.stdout.write(f"{name}: {find(name, SEEDS)}\n")
