@@ -18,5 +18,6 @@ Nothing here imports the server's search. What the model leaves open:
 | HNSW with a small EF_RUNTIME | K documents that match the filter, in order, with exact distances. |
 | A distance that is within rounding of a radius | The reply is not judged. |
 | An index that was created or altered over existing keys | It may be "still being filled" until it has once answered. |
+| A field with a wrong value and a TTL | Left out: its hash is indexed when the field is removed, not at its deadline. |
 | Errors | They may have any other text. |
 """

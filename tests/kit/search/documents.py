@@ -157,6 +157,9 @@ class Documents:
             return [self.element(field) for _ in range(rng.choice([0, 1, 1, 2, 3]))]
         return self.element(field)
 
+    def may_be_wrong_in_hash(self, field):
+        return bool(self._wrong_share) and field.type not in ("TEXT", "TAG")
+
     def some_fields(self):
         share = self._rng.choice([0.5, 0.9, 1])
         return [field for field in self.stored if self._rng.random() < share]

@@ -45,15 +45,17 @@ class Workload:
         field = rng.choice(self.documents.stored)
         name, value = field.source, self.documents.in_hash(field)
         names = [one.source for one in self.documents.some_fields()] or [name]
+        never_wrong = {one.source for one in self.documents.stored if not self.documents.may_be_wrong_in_hash(one)}
+        expiring, *others = [one for one in dict.fromkeys([name, *names, "other"]) if one in never_wrong | {"other"}]
         choices = [
             *[("HSET", key, name, value)] * 2,
             ("HSETNX", key, name, value),
             ("HSET", key, "other", "blue"),
             ("HDEL", key, name),
             ("HDEL", key, *names),
-            ("HPEXPIREAT", key, self._deadline(), "FIELDS", 1, name),
-            ("HPEXPIREAT", key, self._deadline(), "FIELDS", len(names), *names),
-            ("HSETEX", key, "PXAT", self._deadline(), "FIELDS", 1, name, value),
+            ("HPEXPIREAT", key, self._deadline(), "FIELDS", 1, expiring),
+            ("HPEXPIREAT", key, self._deadline(), "FIELDS", 1 + len(others), expiring, *others),
+            ("HSETEX", key, "PXAT", self._deadline(), "FIELDS", 1, name if name in never_wrong else "other", value),
             ("HPERSIST", key, "FIELDS", len(names), *names),
         ]
         return rng.choice(choices)
