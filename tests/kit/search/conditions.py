@@ -357,7 +357,7 @@ class Any(Several):
 
 @dataclass
 class Prefixed(Node):
-    """In dialect 1, a prefix reaches up to the closing parenthesis."""
+    """In dialect 1, a prefix covers all words that follow it, up to a parameter."""
 
     child: Node
 
@@ -366,7 +366,8 @@ class Prefixed(Node):
 
     def text(self, writer):
         child = self.child
-        if writer.dialect == 1 and isinstance(child, All) and all(isinstance(one, Word) for one in child.children):
+        are_words = isinstance(child, All) and all(type(one) is Word and not one.as_parameter for one in child.children)
+        if writer.dialect == 1 and are_words:
             return self.prefix() + child.text(writer)
         return self.prefix() + (f"({child.text(writer)})" if isinstance(child, Prefixed) else child.operand(writer))
 
