@@ -97,6 +97,7 @@ def test_the_dialects_differ_as_documented(client, query, first, second):
 
 def test_a_parameter_is_one_value_whatever_it_has(client):
     assert client.keys("@tags:{$t} @price:[($p inf]", "PARAMS", 4, "t", "a|b", "p", 10) == "b"
+    assert client.keys("-$a $b", "PARAMS", 4, "a", "red", "b", "running", "DIALECT", 1) == "b c"
     assert client.keys("$word", "PARAMS", 2, "word", "red | *") == ""
 
 

@@ -32,7 +32,7 @@ from elastickv.redis_api.search.schema.syntax import MOST_WEIGHT
 MOST_DEPTH: Final = 64
 
 _TERM: Final = re.compile(rb"(\*)?(\$)?(%b)(\*)?" % WORD)
-_PLAIN_WORD: Final = re.compile(rb"(?!ismissing\s*\(|w')%b(?!\*|\s*+=>)" % WORD)
+_PLAIN_WORD: Final = re.compile(rb"(?!ismissing\s*\(|w')\$?%b(?!\*|\s*+=>)" % WORD)
 _FUZZY: Final = re.compile(rb"(%%{1,3})\s*(\$)?(%b)\s*\1" % WORD)
 _WILDCARD: Final = re.compile(rb"w'((?>(?:[^'\\]++|\\.)*))'", re.DOTALL)
 _PHRASE: Final = re.compile(rb""""((?>(?:[^"\\]++|\\.)*))"|(?<!\w)'((?>(?:[^'\\]++|\\.)*))'(?!\w)""", re.DOTALL)
