@@ -189,6 +189,8 @@ class Thresholds:
     """While so many segments were sealed since the running merge began, sealing waits."""
     merged_segments: int = _threshold(8, least=2)
     """So many segments are merged into one, and so many blocks are sealed together at most."""
+    idle_index_ns: int = _threshold(1_000_000_000, least=1_000_000)
+    """When nothing of an index has been sealed for so long, fewer segments are merged, too."""
     segment_documents: int = _threshold(1 << 16, least=8)
     """No merge makes a larger segment. The stored format allows no more than the default."""
     segment_bytes: int = _threshold(64 << 20, least=16 << 10)

@@ -22,8 +22,8 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
 from elastickv.redis_api.search.rows.filling import fill_some
-from elastickv.redis_api.search.rows.layout import Manifest, read_manifest
-from elastickv.redis_api.search.rows.merging import is_half_deleted, next_merge
+from elastickv.redis_api.search.rows.layout import Manifest, SegmentEntry, read_manifest
+from elastickv.redis_api.search.rows.merging import is_half_deleted, merge_when_idle, next_merge
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
@@ -71,6 +71,8 @@ class IndexUpkeep:
         """The prefix of the index in which a merge is running, and the number of its segments at the beginning."""
         self._behind: set[bytes] = set()
         """The prefixes of the indexes for whose sealing writes must wait."""
+        self._idle_timers: dict[bytes, tuple[int, asyncio.TimerHandle | None]] = {}
+        """The first unsealed row of each index that waits for `merge_when_idle`. Once it is idle, it has no timer."""
         self._load_changed = asyncio.Event()
         state.store.hooks.on_overload.append(self._load_changed.set)
         state.indexes.on_work = self._wake
@@ -160,7 +162,7 @@ class IndexUpkeep:
     async def _merge(self, index: Index, manifest: Manifest) -> bool:
         if await self._drop_incomplete(index, manifest):
             return True
-        entries = next_merge(manifest.segments)
+        entries = next_merge(manifest.segments) or self._merge_if_idle(index.prefix, manifest)
         if not entries:
             return False
         if self._state.view.full:  # only a merge that frees much may use the reserve
@@ -179,6 +181,27 @@ class IndexUpkeep:
             self._merging = (b"", 0)
             self._wake(index.prefix)  # sealing may have waited
         return True
+
+    def _merge_if_idle(self, prefix: bytes, manifest: Manifest) -> tuple[SegmentEntry, ...]:
+        """Return a merge if nothing has been sealed for a while. If that is too early to say, look again later."""
+        entries = merge_when_idle(manifest.segments)
+        first_unsealed, timer = self._idle_timers.get(prefix, (0, None))
+        if entries and first_unsealed == manifest.first_unsealed:
+            return entries if timer is None else ()
+        if timer is not None:
+            timer.cancel()
+        self._idle_timers.pop(prefix, None)
+        if entries:
+            timer = asyncio.get_running_loop().call_later(THRESHOLDS.idle_index_ns / 1e9, self._became_idle, prefix)
+            self._idle_timers[prefix] = (manifest.first_unsealed, timer)
+        return ()
+
+    def _became_idle(self, prefix: bytes) -> None:
+        first_unsealed, _ = self._idle_timers.pop(prefix)
+        if prefix in self._state.indexes.by_prefix:
+            reached("an idle index is merged further")
+            self._idle_timers[prefix] = (first_unsealed, None)
+            self._wake(prefix)
 
     async def _build(self, building: Building) -> None:
         state, index = self._state, building.index

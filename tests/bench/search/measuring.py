@@ -56,8 +56,15 @@ class Client:
         reply = self.ask("FT.INFO", index)
         return dict(zip(map(bytes.decode, reply[::2]), reply[1::2], strict=True))
 
-    def wait_for_upkeep(self, index, quiet_seconds=1.0):
-        """Wait until the index is filled, sealed and merged. Returns when its last change was seen."""
+    def wait_for_upkeep(self, index):
+        """Wait until the index is filled, sealed and merged, and then for the merges of an idle index.
+
+        Returns the time at which the first ended."""
+        ended = self._wait_until_quiet(index, 0.5)
+        self._wait_until_quiet(index, 1.0)
+        return ended
+
+    def _wait_until_quiet(self, index, quiet_seconds):
         seen, changed_at = None, 0.0
         while True:
             info, now = self.info(index), time.perf_counter()

@@ -53,7 +53,7 @@ def pauses():
 
         def write(index, *commands):
             client.write_all(commands)
-            client.wait_for_upkeep(index, 0.3)
+            client.wait_for_upkeep(index)
 
         client.ask(*"FT.CREATE hashes PREFIX 1 h: SCHEMA text TEXT tag TAG".split())  # noqa: SIM905
         vector = "$.v AS v VECTOR HNSW 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2"

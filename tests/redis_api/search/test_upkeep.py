@@ -140,6 +140,17 @@ async def test_no_key_is_evicted_for_deleted_documents_that_a_merge_will_free(cl
     )
 
 
+async def test_an_idle_index_is_merged_further(client):
+    THRESHOLDS.block_rows = 1
+    client.do(CREATE)
+    for number in range(3):
+        write(client, [number])
+        await client.upkeep()
+    assert client.info("segments") == 3
+    await eventually(lambda: client.info("segments") == 1)
+    assert client.keys("common") == "k0 k1 k2"
+
+
 def entries(*sizes):
     return tuple(SegmentEntry(at, 0, 0, size, 0, 0, 0, 0, size, 0) for at, size in enumerate(sizes))
 

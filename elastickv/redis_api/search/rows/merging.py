@@ -8,6 +8,7 @@ from elastickv.redis_api.search.rows.layout import SegmentEntry
 from elastickv.thresholds import THRESHOLDS
 
 _LEAST_GROWTH: Final = 3
+_LEAST_GROWTH_OF_FEW: Final = 1.5
 """A merge is worth its writes if the result has this many times the documents of its largest source."""
 
 
@@ -31,18 +32,38 @@ def _live(entries: tuple[SegmentEntry, ...]) -> int:
     return sum([entry.live for entry in entries])
 
 
+def merge_when_idle(segments: tuple[SegmentEntry, ...]) -> tuple[SegmentEntry, ...]:
+    """A merge that makes queries faster, but would cost too much while many rows are written; or nothing."""
+    for start in range(len(segments)):
+        window = _fitting(segments[start : start + THRESHOLDS.merged_segments])
+        if _grows(window, _LEAST_GROWTH_OF_FEW):
+            return window
+    return ()
+
+
 def _window(entries: tuple[SegmentEntry, ...]) -> tuple[SegmentEntry, ...]:
-    """As many of the first entries as fit into one segment, if they are worth a merge."""
-    live = size_bytes = page_bytes = largest = 0
+    """All entries if they are enough for a merge, or those that fill a segment; nothing if they are too uneven."""
+    window = _fitting(entries)
+    if len(window) == THRESHOLDS.merged_segments:
+        return window if _grows(window, min(_LEAST_GROWTH, len(window) - 0.5)) else ()
+    return window if len(window) < len(entries) and _grows(window, _LEAST_GROWTH_OF_FEW) else ()
+
+
+def _grows(entries: tuple[SegmentEntry, ...], factor: float) -> bool:
+    return len(entries) > 1 and factor * max([entry.live for entry in entries]) <= _live(entries)
+
+
+def _fitting(entries: tuple[SegmentEntry, ...]) -> tuple[SegmentEntry, ...]:
+    """As many of the first entries as fit into one segment."""
+    live = size_bytes = page_bytes = 0
     for count, entry in enumerate(entries):
+        live += entry.live
         size_bytes += entry.size_bytes * entry.live // entry.size
         page_bytes += entry.largest_page_bytes
         if (
-            live + entry.live > THRESHOLDS.segment_documents
+            live > THRESHOLDS.segment_documents
             or size_bytes > THRESHOLDS.segment_bytes
             or page_bytes > THRESHOLDS.merged_page_bytes
         ):
-            return entries[:count] if count > 1 and 3 * largest <= 2 * live else ()
-        live, largest = live + entry.live, max(largest, entry.live)
-    is_even = largest * min(_LEAST_GROWTH, len(entries) - 0.5) <= live
-    return entries if len(entries) == THRESHOLDS.merged_segments and is_even else ()
+            return entries[:count]
+    return entries
