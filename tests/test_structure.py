@@ -27,4 +27,7 @@ def test_only_its_package_and_commands_know_a_data_type():
         knowledge += [r"\.field_deadlines\b"] * (path.parent.name != "hash")
         if general.match(path.relative_to(PROJECT).as_posix()):
             found |= {f"{path.name}: {name}" for name in re.findall("|".join(knowledge), path.read_text())}
-    assert found == {"sorting.py: RecordType.LIST", "sorting.py: values.hash"}  # for STORE, and for key->field
+    of_sort = {"sorting.py: RecordType.LIST", "sorting.py: values.hash"}  # for STORE, and for key->field
+    of_schemas = {"definition.py: values.json", "syntax.py: values.json"}  # the paths of an index
+    indexed = {f"content.py: {name}" for name in ("RecordType.HASH", "RecordType.JSON", "values.hash", "values.json")}
+    assert found == of_sort | of_schemas | indexed

@@ -90,6 +90,16 @@ async def test_a_hash_is_found_without_its_expired_field(client):
     assert client.info("num_docs") == 1
 
 
+async def test_a_step_of_expiry_ends_before_its_rows_exceed_a_log_entry(client):
+    for number in range(3, 40):
+        client.do(f"HSET d:{number} tag {'x' * 1000} n 1", f"HPEXPIRE d:{number} 100 FIELDS 1 n")
+    client.store.view.most_bytes = 16_384
+    client.store.clock.advance(0.1)
+    while client.store.run(lambda _: field_expiry.expire_due(client.databases, 100, 1000)):
+        pass
+    assert (client.keys("@n:[1 1]"), client.info("num_docs")) == ("d:1", 39)
+
+
 async def test_an_evicted_key_leaves_the_index(client):
     db = client.databases.numbered[0]
     assert client.store.run(lambda _: db.evict(db.physical(b"d:1"), volatile=False))

@@ -10,10 +10,6 @@ from elastickv.redis_api.search.aggregation.syntax import Load
 from elastickv.redis_api.search.aggregation.values import Row, Value, stored_number
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.schema.definition import NUMERIC, Definition
-from elastickv.redis_api.values.json.document import Document
-from elastickv.redis_api.values.json.path_syntax import parse_path
-from elastickv.redis_api.values.json.selection import first_value
-from elastickv.redis_api.values.json.stored import INTEGER, NUMBER, type_of
 
 if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.finding import Found, Hit
@@ -66,15 +62,12 @@ def loaded(rows: Iterable[Row], load: Load, found: Found, effort: Effort) -> Ite
 def _reader(source: bytes, definition: Definition) -> Callable[[Content], Value]:
     """The value is a number in a NUMERIC field, or where a JSON path selects one, and otherwise a text."""
     field = definition.by_name.get(source)
-    path = parse_path(source).query if field is None and definition.on_json and source.startswith(b"$") else None
+    is_numeric = field is not None and field.type == NUMERIC
 
     def read(content: Content) -> Value:
         text = content.value(source)
-        if text is None or (path is None and (field is None or field.type != NUMERIC)):
+        if text is None or not (is_numeric or (field is None and content.has_number_at(source))):
             return text
-        value = stored_number(text)
-        if path is None or isinstance(value, bytes):
-            return value
-        return value if type_of(first_value(Document(content.db, content.record), path)) in (INTEGER, NUMBER) else text
+        return stored_number(text)
 
     return read

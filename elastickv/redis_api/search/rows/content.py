@@ -69,6 +69,10 @@ class Content:
         """What RETURN shows for a field of the index, a field of the hash or a JSON path."""
         raise NotImplementedError
 
+    def has_number_at(self, path: bytes) -> bool:
+        """Whether a JSON path, for which `value` has returned a text, selects a number."""
+        return False
+
     def everything(self) -> dict[bytes, bytes]:
         """What a reply without RETURN shows. The caller must not change it."""
         raise NotImplementedError
@@ -223,6 +227,9 @@ class _OfJson(Content):
         if type_of(value) == STRING:
             return self._document.values.whole_string(value).encode()
         return b"%d" % value if type(value) is bool else self._document.text_of(value)
+
+    def has_number_at(self, path: bytes) -> bool:
+        return type_of(first_value(self._document, parse_path(path).query)) in (INTEGER, NUMBER)
 
     def _whole(self) -> bytes:
         text = inline_text(self.record)
