@@ -52,6 +52,8 @@ class GroupStore:
         self.hooks = group.executor.hooks
         self.budget = Budget()
         self.settle = group.executor.settle
+        self.follower_snapshot = self._follower_snapshot
+        """An attribute, so that the simulation can wrap it when this class is compiled."""
         self.applied = group.replica.machine
         self.applied.on_receipts = self.hooks.on_receipts
 
@@ -82,7 +84,7 @@ class GroupStore:
         view = SnapshotView(self._view, self._replica.engine.snapshot(), pause, committed=True)
         return view, partial(self._group.reserve.needs_space, self._replica.engine.size_bytes())
 
-    def follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
+    def _follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
         if not self._may_read() or self._replica.condition is Condition.UNCERTAIN:
             raise NotServing("this node cannot answer reads now")
         view = self.committed(pause)[0]
