@@ -212,7 +212,8 @@ def test_what_needs_attention(page: Page) -> None:
     expect(page.locator(".disk .free").first).to_have_attribute("width", "25")
     page.set_viewport_size({"width": 360, "height": 740})
     tabs = page.locator("header nav a").evaluate_all("all => all.map((tab) => tab.getBoundingClientRect().toJSON())")
-    assert [(tab["top"], tab["right"] <= 360) for tab in tabs] == [(tabs[0]["top"], True)] * 6
+    assert [tab["right"] <= 360 for tab in tabs] == [True] * 7
+    assert len({tab["top"] for tab in tabs}) <= 2
 
 
 def test_the_charts_have_several_different_times(page: Page) -> None:

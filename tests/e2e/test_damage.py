@@ -129,6 +129,7 @@ def test_the_leader_answers_the_dynamodb_read_that_meets_the_damage(cluster: Loc
 def test_a_node_that_starts_damaged_lets_the_leader_answer(cluster: LocalCluster) -> None:
     node, value = cluster.followers()[0], b"found at the start"
     before = last_repair(node)
+    say(node, "SET", "sound", "kept", "EX", 3600)  # its deadline is a sound record between the damage and the metadata
     store(cluster, node, "start", value)
     node.stop()
     flip(node, value)

@@ -147,7 +147,7 @@ class Primary(socketserver.ThreadingTCPServer):
             case [b"FT._LIST"]:
                 return list(self.indexes) or ValueError("ERR unknown command 'FT._LIST'")
             case [b"FT.INFO", name]:
-                return self.indexes[name]
+                return self.indexes.get(name, ValueError("Unknown index name"))
         return None
 
 
