@@ -79,7 +79,7 @@ def attempt(call: Call, route: Route) -> object:
 
 def _check_indexed(call: Call, route: Route, size: int) -> None:
     """Raise TooLong if the rows of a write may be large. The first test spares the other keys nearly all the cost."""
-    if route.has_other_keys or call.argv[1].startswith(call.db.indexed_prefixes):
+    if route.has_other_keys or call.db.may_be_indexed(call.argv[1], 0):
         call.databases.indexing.before_write(call.db, route.command.keys_of(call.argv), size)
 
 

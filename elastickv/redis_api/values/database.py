@@ -128,6 +128,7 @@ class Database:
         "_asked_for",
         "_found_at",
         "_get",
+        "_indexed_initials",
         "databases",
         "expiring",
         "generation",
@@ -156,6 +157,8 @@ class Database:
         self.generation = number
         self.indexed_prefixes: tuple[bytes, ...] = ()
         """The keys that search indexes cover begin with one of these. Only the leader knows them."""
+        self._indexed_initials = b""
+        """For each value of a key's first byte, 1 if the key may have such a prefix."""
         self._asked_for: bytes | None = None
         """The key of the last `collection`. The same key is often looked up many times in a row."""
         self._found_at = b""
@@ -165,10 +168,25 @@ class Database:
         """Make this number refer to another generation, and read the key counts of that."""
         self.generation = generation
         self.prefix = redis_prefix(generation)
-        self.indexed_prefixes = self.databases.indexing.prefixes.get(generation, ())
+        self.use_indexed_prefixes()
         self.seed = self.view.hash_seed
         self._asked_for = None
         self.size, self.expiring, self.with_field_deadlines = read_sizes(self.view.get(SIZE_PREFIX + u32(generation)))
+
+    def use_indexed_prefixes(self) -> None:
+        """Call this when the indexes of the generation may have changed."""
+        prefixes = self.indexed_prefixes = self.databases.indexing.prefixes.get(self.generation, ())
+        initials = bytearray(256 if prefixes else 0)
+        for prefix in prefixes:
+            if prefix:
+                initials[prefix[0]] = 1
+        self._indexed_initials = b"\1" * 256 if b"" in prefixes else bytes(initials)
+
+    def may_be_indexed(self, key: bytes, start: int) -> bool:
+        """For the key in `key[start:]`. Its first byte usually spares the call of `startswith`, which is slow."""
+        if not self._indexed_initials or (len(key) > start and not self._indexed_initials[key[start]]):
+            return False
+        return key.startswith(self.indexed_prefixes, start)
 
     def count(self, keys: int, deadlines: int = 0) -> None:
         """Add to the number of keys and to the number of keys with a deadline."""
@@ -595,7 +613,7 @@ class Database:
         databases = self.databases
         if databases.watched or databases.key_sets:
             databases.touch(self.watch_name(physical))
-        if self.indexed_prefixes and physical.startswith(self.indexed_prefixes, HASH_END):
+        if self.indexed_prefixes and self.may_be_indexed(physical, HASH_END):
             databases.unindexed[physical] = self
 
     def touch_all(self) -> None:

@@ -159,6 +159,11 @@ async def test_a_key_enters_each_index_that_covers_it_once_among_many(client):
     assert client.info("max_doc_id", "of21") == 1
 
 
+async def test_the_empty_key_enters_only_an_index_without_a_prefix(client):
+    client.do("HSET '' tag red", "FT.CREATE all SCHEMA tag TAG", "HSET '' tag blue")
+    assert (client.keys(), client.do("FT.SEARCH all @tag:{blue} NOCONTENT")) == ("d:1 d:2", [1, b""])
+
+
 async def test_an_added_field_covers_the_existing_documents(client):
     client.do("HSET d:1 title 'Red shoes'", "FT.ALTER index SCHEMA ADD title TEXT INDEXMISSING")
     assert (client.keys("shoe"), client.keys("ismissing(@title)")) == ("d:1", "d:2")

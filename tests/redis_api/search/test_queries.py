@@ -2,6 +2,7 @@
 
 import math
 import struct
+from pathlib import Path
 
 import pytest
 
@@ -93,6 +94,13 @@ def test_the_dialects_differ_as_documented(client, query, first, second):
         assert b"Unknown field" in client.error("FT.SEARCH", "index", query, "DIALECT", 2)
     else:
         assert sorted(client.keys(query).split()) == second.split()
+
+
+def test_the_first_example_of_the_manual_does_what_its_text_says():
+    page = (Path(__file__).parents[3] / "docs/search.md").read_text(encoding="utf-8")
+    client = SearchClient.alone()
+    replies = [client.do(line.removeprefix("redis-cli ")) for line in page.split("```")[1].strip().splitlines()]
+    assert (replies[4][1::2], replies[5][1::2], replies[-1]) == ([b"book:1", b"book:2"], [b"book:3"], b"OK")
 
 
 def test_a_parameter_is_one_value_whatever_it_has(client):

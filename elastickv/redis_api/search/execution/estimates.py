@@ -32,7 +32,8 @@ def candidates(search: Search, distances: Distances, matches: Matches) -> Matche
     count = max(near.effort, THRESHOLDS.candidates_per_result * (near.count + math.isqrt(total) // 32))
     if total <= 2 * count or not count:
         return matches
-    search.view.will_read(total * near.field.dimensions // (64 * _WORDS_PER_STEP))
+    # The steps after the comparison of bits take about as long. An attempt that ends halfway would be wasted.
+    search.view.will_read(2 * total * near.field.dimensions // (64 * _WORDS_PER_STEP) + count)
     estimated: dict[int, tuple[Array, Array]] = {}
     with np.errstate(all="ignore"):  # doubles may be too large for floats
         query = rotated(distances.query[None])[0]

@@ -65,7 +65,7 @@ class Indexes(Indexing):
         self._of_all = Prefixes(self.all)
         self.prefixes = {generation: prefixes.few for generation, prefixes in self._by_generation.items()}
         for database in self._databases.numbered:
-            database.indexed_prefixes = self.prefixes.get(database.generation, ())
+            database.use_indexed_prefixes()
         for index in (*known.values(), *self.all):
             self.on_work(index.prefix)
 
