@@ -30,7 +30,7 @@ QUERIES = {
     "fuzzy terms": ("hashes", f"%%%w1234%%% | %%%{'y' * 256}%%%"),
     "wildcards": ("hashes", f"w'{'*y' * 100}?z' | w'*{'y?' * 100}z*' | *{'y' * 255}z*"),
     "1 MB of escapes": ("hashes", "\\-" * (1 << 19)),
-    "1 MB in a tag": ("hashes", "@tag:{" + "\\-* " * ((1 << 18) - 10) + "}"),
+    "1 MB of tags": ("hashes", "@tag:{" + "|".join(["\\-* " * 16_000] * 16) + "}"),
     "a range": ("documents", "@n:[5 inf]"),
     "KNN": ("documents", "*=>[KNN 10 @v $v]", *ORIGIN),
     "300,000 results in order": ("small", "*", "SORTBY", "n", "LIMIT", 0, 300_000),

@@ -24,6 +24,7 @@ def client():
         (lambda count: ["(" * (count - 1) + "word" + ")" * (count - 1)], 64),
         (lambda count: ["~" * (count - 1) + "word"], 64),
         (lambda count: ["@tag:{" + "|".join(f"t{one}" for one in range(count)) + "}"], 16_384),
+        (lambda count: ["@tag:{t1|" + "t" * count + "}"], 65_536),
         (lambda count: ["*ord " * count], 64),
         (lambda count: ["word | %" + "w" * count + "%"], 256),
         (lambda count: ["*", "LIMIT", 0, count], 1_000_000),

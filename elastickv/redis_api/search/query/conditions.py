@@ -16,6 +16,9 @@ from elastickv.redis_api.search.query.words import as_tag, unescaped
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
 from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, VECTOR, Field
 
+MOST_TAG_BYTES: Final = 64 << 10
+"""In the text of a query, where it is parsed without a pause."""
+_EXPECTED_TAG: Final = b"a tag of up to %d bytes, and then | or }; escape these signs with a backslash" % MOST_TAG_BYTES
 _METERS: Final = {b"M": 1.0, b"KM": 1000.0, b"MI": 1609.34, b"FT": 0.3048}
 _TAG: Final = re.compile(
     rb"""\s*+(?:
@@ -41,7 +44,7 @@ def tags(scanner: Scanner, name: bytes) -> Node:
     field = scanner.field(name, TAG)
     patterns = []
     while True:
-        found = scanner.expect(_TAG, b"a tag, and then | or }; escape these signs in tags with a backslash")
+        found = scanner.expect(_TAG, _EXPECTED_TAG, MOST_TAG_BYTES + 1)
         if field is not None:
             patterns.append(_tag(scanner, field, found))
         if found["end"] == b"}":

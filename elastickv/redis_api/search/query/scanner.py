@@ -53,16 +53,17 @@ class Scanner:
         self.match(_IGNORED_IN_DIALECT_1 if self.options.dialect == 1 else _IGNORED)
         return self.text[self.at : self.at + 1]
 
-    def match(self, pattern: re.Pattern[bytes]) -> re.Match[bytes] | None:
+    def match(self, pattern: re.Pattern[bytes], most_bytes: int = MOST_BYTES) -> re.Match[bytes] | None:
         """Pass the pattern if it follows at once."""
         self.work(1)
-        found = pattern.match(self.text, self.at)
+        found = pattern.match(self.text, self.at, self.at + most_bytes)
         if found is not None:
+            self.work((found.end() - self.at) >> 4)
             self.at = found.end()
         return found
 
-    def expect(self, pattern: re.Pattern[bytes], what: bytes) -> re.Match[bytes]:
-        found = self.match(pattern)
+    def expect(self, pattern: re.Pattern[bytes], what: bytes, most_bytes: int = MOST_BYTES) -> re.Match[bytes]:
+        found = self.match(pattern, most_bytes)
         if found is None:
             raise self.error(b"expected " + what)
         return found
