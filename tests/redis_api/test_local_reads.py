@@ -20,7 +20,7 @@ def test_a_marker_before_waiting_reads_lets_them_be_forwarded():
     hub = Mock(router=Router(COMMANDS))
     hub.router.find([b"GET", b"k"])
     owner = Mock(backlog=deque([[b"GET", b"k"]]), session=Mock(tracking=None, no_touch=False))
-    reads = ClientReads(hub, owner, Mock(run=lambda commands, arrived_at: 0))
+    reads = ClientReads(hub, owner, Mock(run=lambda commands, arrived_at: 0), Mock())
     assert reads.begin()
     owner.backlog.appendleft(Answered(b""))
     (answer,) = hub.follower_reads.join.call_args.args
