@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal, NamedTuple
+from collections.abc import Mapping
+from itertools import groupby
+from typing import Any, Final, Literal, NamedTuple
 
 from elastickv.tools.backups.encryption import KEY
 from elastickv.tools.backups.restore_points import time_text
@@ -20,6 +22,10 @@ class Change(NamedTuple):
         return f"{self.what} at {time_text(self.unix_ms)}"
 
 
+def _moment(version: Mapping[str, Any]) -> tuple[int, bool]:
+    return round(version["LastModified"].timestamp() * 1000), version["IsLatest"]
+
+
 class KeyHistory:
     """It is empty if the server has no versions, or if the access keys may not list them."""
 
@@ -30,15 +36,20 @@ class KeyHistory:
             versions = [one for one in objects.versions(KEY) if one["Key"] == objects.prefix + KEY]
         except OSError:
             return
+        # Versions and delete markers are listed apart, and their times may be whole seconds. Within one second, a
+        # marker therefore counts as soon as there is a key to delete. Only a version has a size.
         exists = False
-        versions.reverse()  # the newest is listed first, and times may be whole seconds
-        for one in sorted(versions, key=lambda one: (one["LastModified"], one["IsLatest"])):
-            unix_ms = round(one["LastModified"].timestamp() * 1000)
-            if "Size" in one:  # a delete marker has none
-                self.changes.append(Change("overwritten" if exists else "written", unix_ms))
-            elif exists:
-                self.changes.append(Change("deleted", unix_ms))
-            exists = "Size" in one
+        versions.sort(key=_moment)
+        for (unix_ms, _), simultaneous in groupby(versions, _moment):
+            are_versions = ["Size" in one for one in simultaneous]
+            writes, markers = are_versions.count(True), are_versions.count(False)
+            while writes or (exists and markers):
+                if exists and markers:
+                    self.changes.append(Change("deleted", unix_ms))
+                    exists, markers = False, markers - 1
+                else:
+                    self.changes.append(Change("overwritten" if exists else "written", unix_ms))
+                    exists, writes = True, writes - 1
 
     def __str__(self) -> str:
         if not self.changes:
