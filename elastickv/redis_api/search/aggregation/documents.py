@@ -1,4 +1,4 @@
-"""The rows of the matching documents, and LOAD."""
+"""The rows of the matching documents, LOAD, and the order of the fields that it has loaded."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.syntax import Load
 from elastickv.redis_api.search.aggregation.values import Row, Value, stored_number
 from elastickv.redis_api.search.rows.content import Content
-from elastickv.redis_api.search.schema.definition import NUMERIC, Definition
+from elastickv.redis_api.search.rows.sort_values import sort_text, sort_value
+from elastickv.redis_api.search.schema.definition import NUMERIC, Definition, Field
 
 if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.finding import Found, Hit
@@ -71,3 +72,16 @@ def _reader(source: bytes, definition: Definition) -> Callable[[Content], Value]
         return stored_number(text)
 
     return read
+
+
+def ordered_field(found: Found, field: Field, name: bytes, row: Row) -> Value:
+    """What SORTBY compares if the property `name` was loaded from a field. The order is that of FT.SEARCH."""
+    value = row.get(name)
+    if field.path is not None and isinstance(row, _DocumentRow) and _may_hide_first_value(value):
+        return sort_value(field, found.content(row.hit))
+    return sort_text(field, value) if isinstance(value, bytes) else value
+
+
+def _may_hide_first_value(value: Value) -> bool:
+    """LOAD takes the first match of a JSON path, also if that is null, a whole array or a boolean."""
+    return value is None or (isinstance(value, bytes) and (value.startswith(b"[") or value in (b"0", b"1")))

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
+from operator import methodcaller
 from random import Random
 from typing import TYPE_CHECKING, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation import steps
-from elastickv.redis_api.search.aggregation.documents import KEY, SCORE, loaded, rows_of
+from elastickv.redis_api.search.aggregation.documents import KEY, SCORE, loaded, ordered_field, rows_of
 from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.expressions import Evaluate, Expression
 from elastickv.redis_api.search.aggregation.reducers import Tools
@@ -136,9 +137,12 @@ class Pipeline:
             self._hits = partial(self._found.page, 0, sort.most, only.name, sort.keys[0][1], self._request.adds_scores)
             self._stages.append(iter)  # a later SORTBY must not take the place of this one
             return
-        caseless = {name for name, field in zip(names, fields, strict=True) if field and _is_caseless(field)}
+        values: dict[bytes, Evaluate] = {
+            name: methodcaller("get", name) if field is None else partial(ordered_field, self._found, field, name)
+            for name, field in zip(names, fields, strict=True)
+        }
         view = self._found.search.view
-        self._stages.append(partial(steps.ordered, sort=sort, caseless=caseless, view=view, effort=self._effort))
+        self._stages.append(partial(steps.ordered, sort=sort, values=values, view=view, effort=self._effort))
 
     def _index_can_sort(self, field: Field) -> bool:
         """Then only the first documents are read. After a KNN, equal rows must stay in the order of their distances."""
@@ -146,11 +150,6 @@ class Pipeline:
         is_first = all(isinstance(stage, Load) for stage in self._stages)
         query = self._found.query
         return has_column and is_first and query.nearest is None and field.name not in query.distances
-
-
-def _is_caseless(field: Field) -> bool:
-    """As in FT.SEARCH."""
-    return field.path is None and b"SORTABLE" in field.flags and field.flags.isdisjoint((b"UNF", b"CASESENSITIVE"))
 
 
 def _with_limits(request: Request) -> list[Step]:

@@ -15,7 +15,6 @@ from elastickv.redis_api.search.aggregation.expressions import Evaluate
 from elastickv.redis_api.search.aggregation.reducers import Reducer, Tools, grouped_as, ordered_as
 from elastickv.redis_api.search.aggregation.syntax import Group, Sort
 from elastickv.redis_api.search.aggregation.values import Row, Single, elements_of
-from elastickv.redis_api.search.schema.letters import lowered
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.thresholds import THRESHOLDS
 
@@ -87,8 +86,10 @@ def _group_values(row: Row, name: bytes, effort: Effort) -> Collection[Single | 
     return dict.fromkeys(map(grouped_as, effort.paced(elements_of(value)))) or (None,)
 
 
-def ordered(rows: Iterable[Row], sort: Sort, caseless: set[bytes], view: View, effort: Effort) -> Iterator[Row]:
-    """Equal rows keep their order. The texts of the `caseless` properties are compared in lower case."""
+def ordered(
+    rows: Iterable[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: Effort
+) -> Iterator[Row]:
+    """Equal rows keep their order. For each property, `values` returns what is compared."""
     kept: list[Row] = []
     held = 0
     for row in rows:
@@ -97,17 +98,17 @@ def ordered(rows: Iterable[Row], sort: Sort, caseless: set[bytes], view: View, e
         held += size
         kept.append(row)
         if sort.most is not None and len(kept) >= 2 * sort.most + min(_LEAST_SURPLUS, THRESHOLDS.sorted_at_once):
-            kept = _first_rows(kept, sort, caseless, view, effort)
+            kept = _first_rows(kept, sort, values, view, effort)
             size = sum(map(effort.size_of_row, effort.paced(kept)))
             effort.hold(size - held)
             held = size
-    kept = _first_rows(kept, sort, caseless, view, effort)
+    kept = _first_rows(kept, sort, values, view, effort)
     kept.reverse()
     while kept:
         yield kept.pop()
 
 
-def _first_rows(rows: list[Row], sort: Sort, caseless: set[bytes], view: View, effort: Effort) -> list[Row]:
+def _first_rows(rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: Effort) -> list[Row]:
     """In both directions, numbers come first, then texts, and then the rows without a value."""
     for name, descending in reversed(sort.keys):
         numbers: list[tuple[Single, Row]] = []
@@ -116,10 +117,10 @@ def _first_rows(rows: list[Row], sort: Sort, caseless: set[bytes], view: View, e
         text_bytes = 0
         for row in rows:
             effort.work(1)
-            value = ordered_as(row.get(name))
+            value = ordered_as(values[name](row))
             if isinstance(value, bytes):
                 effort.use(value)
-                texts.append((lowered(value) if name in caseless else value, row))
+                texts.append((value, row))
                 text_bytes += len(value)
             elif value is None:
                 others.append(row)

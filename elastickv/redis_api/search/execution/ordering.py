@@ -12,11 +12,10 @@ import numpy as np
 
 from elastickv.marks import reached
 from elastickv.redis_api.search.execution.search import Matches, Search
-from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
+from elastickv.redis_api.search.rows.sort_values import sort_value
 from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Field
 from elastickv.redis_api.search.segments.arrays import Array, counting, steps_for
 from elastickv.redis_api.search.segments.segment import Part, Segment
-from elastickv.redis_api.search.segments.unsealed import sort_text
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.thresholds import THRESHOLDS
 
@@ -49,18 +48,13 @@ def first_by_score(
 
 
 def first_by_field(search: Search, matches: Matches, count: int, field: Field, descending: bool) -> list[Place]:
-    def text_of(segment: Segment, position: int) -> bytes | None:
+    def value_of(segment: Segment, position: int) -> float | bytes | None:
         content = search.content(segment.keys([position])[0])
-        if content is None:
-            return None
-        if field.type not in _TEXTS:
-            return content.value(field.name)
-        part = content.part(field)
-        return None if part is None else sort_text(field, part.partition(BETWEEN_TEXTS)[0] if field.path else part)
+        return None if content is None else sort_value(field, content)
 
     is_numeric = field.type == NUMERIC
     if not (is_numeric or (field.type in _TEXTS and b"SORTABLE" in field.flags)):
-        return first_by_value(search, places_in(matches), count, text_of, descending)
+        return first_by_value(search, places_in(matches), count, value_of, descending)
     missing: list[Place] = []
 
     def ranks(segment: Segment, positions: Array) -> tuple[Array, Array]:
@@ -77,7 +71,7 @@ def first_by_field(search: Search, matches: Matches, count: int, field: Field, d
         for start, stop in _unsettled(rows, ends_early):
             if start < count:
                 reached("documents are read to order texts with the same beginning")
-                ordered = first_by_value(search, places[start:stop], count - start, text_of, descending)
+                ordered = first_by_value(search, places[start:stop], count - start, value_of, descending)
                 places[start : start + len(ordered)] = ordered
     return (places + missing)[:count]
 

@@ -17,8 +17,8 @@ from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
 from elastickv.redis_api.search.rows.layout import ROW, existing
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
+from elastickv.redis_api.search.rows.sort_values import sort_head
 from elastickv.redis_api.search.schema.definition import GEO, TAG, VECTOR, Definition, Field
-from elastickv.redis_api.search.schema.letters import lowered
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, runs, steps_for
 from elastickv.redis_api.search.segments.pages import Dictionary, inverted
 from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, ORDER_WORDS, Column, Part, Segment, column_of
@@ -57,11 +57,6 @@ def read_rows(view: View, index: Index, first: int, end: int) -> Rows:
             rows.append(row)
     view.step((end - first) * (2 + fields // 8))
     return Rows(rows, replaced, size)
-
-
-def sort_text(field: Field, text: bytes) -> bytes:
-    """What SORTBY compares."""
-    return lowered(text) if b"SORTABLE" in field.flags and b"UNF" not in field.flags else text
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,8 +159,7 @@ class UnsealedSegment(Segment):
         if part is Part.PRESENT:
             return column_of(np.ones(len(parts), np.intp), owners, self.size)
         if part is Part.ORDER:
-            width = 8 * ORDER_WORDS
-            heads = [sort_text(field, self._texts(one[: 8 * width])[0])[:width].ljust(width, b"\0") for one in parts]
+            heads = [sort_head(field, one, 8 * ORDER_WORDS) for one in parts]
             words = np.frombuffer(b"".join(heads), ">u8").astype("<u8").reshape(-1, ORDER_WORDS)
             return column_of(words, owners, self.size)
         values = np.frombuffer(b"".join(parts), "<f8")
