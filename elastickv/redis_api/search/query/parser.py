@@ -23,7 +23,7 @@ from elastickv.redis_api.search.query import conditions
 from elastickv.redis_api.search.query.nodes import And, Form, Keys, Missing, Near, Node, Not, Optional, Or, Query, Word
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.scanner import MOST_TERMS, Scanner, form_with_stars
-from elastickv.redis_api.search.query.words import WORD, pieces_of, unescaped, words_of
+from elastickv.redis_api.search.query.words import WORD, unescaped, words_in_pieces
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
 from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.search.schema.letters import lowered
@@ -250,9 +250,9 @@ class _Parser:
                 conditions.check_empty(field)
             return self._word(Form.EXACT, b"", fields=fields)
         words: list[Node | None] = []
-        for piece in pieces_of(text):
-            self._scanner.work(len(piece) >> 4)
-            kept = (word for word in words_of(piece) if word not in self._stop_words)
+        for size, all_words in words_in_pieces(text):
+            self._scanner.work(size >> 4)
+            kept = (word for word in all_words if word not in self._stop_words)
             words += [self._word(Form.EXACT, word) for word in islice(kept, MOST_TERMS + 1)]
         node = self._joined(And, words)
         if isinstance(node, And):

@@ -14,13 +14,11 @@ from elastickv.redis_api.search.schema.letters import lowered
 from elastickv.thresholds import THRESHOLDS
 
 _SEPARATORS: Final = bytes(range(33)) + b"\x7f!\"#$%&'()*+,-./:;<=>?@[]^`{|}~"
-_SEPARATOR: Final = b"[%b]" % re.escape(_SEPARATORS)
 WORD: Final = rb"(?>(?:[^%b\\]++|\\[^\0])+)" % re.escape(_SEPARATORS)
 """The pattern of a word with its escapes. Python before 3.11.5 has faults with `(?:…)++`, unlike `(?>(?:…)+)`."""
 
 _TO_SPACES: Final = bytes.maketrans(_SEPARATORS, b" " * len(_SEPARATORS))
 _find_words: Final = re.compile(WORD).findall
-_find_boundary: Final = re.compile(rb"(?<!\\)" + _SEPARATOR).search
 _ZERO_IN_TAGS: Final = b"\xc0\x80"
 """UTF-8 never has these bytes."""
 
@@ -31,19 +29,47 @@ def unescaped(word: bytes) -> bytes:
 
 
 def words_of(text: bytes) -> list[bytes]:
-    text = lowered(text)
+    return _split(lowered(text))
+
+
+def _split(text: bytes) -> list[bytes]:
     if b"\\" in text:
         return list(map(unescaped, _find_words(text)))
     return text.translate(_TO_SPACES).split()
 
 
-def pieces_of(text: bytes) -> Iterator[bytes]:
-    """Cut a long text between words."""
-    start = 0
-    while boundary := _find_boundary(text, start + THRESHOLDS.text_piece_bytes):
-        yield text[start : boundary.start()]
-        start = boundary.end()
-    yield text[start:]
+def words_in_pieces(text: bytes) -> Iterator[tuple[int, list[bytes]]]:
+    """Like `words_of`, for a text that may be long. Yields the size of each piece, and the words that end in it."""
+    if len(text) <= THRESHOLDS.text_piece_bytes:
+        yield len(text), words_of(text)
+        return
+    begun: list[bytes] = []
+    for piece in _lowered_pieces(text):
+        # A letter at each end joins the words that the cuts have divided, so these are the first and the last word.
+        words = _split(b"x%bx" % piece)
+        words[0] = words[0][1:]
+        unfinished = words.pop()[:-1]
+        if words:
+            words[0], begun = b"".join([*begun, words[0]]), []
+        begun.append(unfinished)
+        yield len(piece), list(filter(None, words))
+    if last := b"".join(begun):
+        yield 0, [last]
+
+
+def _lowered_pieces(text: bytes) -> Iterator[bytes]:
+    """No piece ends within an escape."""
+    size, start = THRESHOLDS.text_piece_bytes, 0
+    while start < len(text):
+        end = text.find(b" ", start + size) + 1 or len(text)  # the lower case of a sigma depends on its neighbours
+        part, at = lowered(text[start:end]), 0
+        while at < len(part):
+            piece = part[at : at + size]
+            if (len(piece) - len(piece.rstrip(b"\\"))) % 2:
+                piece = part[at : at + size + 1]
+            yield piece
+            at += len(piece)
+        start = end
 
 
 def as_tag(field: Field, text: bytes) -> bytes:

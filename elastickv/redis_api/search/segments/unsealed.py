@@ -12,7 +12,7 @@ import numpy as np
 
 from elastickv.kv.keyspace import u64
 from elastickv.kv.view import View
-from elastickv.redis_api.search.query.words import as_tag, pieces_of, tags_of, words_of
+from elastickv.redis_api.search.query.words import as_tag, tags_of, words_in_pieces
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
 from elastickv.redis_api.search.rows.layout import ROW, existing
@@ -218,11 +218,11 @@ class UnsealedSegment(Segment):
             for text in self._texts(part):
                 if not text and b"INDEXEMPTY" in field.flags:
                     collector.add([b""], owner, place)
-                for piece in (text,) if len(text) <= THRESHOLDS.text_piece_bytes else pieces_of(text):
-                    words = list(filterfalse(is_stop_word, words_of(piece)))
+                for size, all_words in words_in_pieces(text):
+                    words = list(filterfalse(is_stop_word, all_words))
                     collector.add(words, owner, place)
                     place += len(words)
-                    self._view.step(len(piece) >> 6)
+                    self._view.step(size >> 6)
                 place += GAP
         return collector.occurrences()
 
