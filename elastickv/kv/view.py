@@ -207,6 +207,14 @@ class View:
         if dependency is None or dependency.sequence < batch.sequence:
             self.dependency = batch
 
+    def peek(self, read: Callable[[View], T]) -> T:
+        """Call `read` and return its result, without making any reply wait for the writes that it has seen."""
+        dependency = self.dependency
+        try:
+            return read(self)
+        finally:
+            self.dependency = dependency
+
     def depend_on_all(self) -> None:
         """Let the replies of the present commands wait until all writes so far are committed."""
         if self.forming:

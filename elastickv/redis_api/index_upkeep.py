@@ -18,6 +18,7 @@ from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
@@ -132,12 +133,7 @@ class IndexUpkeep:
         await state.jobs.wait_for_turn()
 
     def _manifest(self, index: Index) -> Manifest:
-        """No reply depends on this read."""
-        view = self._state.view
-        dependency = view.dependency
-        manifest = read_manifest(view, index.prefix)
-        view.dependency = dependency
-        return manifest
+        return self._state.view.peek(lambda view: read_manifest(view, index.prefix))
 
     # sealing and merging
 
@@ -173,10 +169,9 @@ class IndexUpkeep:
         from elastickv.redis_api.search.segments.building import Merging
 
         state = self._state
-        merging = Merging(state.databases, state.search_cache, index, state.stopwatch_ns)
-        merging.entries, self._merging = entries, (index.prefix, len(manifest.segments))
+        self._merging = (index.prefix, len(manifest.segments))
         try:
-            await self._build(merging)
+            await self._build(Merging(state.databases, state.search_cache, index, state.stopwatch_ns, entries))
         finally:
             self._merging = (b"", 0)
             self._wake(index.prefix)  # sealing may have waited
@@ -209,7 +204,7 @@ class IndexUpkeep:
         def step(view: View) -> bool:
             if state.indexes.by_prefix.get(index.prefix) is not index:
                 raise KvError(Fault.OVERLOAD, _GONE)
-            if len(self._manifest(index).blocks) > THRESHOLDS.unsealed_blocks and building.seals:
+            if building.seals and len(self._manifest(index).blocks) > THRESHOLDS.unsealed_blocks:
                 self._note_behind(index.prefix, True)
             done = building.step(view)
             state.indexes.building_bytes = sum([one.written_bytes for one in self._buildings])
@@ -298,13 +293,10 @@ class _Filling(Job):
             self.abort(KvError(Fault.INTERNAL))
 
     def enter(self) -> None:
-        self._state.databases.in_job = True
+        enter_databases(self._state)
 
     def leave(self) -> None:
-        if self.done:
-            self._state.databases.end_job(False)
-        else:
-            self._state.some_wait = True
+        leave_databases(self._state, self)
 
     def ended(self) -> None:
         self._state.on_job_ended()

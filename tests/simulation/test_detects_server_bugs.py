@@ -16,7 +16,7 @@ from elastickv.kv.jobs import Job
 from elastickv.kv.view import View
 from elastickv.redis_api.client import pauses
 from elastickv.redis_api.client.relay_service import RemoteClient
-from elastickv.redis_api.execution import dispatch, session
+from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
@@ -163,7 +163,7 @@ def invalidations_are_not_redirected(monkeypatch):
 
 @inject(3, "administration")
 def every_node_counts_its_clients_from_the_same_number(monkeypatch):
-    monkeypatch.setattr(session, "_FIRST_IDS", range(1))
+    monkeypatch.setattr("elastickv.process.first_id._FIRST_IDS", range(1))
 
 
 @inject(10, "databases", "transfer")

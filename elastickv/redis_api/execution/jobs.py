@@ -28,6 +28,7 @@ from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
 from elastickv.redis_api.execution.session import Call, Unfinished
+from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.thresholds import THRESHOLDS
@@ -75,6 +76,19 @@ def in_pieces(call: Call, reply: object, earlier_bytes: int = 0) -> list[bytes]:
         call.will_reply(size)
         call.view.pause()
     return parts
+
+
+def enter_databases(state: ServerState) -> None:
+    """A slice of a job that writes begins."""
+    state.databases.in_job = True
+
+
+def leave_databases(state: ServerState, job: Job) -> None:
+    """A slice of a job that writes has ended. Until the job is done, the commands of other clients wait."""
+    if job.done:
+        state.databases.end_job(job.fault is None)
+    else:
+        state.some_wait = True
 
 
 class RequestJob(Job):
@@ -176,7 +190,7 @@ class Writing(RequestJob):
     def enter(self) -> None:
         super().enter()
         state = self.state
-        state.databases.in_job = True
+        enter_databases(state)
         if self.slices:
             state.view.now_ms = self._now_ms
             state.suspended_ns += state.stopwatch_ns() - self._left_at
@@ -186,16 +200,15 @@ class Writing(RequestJob):
     def leave(self) -> None:
         super().leave()
         state = self.state
+        leave_databases(state, self)
         if not self.done:
             # The other APIs propose batches meanwhile, and clients log in.
             self._dirty, state.databases.dirty = state.databases.dirty, {}
             dependency = state.view.dependency
             self._reload_users()
             state.view.dependency = dependency
-            state.some_wait = True
             self._left_at = state.stopwatch_ns()
             return
-        state.databases.end_job(self.fault is None)
         if self.fault is not None:
             self.discard()
         while state.deferred:

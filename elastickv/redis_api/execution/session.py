@@ -8,14 +8,13 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any, Final, Protocol
 
-from xxhash import xxh3_64_intdigest
-
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import NO_MEMORY
 from elastickv.kv.ports import Ticket
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.observability import audit
+from elastickv.process.first_id import first_id
 from elastickv.redis_api.acl.permissions import Denial, denial
 from elastickv.redis_api.acl.permits import Permits
 from elastickv.redis_api.acl.rules import User
@@ -38,9 +37,6 @@ from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 
 GLIDE: Final = b"Glide"
-_FIRST_IDS: Final = range(10**12, 9 * 10**13)
-"""Releases before 0.4.0 count from 1. With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints
-them. The chance that an ID names one of 10,000 clients of another process is 1 in 9 billion."""
 
 
 class Call:
@@ -227,16 +223,11 @@ class Receiver(Protocol):
 
 
 class Clients(dict[int, "Session"]):
-    """All clients of this node by ID, the oldest first.
-
-    An ID must never name a client of another node, or of an earlier process of this one: behind a load balancer,
-    applications use an ID on any node. So each process counts from a number of its own, for which it needs no leader.
-    """
+    """All clients of this node by ID, the oldest first."""
 
     def __init__(self, node_id: str, started_us: int) -> None:
         super().__init__()
-        start = xxh3_64_intdigest(f"{node_id} {started_us}".encode())
-        self._last_id = _FIRST_IDS.start + start % len(_FIRST_IDS)
+        self._last_id = first_id(node_id, started_us)
         self.remote: dict[int, Session] = {}
         """Clients of other nodes that watch keys here, or wait for a reply. They are not among the others."""
 

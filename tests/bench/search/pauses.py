@@ -55,7 +55,7 @@ def pauses():
             client.write_all(commands)
             client.wait_for_upkeep(index)
 
-        client.ask(*"FT.CREATE hashes PREFIX 1 h: SCHEMA text TEXT tag TAG".split())  # noqa: SIM905
+        client.ask("FT.CREATE", "hashes", "PREFIX", 1, "h:", "SCHEMA", "text", "TEXT", "tag", "TAG")
         vector = "$.v AS v VECTOR HNSW 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2"
         client.ask(*f"FT.CREATE documents ON JSON SCHEMA $.n AS n NUMERIC $.text AS text TEXT {vector}".split())
         client.ask("FT.CREATE", "small", "PREFIX", 1, "s:", "SCHEMA", "n", "NUMERIC", "tag", "TAG", "SORTABLE")

@@ -10,7 +10,7 @@ from tests.bench.search.corpus import glosses
 from tests.bench.search.measuring import cpu_seconds, running
 
 SCHEMA = """$.name AS name TEXT $.id AS id TAG $.shop AS shop TAG $.state AS state TAG $.sold AS sold TAG
-$.tags[*] AS tags TAG $.price AS price NUMERIC $.stock AS stock NUMERIC $.changed AS changed NUMERIC""".split()  # noqa: SIM905
+$.tags[*] AS tags TAG $.price AS price NUMERIC $.stock AS stock NUMERIC $.changed AS changed NUMERIC"""
 
 
 def product(rng, number):
@@ -35,7 +35,7 @@ def indexed(rounds=5, count=30_000):
     """A round ends when its rows are sealed and merged. The rounds together reach the largest size of segments."""
     rng, rates = Random(1), []
     with running(3) as (_, client):
-        client.ask("FT.CREATE", "products", "ON", "JSON", "PREFIX", 1, "indexed:", "SCHEMA", *SCHEMA)
+        client.ask("FT.CREATE", "products", "ON", "JSON", "PREFIX", 1, "indexed:", "SCHEMA", *SCHEMA.split())
         for round in range(rounds):
             documents = [product(rng, number) for number in range(count)]
             seconds = []

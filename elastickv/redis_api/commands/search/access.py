@@ -68,7 +68,7 @@ def run_query(call: Call, index: Index, text: bytes, options: QueryOptions) -> F
     manifest = read_manifest(view, index.prefix)
     if manifest.fill_from is not None:
         if view.attempt:
-            raise NotReady(partial(_is_filled, view, index.listing))
+            raise NotReady(partial(view.peek, partial(_is_filled, index.listing)))
         raise RedisError(
             b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
             % (shown(index.listing.name), 100 * filled_share(manifest))
@@ -80,14 +80,11 @@ def run_query(call: Call, index: Index, text: bytes, options: QueryOptions) -> F
     return Found(Search(call.db, state.search_cache, index, options, state.stopwatch_ns), manifest, query)
 
 
-def _is_filled(view: View, listing: Listing) -> bool:
+def _is_filled(listing: Listing, view: View) -> bool:
     """Also True if waiting makes no sense any more."""
-    dependency = view.dependency
     try:
         if read_catalog(view).find(listing.generation, listing.name) != listing:
             return True
         return read_manifest(view, prefix_of(listing.incarnation)).fill_from is None
     except NotServing:
         return True
-    finally:
-        view.dependency = dependency

@@ -24,7 +24,11 @@ class SearchFigures:
 
 def search_figures(view: View) -> SearchFigures:
     """They are those of this node's data, and no reply waits for the writes that they include."""
-    dependency, figures = view.dependency, SearchFigures()
+    return view.peek(_read_figures)
+
+
+def _read_figures(view: View) -> SearchFigures:
+    figures = SearchFigures()
     for listing in read_catalog(view).listings:
         prefix = prefix_of(listing.incarnation)
         head, manifest = read_head(view, prefix), read_manifest(view, prefix)
@@ -39,5 +43,4 @@ def search_figures(view: View) -> SearchFigures:
             figures.most_blocks = max(figures.most_blocks, len(manifest.blocks))
         else:
             figures.filling += 1
-    view.dependency = dependency
     return figures

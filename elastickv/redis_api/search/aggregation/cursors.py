@@ -7,10 +7,9 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from xxhash import xxh3_64_intdigest
-
 from elastickv.clock import Clock
 from elastickv.process.budget import Budget
+from elastickv.process.first_id import first_id
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.values import Work
 from elastickv.redis_api.search.schema.arguments import Arguments
@@ -20,8 +19,6 @@ MOST_IDLE_MS: Final = 300_000
 MOST_PAGE_ROWS: Final = 10_000
 PAGE_BYTES: Final = 4 << 20
 """A page ends with the row that reaches this size, because it is sent without a pause."""
-_FIRST_IDS: Final = range(10**12, 9 * 10**13)
-"""With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints them."""
 _CURSOR_BYTES: Final = 2048
 _ROW_BYTES: Final = 112
 
@@ -103,15 +100,11 @@ class Cursor:
 
 
 class Cursors:
-    """An ID must not name a cursor of another node, or of an earlier process of this one, because any node may be
-    asked for it. So each process counts from a number of its own."""
-
     def __init__(self, node_id: str, clock: Clock, budget: Budget) -> None:
         self._clock = clock
         self._budget = budget
         self._by_id: dict[int, Cursor] = {}
-        start = xxh3_64_intdigest(f"cursors {node_id} {clock.wall_us()}".encode())
-        self._last_id = _FIRST_IDS.start + start % len(_FIRST_IDS)
+        self._last_id = first_id(node_id, clock.wall_us())
         budget.sources.append(self._by_id.values)
 
     def __len__(self) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -38,12 +39,25 @@ class Tools:
     sorted: Callable[[list[float]], list[float]]
 
 
-class Reducer:
-    """Takes each element of an array as a value, and passes over null."""
-
+class Reducer(ABC):
     def __init__(self, reduction: Reduction, tools: Tools) -> None:
         self.reduction = reduction
         self.tools = tools
+
+    @abstractmethod
+    def add(self, row: Row) -> None: ...
+
+    @abstractmethod
+    def result(self) -> Value: ...
+
+    def replace(self, old: Value, new: Value) -> None:
+        """Count the memory of a value that is kept instead of another."""
+        effort = self.tools.effort
+        effort.hold(effort.size_of(new) - effort.size_of(old))
+
+
+class _OfValues(Reducer):
+    """Takes each element of an array as a value, and passes over null."""
 
     def add(self, row: Row) -> None:
         assert self.reduction.property is not None
@@ -54,16 +68,8 @@ class Reducer:
         elif value is not None:
             self.add_value(value)
 
-    def add_value(self, value: Single) -> None:
-        raise NotImplementedError
-
-    def result(self) -> Value:
-        raise NotImplementedError
-
-    def replace(self, old: Value, new: Value) -> None:
-        """Count the memory of a value that is kept instead of another."""
-        effort = self.tools.effort
-        effort.hold(effort.size_of(new) - effort.size_of(old))
+    @abstractmethod
+    def add_value(self, value: Single) -> None: ...
 
 
 class _Count(Reducer):
@@ -76,7 +82,7 @@ class _Count(Reducer):
         return self.count
 
 
-class _ToList(Reducer):
+class _ToList(_OfValues):
     def __init__(self, reduction: Reduction, tools: Tools) -> None:
         super().__init__(reduction, tools)
         self.distinct: dict[Single, None] = {}
@@ -98,7 +104,7 @@ class _CountDistinct(_ToList):
         return float(len(self.distinct))
 
 
-class _Sum(Reducer):
+class _Sum(_OfValues):
     count = 0
     sum = 0.0
 
@@ -117,7 +123,7 @@ class _Average(_Sum):
         return self.sum / self.count if self.count else math.nan
 
 
-class _Deviation(Reducer):
+class _Deviation(_OfValues):
     """That of a sample, by Welford's method."""
 
     count = 0
@@ -135,7 +141,7 @@ class _Deviation(Reducer):
         return math.sqrt(abs(self.squares) / (self.count - 1)) if self.count > 1 else 0.0
 
 
-class _Extreme(Reducer):
+class _Extreme(_OfValues):
     """MIN and MAX. Texts count only if the group has no number."""
 
     best: Single | None = None
@@ -152,7 +158,7 @@ class _Extreme(Reducer):
         return self.best
 
 
-class _Quantile(Reducer):
+class _Quantile(_OfValues):
     """The least number that is at least as large as this share of all numbers."""
 
     def __init__(self, reduction: Reduction, tools: Tools) -> None:
@@ -191,7 +197,7 @@ class _First(Reducer):
         return self.value
 
 
-class _Sample(Reducer):
+class _Sample(_OfValues):
     def __init__(self, reduction: Reduction, tools: Tools) -> None:
         super().__init__(reduction, tools)
         self.count = 0

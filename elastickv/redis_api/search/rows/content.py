@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from abc import abstractmethod
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.arguments import string_to_float
@@ -57,25 +58,25 @@ class Content:
         self.definition = definition
         self.record = record
 
+    @abstractmethod
     def part(self, field: Field) -> bytes | None:
         """The values of a field as a row has them: texts, or packed numbers. None if it has none. Raises Unfit."""
-        raise NotImplementedError
 
     def deadlines(self) -> tuple[int, int]:
         """When the document expires, and when the first of its indexed fields does; 0 for never."""
         return self.record.deadline, 0
 
+    @abstractmethod
     def value(self, name: bytes) -> bytes | None:
         """What RETURN shows for a field of the index, a field of the hash or a JSON path."""
-        raise NotImplementedError
 
     def has_number_at(self, path: bytes) -> bool:
         """Whether a JSON path, for which `value` has returned a text, selects a number."""
         return False
 
+    @abstractmethod
     def everything(self) -> dict[bytes, bytes]:
         """What a reply without RETURN shows. The caller must not change it."""
-        raise NotImplementedError
 
 
 def open_content(db: Database, definition: Definition, physical: bytes) -> Content | None:

@@ -6,6 +6,7 @@ answer changes in between. After a failed step or with a new leader, the incompl
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from typing import Any
 
@@ -28,7 +29,7 @@ from elastickv.redis_api.values.database import Databases
 from elastickv.thresholds import THRESHOLDS
 
 
-class Building:
+class Building(ABC):
     seals = False
 
     def __init__(self, databases: Databases, cache: Cache, index: Index, stopwatch_ns: Callable[[], int]) -> None:
@@ -44,12 +45,12 @@ class Building:
         self._entry: SegmentEntry | None = None
         self._kept: list[Array] = []
 
-    def _sources(self) -> list[Segment]:
-        raise NotImplementedError
+    @abstractmethod
+    def _sources(self) -> list[Segment]: ...
 
+    @abstractmethod
     def _switch(self, manifest: Manifest, **changes: Any) -> None:
         """Store the manifest with the new segment, which is None if no document was left."""
-        raise NotImplementedError
 
     def step(self, view: View) -> bool:
         """Work for one slice. Returns whether the segment is complete. The index must still exist."""
@@ -142,11 +143,20 @@ def _sealed_together(manifest: Manifest, most_bytes: int) -> list[int]:
 
 
 class Merging(Building):
-    entries: tuple[SegmentEntry, ...]
-    """The sources, which the caller sets."""
+    def __init__(
+        self,
+        databases: Databases,
+        cache: Cache,
+        index: Index,
+        stopwatch_ns: Callable[[], int],
+        entries: tuple[SegmentEntry, ...],
+    ) -> None:
+        """`entries` are the segments that become one."""
+        super().__init__(databases, cache, index, stopwatch_ns)
+        self._entries = entries
 
     def _sources(self) -> list[Segment]:
-        merged = {entry.incarnation for entry in self.entries}
+        merged = {entry.incarnation for entry in self._entries}
         present = read_manifest(self._view, self.index.prefix).segments
         sources = [StoredSegment(self._view, None, entry) for entry in present if entry.incarnation in merged]
         for source in sources:
@@ -155,7 +165,7 @@ class Merging(Building):
 
     def _switch(self, manifest: Manifest, **changes: Any) -> None:
         view, entries = self._view, list(manifest.segments)
-        start = [entry.incarnation for entry in entries].index(self.entries[0].incarnation)
+        start = [entry.incarnation for entry in entries].index(self._entries[0].incarnation)
         dead = []
         for entry, kept in zip(entries[start:], self._kept, strict=False):
             source = StoredSegment(view, self._cache, entry)
