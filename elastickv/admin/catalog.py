@@ -41,7 +41,9 @@ class Entry:
     """Only on the page: details, and where to read on."""
 
 
-_RECOVERY: Final = "this compares the remaining nodes, the archive and the backups, and proposes the newest."
+_RECOVERY: Final = (
+    "the following playbook compares the remaining nodes, the archive and the backups, and proposes the newest data."
+)
 _RECOVER: Final = f"{PLAYBOOK}recover"
 _SCALE: Final = f"{PLAYBOOK}scale"
 _SITE: Final = f"{PLAYBOOK}site"
@@ -49,90 +51,105 @@ _REPLACING: Final = "members.md#replace-a-lost-disk-or-machine"
 _MOVING: Final = "members.md#move-a-node-to-another-address"
 _LINKS: Final = "runbooks.md#elastickvlinkfault"
 _READ_THE_LOG: Final = Way(
-    "Read the log of the member, and check its disk and the network between it and the leader. It catches up by "
-    "itself when the cause is gone."
+    "Read the log of the member, and check its disk and the network between the member and the leader. The member "
+    "catches up by itself when the cause is gone."
 )
 
 SILENT_STRANGER: Final = (
-    Way("It is not a member. If it has the data of a former cluster, do not start it, and keep clients from it."),
-    Way("When its machine can be reached, this adds it. The data of a former cluster are moved aside.", REPLACE),
+    Way(
+        "This node is not a member of the cluster. If it has the data of a former cluster, do not start it, and keep "
+        "clients away from it."
+    ),
+    Way(
+        "To add the node, run this command when its machine can be reached. Data of a former cluster is moved aside.",
+        REPLACE,
+    ),
 )
 STILL_HEARD: Final = (
-    Way("Other nodes still hear it. Check the network, the firewall and TLS between this machine and it."),
+    Way(
+        "The node is running, because other nodes still hear from it. Check the network, the firewall and TLS "
+        "between this machine and the node."
+    ),
 )
 VOTERS_APART: Final = Way(
     "A majority of the voters must reach each other. The other messages say what prevents this.",
 )
 KEEP_BY_STOPPING: Final = Way("To keep cluster {cluster}, stop {others}.")
-KEEP_BY_REPLACING: Final = Way("To keep cluster {cluster}, take {others} back. Their data are moved aside.", REPLACE)
-KEEP_BY_STARTING: Final = Way("To keep cluster {cluster}, stop {others}, and start its missing nodes.")
+KEEP_BY_REPLACING: Final = Way(
+    "To keep cluster {cluster}, make {others} join it. Their present data is moved aside.", REPLACE
+)
+KEEP_BY_STARTING: Final = Way(
+    "To keep cluster {cluster}, stop {others}, and start the missing nodes of the cluster that you keep."
+)
 SWAP_BACK: Final = Way(
-    "If that was a mistake, send `{request}` again. What was written since then changes places, too."
+    "If that was a mistake, send `{request}` again. Keys that were written since then are swapped, too."
 )
 ONLY_IN_BACKUPS: Final = Way(
-    "If that was a mistake, only an earlier backup has the data, without the writes that followed it, because "
-    "no archive can restore anything. [docs/undo.md](undo.md) says how to take them from a backup."
+    "If that was a mistake, only an earlier backup has the data, because the cluster has no usable archive. Writes "
+    "after that backup are not in it. [docs/undo.md](undo.md) says how to take the data from a backup."
 )
 
 LINK_REMEDIES: Final = {
     Cause.REFUSED: "Check that no firewall rejects connections to the port of --address, and that the address leads "
     "to this node.",
     Cause.NO_ANSWER: "Check the routes, and that the firewalls admit the port of --address in both directions.",
-    Cause.DNS: "Check the name and the name servers on the machine that cannot resolve it. The name of a container "
-    "may exist only while it runs.",
-    Cause.CERTIFICATE: "Check the certificates, --tlsCaFile, --tls and the clocks of both nodes. A node reads its "
-    "files again after SIGHUP.",
-    Cause.LARGE_PACKETS: "Lower the MTU of both machines to that of the path between them, or let ICMP pass.",
+    Cause.DNS: "Check the host name and the name servers on the machine that cannot resolve the name. The name of a "
+    "container may resolve only while the container runs.",
+    Cause.CERTIFICATE: "Check the certificates, --tlsCaFile, --tls and the clocks of both nodes. A node reloads its "
+    "TLS files on SIGHUP.",
+    Cause.LARGE_PACKETS: "Lower the MTU of both machines to the MTU of the path between them, or let ICMP pass "
+    "the firewalls.",
 }
 """For LINK_FAULT, and for the problems that such a fault explains."""
 
 _CLUSTER: Final = {
     Code.NO_LEADER: Entry(
         "`there is no leader`",
-        "No majority of the voters reaches each other, so requests fail.",
+        "The cluster has no quorum: too few voters can reach each other, so requests fail.",
         (
             Way(
                 "A majority of the voters must run and reach each other. Start the missing nodes, unless the cluster "
                 "has been [recovered on other machines](disasters.md#when-lost-machines-return) meanwhile.",
                 START,
             ),
-            Way(f"If most machines are [lost for ever](disasters.md#recover-a-lost-quorum), {_RECOVERY}", _RECOVER),
+            Way(f"If most machines are [permanently lost](disasters.md#recover-a-lost-quorum), {_RECOVERY}", _RECOVER),
         ),
-        {"If all nodes run, and links have faults": (VOTERS_APART,)},
-        "If a majority runs, [read why they do not vote](troubleshooting.md#when-a-node-does-not-vote).",
+        {"If all nodes are running, but the network has faults": (VOTERS_APART,)},
+        "If a majority is running, [find out why the nodes do not vote](#when-a-node-does-not-vote).",
     ),
     Code.LEADER_SILENT: Entry(
         "`the leader n1 does not answer`",
-        "The followers know a leader that this command cannot reach.",
-        (Way("The other nodes elect a new leader within seconds."),),
+        "The followers know a leader, but this command cannot reach that leader.",
+        (Way("If the leader has failed, the other nodes elect a new leader within seconds."),),
         more="If the message stays, check the network to the leader.",
     ),
     Code.NODE_SILENT: Entry(
         "`n2 at … does not answer: …`",
-        "The node is down or hangs, or the firewall or TLS keeps this command out (`--tlsCaFile`). The message may "
-        "name [a fault of a link](#faults-of-links) as the cause.",
+        "The node is down or hangs, or a firewall or TLS (`--tlsCaFile`) keeps this command from connecting. The "
+        "message may name [a network fault](#faults-of-links) as the cause.",
         (
             Way("Start the node.", f"{START} --limit {{host}}"),
             Way(
-                f"If it has lost its data, or a new machine has its name in the inventory, [replace it]({_REPLACING}).",
+                "If the node has lost its data, or a new machine has taken its name in the inventory, [replace the "
+                f"node]({_REPLACING}).",
                 REPLACE,
             ),
             Way(
-                "If its machine is lost for ever, delete it from the inventory and remove it. This also adds a host "
-                "with a new name that has taken its place there.",
+                "If the machine is permanently lost, delete its host from the inventory, and remove the node with "
+                "this command. If you have put a host with a new name in its place, the command also adds that host.",
                 f"{_SCALE} -e elastickv_remove={{node}}",
             ),
         ),
-        {"If it runs": STILL_HEARD, "If the cluster does not know it": SILENT_STRANGER},
+        {"If the node is running": STILL_HEARD, "If the cluster does not know the node": SILENT_STRANGER},
     ),
     Code.NOT_READY: Entry(
         "`n2 is not ready: …`",
-        "Clients cannot do everything at this node, for [these reasons](#why-a-node-is-not-ready).",
+        "Clients cannot use all functions of this node, for one of [these reasons](#why-a-node-is-not-ready).",
         (Way("Clients should use the other nodes. If this lasts, read the log of the node."),),
     ),
     Code.OTHER_LEADER: Entry(
         "`n2 follows …, not n1`",
-        "The node has not heard from the present leader.",
+        "The node has not heard from the current leader.",
         (
             Way(
                 "Wait a moment. If this lasts, check the network, and look for "
@@ -149,31 +166,35 @@ _CLUSTER: Final = {
     Code.UNEXPECTED_NODE: Entry(
         "`… is n1, not n2`",
         "Another node answers at the address of n2.",
-        (Way("Correct its `--raftId` or `--address`."),),
+        (Way("Correct the `--raftId` or the `--address` of the node that answers."),),
     ),
     Code.TWO_CLUSTERS: Entry(
         "`more than one cluster: …`",
         "Nodes of different clusters answer, usually because lost machines have returned after a restore or a "
         "recovery. If both clusters have a leader, both accept writes.",
-        (Way("After a restore or a recovery, keep the cluster that it has made, and keep clients from the other."),),
+        (Way("After a restore or a recovery, keep the new cluster, and keep clients away from the former cluster."),),
         {
-            "For a cluster with a leader": (KEEP_BY_REPLACING,),
-            "For one without": (KEEP_BY_STARTING,),
-            "If the other nodes have the IDs of its members": (KEEP_BY_STOPPING,),
+            "If the cluster to keep has a leader": (KEEP_BY_REPLACING,),
+            "If it has no leader": (KEEP_BY_STARTING,),
+            "If the other nodes have the same IDs as its members": (KEEP_BY_STOPPING,),
         },
     ),
     Code.OTHER_CLUSTER_CALLS: Entry(
         "`nodes of another cluster, …, try to connect: …`",
-        "A warning: such machines call the addresses that they know. It ends ten seconds after their last attempt. "
-        "Nodes that a firewall or TLS keeps out are not noticed, nor are more than 16.",
+        "Only a warning: nodes of another cluster keep calling the addresses that they know. The warning ends ten "
+        "seconds after their last attempt. It names at most 16 nodes, and none that a firewall or TLS keeps out.",
         (
             Way(
-                "If they were lost before a restore or a recovery, they may accept writes that this cluster does not "
-                "get. Stop them, and keep clients from them."
+                "If these machines were lost before a restore or a recovery, they may accept writes that this "
+                "cluster never gets. Stop their nodes, and keep clients away from them."
             ),
-            Way("To take them back, list them in the inventory and run this. Their data are moved aside.", REPLACE),
+            Way(
+                "To make them members of this cluster, list them in the inventory and run this command. Their "
+                "present data is moved aside.",
+                REPLACE,
+            ),
         ),
-        more="Those that have the name of a present member can only be stopped.",
+        more="A node that has the same name as a current member cannot be added; stop that node.",
     ),
 }
 
@@ -183,105 +204,115 @@ _FLAGS: Final = {
     ),
     Code.LEADER_UNSTABLE: Entry(
         "`the leader or the term changed within the last … s`",
-        "With `--wait`.",
+        "With `--wait`: the leadership has not been stable for as long as `--stable` demands.",
         (Way("Wait longer."),),
-        more="If it goes on, see [the runbook](runbooks.md#elastickvleaderchangesoften).",
+        more="If the leader keeps changing, see [the runbook](runbooks.md#elastickvleaderchangesoften).",
     ),
     Code.NOT_MEMBER: Entry(
         "`n2 is not a member`",
-        "With `--nodes`. Such a node is not ready either.",
-        (Way("[Add it](members.md) with scale.yml or `elastickv member add`."),),
+        "With `--nodes`: the list has a node that is not in the cluster. Such a node is not ready either.",
+        (Way("[Add the node](members.md) with scale.yml or `elastickv member add`."),),
     ),
     Code.UNEXPECTED_MEMBER: Entry(
         "`n2 is a member, but not expected`",
-        "With `--nodes`.",
-        (Way("Add it to the inventory, or remove it from the cluster."),),
+        "With `--nodes`: the cluster has a member that is not in the list.",
+        (Way("Add the node to the inventory, or remove it from the cluster."),),
     ),
     Code.NOT_VOTER: Entry(
         "`n2 does not vote: it is a …`",
         "With `--nodes`: the node is a learner.",
-        (Way("Promote it with `elastickv member promote`, or name it in `--learners`."),),
+        (Way("Promote the node with `elastickv member promote`, or name it in `--learners`."),),
     ),
     Code.NOT_LEARNER: Entry(
-        "`n2 is a voter, not a learner`", "With `--learners`.", (Way("Demote it with `elastickv member demote`."),)
+        "`n2 is a voter, not a learner`",
+        "With `--learners`: a node that should be a learner has a vote.",
+        (Way("Demote the node with `elastickv member demote`."),),
     ),
     Code.UNEXPECTED_ADDRESS: Entry(
         "`n2 is a member with the address …, not …`",
-        "With `--nodes`.",
+        "With `--nodes`: the list has another address for the node than the cluster knows.",
         (Way(f"Correct the inventory, or [move the node]({_MOVING})."),),
     ),
     Code.NOT_COMPARED: Entry(
         "`the data cannot be compared, because there is no leader`, `the data of n2 cannot be compared: …`",
-        "With `--digest`.",
+        "With `--digest`: the nodes could not all calculate a digest of their data.",
         (Way("Remove the cause that the message names, and repeat the command."),),
     ),
     Code.DATA_DIFFER: Entry(
         "`the nodes have different data at index …`",
-        "With `--digest`.",
+        "With `--digest`: the digests of the nodes differ.",
         (
             Way(
-                "Copy the data directory of the node that differs. Replace the node, or let the next "
+                "Keep a copy of the data directory of the node that differs. Then replace that node, or let the next "
                 "[regular comparison](monitoring.md#comparisons-and-repairs) repair it."
             ),
         ),
-        more="If its disk is not the cause, please report it.",
+        more="If the node's disk is not the cause, please report the difference as a bug.",
     ),
 }
 
 _NOT_READY: Final = {
     Code.NO_MAJORITY: Entry(
         "`no leader is known`, `this node is the leader, but hears no majority of the voters`",
-        "The node has no contact with a majority.",
-        (Way("Start the missing nodes, or repair the links."),),
+        "The node has no contact with a majority of the voters.",
+        (Way("Start the missing nodes, or repair the network between the nodes."),),
     ),
     Code.NO_LINK_TO_LEADER: Entry(
         "`this node has no working link with the leader …`, `this node cannot forward requests to the leader …`, "
         "`the last message from the leader …`",
-        "The node knows a leader, but cannot work with it.",
-        (Way("Repair the link. If the leader has failed, wait for the election."),),
+        "The node knows who the leader is, but cannot communicate with the leader.",
+        (Way("Repair the network between this node and the leader. If the leader has failed, wait for the election."),),
     ),
     Code.FOLLOWERS_APART: Entry(
         "`messages that are published here do not reach …`",
-        "Of two followers without a link, only one reports this, so that clients can use the other.",
-        (Way("Repair the link between the two followers."),),
+        "Two followers cannot reach each other, so Pub/Sub messages do not pass between them. Only one of the two "
+        "reports this, so that clients can use the other follower.",
+        (Way("Repair the network between the two followers."),),
     ),
     Code.APPLYING_LOG: Entry(
         "`this node is the leader, but does not execute requests yet`, `… committed entries are not applied yet`",
-        "The node has just started, or become the leader.",
-        (Way("Wait until it has applied its log."),),
+        "The node has just started, or has just become the leader.",
+        (Way("Wait until the node has applied its log."),),
     ),
     Code.MESSAGES_BLOCKED: Entry(
         "`Redis messages of n1 do not reach n2: …`, `the leader n1 has not confirmed the subscriptions of n2 yet`",
-        "Subscribers could miss messages.",
-        (Way("Wait a moment, or repair the link."),),
+        "Pub/Sub subscribers could miss messages.",
+        (Way("Wait a moment. If this lasts, repair the network between the two nodes."),),
     ),
 }
 
 _NODE: Final = {
     Code.AMNESIAC: Entry(
         "`amnesiac: …`",
-        "The node has lost its data, or its log or state, or has got an old copy of them. It does not vote, because it "
-        "has forgotten its earlier votes.",
+        "The node has lost all its data, its Raft log or its database file, or it runs with an old copy of them. It "
+        "does not vote, because it has forgotten its earlier votes.",
         (Way(f"[Replace the node]({_REPLACING}): it receives all data again.", REPLACE),),
-        more="The only voter of a cluster cannot be replaced; its message says how to go on with the remaining data.",
+        more="The only voter of a cluster cannot be replaced; in that case the message says how to continue with the "
+        "remaining data.",
     ),
     Code.MOVED: Entry(
         "`moved: …`",
-        "The node runs at another address than the cluster knows: it is a copy of a member, or has moved.",
-        (Way(f"[docs/members.md]({_MOVING}) describes these cases under 'Move a node to another address'."),),
+        "The node runs at an address that differs from the address that the cluster knows. Either it is a copy of a "
+        "member, such as a cloned machine, or it has moved.",
+        (
+            Way(
+                "If the node is a copy, stop it. If it has moved, follow 'Move a node to another address' in "
+                f"[docs/members.md]({_MOVING})."
+            ),
+        ),
     ),
     Code.DIVERGED: Entry(
         "`diverged: …`",
-        "The leader lacks entries that this node has committed, because an old copy of another member's disk has "
-        "helped to elect it. The node refuses requests.",
+        "The leader lacks log entries that this node has committed, because a member with an old copy of its disk "
+        "has helped to elect that leader. The node refuses requests.",
         (
             Way(
-                "Copy its data directory, because it may have writes that the other nodes have lost. Then "
-                f"[replace the node]({_REPLACING}), or [recover the cluster](disasters.md#recover-a-lost-quorum) from "
-                "it."
+                "Keep a copy of the node's data directory, because it may have writes that the other nodes have "
+                f"lost. Then [replace the node]({_REPLACING}), or [recover the "
+                "cluster](disasters.md#recover-a-lost-quorum) from this node."
             ),
         ),
-        more="To replace it, empty its data directory first.",
+        more="Before you replace the node, empty its data directory.",
     ),
     Code.REMOVED: Entry(
         "`removed: …`", "The node was removed from the cluster.", (Way("Stop the node, or add it again.", _SCALE),)
@@ -293,21 +324,23 @@ _NODE: Final = {
     ),
     Code.WRONG_VERSION: Entry(
         "`wrong_version: …`",
-        "The node's release does not know the [format version](upgrades.md) of the cluster, or the other way round.",
+        "The node's release does not support the [format version](upgrades.md) of the cluster, or the cluster's "
+        "release does not support the format version of the node.",
         (Way("Start the node with the release that the message names.", _SITE),),
     ),
     Code.DAMAGED: Entry(
         "`damaged: …`",
-        "The node has found [damage in its state](guarantees.md#damaged-data). It lets the leader answer its clients "
-        "and votes, but does not help to commit writes. A subcommand that finds damaged data fails with this code.",
+        "The node has found [damage in its database file](guarantees.md#damaged-data). It forwards the requests of "
+        "its clients to the leader and still votes, but it does not help to commit writes. A subcommand that finds "
+        "damaged data also fails with this code.",
         (
             Way(
-                "The node repairs itself if a sound majority runs, and its disk has room for a second copy of the "
-                "data. Stop no other node meanwhile."
+                "The node repairs itself if a majority of the voters is running with intact data, and its disk has "
+                "room for a second copy of the data. Stop no other node meanwhile."
             ),
-            Way(f"If no sound majority is left, {_RECOVERY}", _RECOVER),
+            Way(f"If no majority with intact data is left, {_RECOVERY}", _RECOVER),
             Way(
-                "If this is the last copy and there is no backup, stop the node, and keep its sound records with "
+                "If this is the last copy and there is no backup, stop the node, and keep its intact records with "
                 "`elastickv recover --discardDamaged`."
             ),
         ),
@@ -321,13 +354,13 @@ _NODE: Final = {
                 "[Check the disk](runbooks.md#elastickvdiskbroken) and the kernel's log. Repair the file system, and "
                 "restart the node."
             ),
-            Way("If it needs a new disk, replace the node afterwards.", REPLACE),
+            Way("If the machine needs a new disk, replace the node afterwards.", REPLACE),
         ),
     ),
     Code.DISK_FULL: Entry(
         "`disk full: …`, `the disk refused …`",
-        "The node has too little disk space. Clients can still use it "
-        "([effects](troubleshooting.md#what-happens-after-a-failure)).",
+        "The node has too little disk space. Clients can still use the node ([what "
+        "happens](#what-happens-after-a-failure)).",
         (Way("Delete data, or enlarge the disk. The node accepts data again without a restart."),),
     ),
     Code.SPACE_UNKNOWN: Entry(
@@ -337,31 +370,32 @@ _NODE: Final = {
     ),
     Code.DISK_STALLED: Entry(
         "`disk stalled: …`",
-        "A write to the log has taken longer than `--requestTimeout` and a second for each 4 MB, or one to the state "
-        "six times `--requestTimeout`.",
+        "A write to the Raft log has taken longer than `--requestTimeout` plus one second for each 4 MB, or a write "
+        "to the database file has taken longer than six times `--requestTimeout`.",
         (Way("Check the disk and the kernel's log. The node recovers by itself when the write ends."),),
     ),
     Code.AWAITS_SNAPSHOT: Entry(
         "`this node has deleted its old state to make room for a snapshot, which it does not have yet`",
-        "The node [had no other space](disks.md#snapshots). It forwards all requests and votes, but does not help to "
-        "commit writes.",
+        "The node [had no room](sizing.md#snapshots) for a snapshot beside its database file, so it has deleted that "
+        "file. It forwards all requests and still votes, but it does not help to commit writes.",
         (Way("Wait for the snapshot, and stop no other node meanwhile."),),
-        more="The leader reports if it [cannot catch up](#a-member-cannot-catch-up).",
+        more="If the snapshot does not arrive, the leader reports that the node [cannot catch "
+        "up](#a-member-cannot-catch-up).",
     ),
     Code.STOPPING: Entry("`shutting down`, `this node is stopping`", "The node is stopping.", more="Nothing."),
     Code.FATAL: Entry(
         "`the log cannot be written: …`, `the state cannot be written: …`, `installing a snapshot failed`, "
         "`the cluster cannot be created: …`, `this node must stop because of an unexpected error: …`",
-        "The node cannot continue, and ends with exit code 1.",
-        (Way("Read its log, check its disk, and start it again."),),
-        more="If the disk is not the cause, please report it.",
+        "The node cannot continue, and exits with code 1.",
+        (Way("Read the node's log, check its disk, and start the node again."),),
+        more="If the disk is not the cause, please report the error as a bug.",
     ),
 }
 
 _FOUNDING: Final = {
     Code.AWAITS_MAJORITY: Entry(
         "`waiting for a majority of the … initial members; not answering: …`",
-        "The other nodes do not run, or the addresses or the firewall are wrong.",
+        "The other nodes are not running, or their addresses or the firewall rules are wrong.",
         (Way("Start the other nodes of the new cluster.", START),),
     ),
     Code.AWAITS_FOUNDER: Entry(
@@ -370,15 +404,15 @@ _FOUNDING: Final = {
         (
             Way("Start that node again, with `--raftBootstrap`."),
             Way(
-                "If it is gone for good, and no node belongs to a cluster, stop all nodes, empty their data "
-                "directories and start them."
+                "If that node is permanently lost and no node belongs to a cluster yet, stop all nodes, empty their "
+                "data directories, and start the nodes again."
             ),
         ),
     ),
     Code.AWAITS_CONSENT: Entry(
         "`waiting for the consent of n2 to create the cluster`",
-        "n2 answers, but has not agreed.",
-        (Way("Check that the named node can write to its disk, and accepts the certificate of this one."),),
+        "n2 answers, but has not agreed that this node creates the cluster.",
+        (Way("Check that the named node can write to its disk, and that it accepts the certificate of this node."),),
     ),
     Code.WRONG_INITIAL_MEMBER: Entry(
         "`… answers as node n1, not as n2`",
@@ -387,17 +421,17 @@ _FOUNDING: Final = {
     ),
     Code.CLUSTER_EXISTS: Entry(
         "`node n2 already belongs to cluster …`",
-        "This node creates no second cluster.",
+        "Another initial member is in a cluster already, so this node does not create a second cluster.",
         (
             Way(
-                "In a new cluster, this ends when a member connects. Otherwise this node has lost its disk: "
-                f"[replace it]({_REPLACING})."
+                "If the cluster is new, the problem ends as soon as a member connects to this node. Otherwise this "
+                f"node has lost its disk: [replace it]({_REPLACING})."
             ),
         ),
     ),
     Code.NO_COMMON_FORMAT: Entry(
         "`node n2 runs release …, which knows the format version …`",
-        "The releases have no format version in common.",
+        "The releases of the two nodes have no format version in common.",
         (Way("Start all nodes with the same release."),),
     ),
 }
@@ -405,12 +439,13 @@ _FOUNDING: Final = {
 _CANNOT_CATCH_UP: Final = {
     Code.LEADER_LACKS_SPACE: Entry(
         "`the leader n1 has no space for a snapshot`",
-        "A [transfer](disks.md#snapshots) has used up the free space. The leader checks it every second, and writes "
-        "nothing for that.",
+        "The [transfer of a snapshot](sizing.md#snapshots) has used up the leader's free space. The leader checks "
+        "its free space every second, and this check writes nothing.",
         (
             Way(
-                "The state of the leader grows by what is written during the transfer. Enlarge its disk, or transfer "
-                "the leadership to a node with more space. The member then catches up by itself."
+                "The leader's database file grows by what clients write during the transfer of a snapshot. Enlarge "
+                "the leader's disk, or transfer the leadership to a node with more space. The member then catches up "
+                "by itself."
             ),
         ),
     ),
@@ -421,12 +456,12 @@ _CANNOT_CATCH_UP: Final = {
     ),
     Code.MEMBER_LACKS_SPACE: Entry(
         "`it has no space for the snapshot`",
-        "The message says why the member has not [deleted its old state](disks.md#snapshots), for example because the "
-        "upgrade is not finalised. The leader tries again after up to 8 s.",
+        "The snapshot does not fit beside the member's database file, and the message says why the member has not "
+        "[deleted that file](sizing.md#snapshots) to make room. The leader tries again after up to 8 s.",
         (
             Way(
-                "The disk of the member is too small for the data, or it may not delete its old state yet. Enlarge its "
-                "disk, or do what the message says. It then catches up by itself."
+                "The disk of the member is too small for the data, or the member may not delete its old database "
+                "file yet. Enlarge the disk, or do what the message says. The member then catches up by itself."
             ),
         ),
     ),
@@ -434,18 +469,18 @@ _CANNOT_CATCH_UP: Final = {
         "`the transfer of the snapshot was interrupted`, `the transfer of the snapshot failed`, "
         "`the connection for the snapshot was refused`, "
         "`it has refused the snapshot`, `it needs a snapshot again after … transfers`",
-        "The leader tries again after up to 8 s. Its log and its disk may have the cause, too.",
+        "The leader tries again after up to 8 s. Look for the cause in the leader's log and on the leader's disk, too.",
         (_READ_THE_LOG,),
     ),
     Code.NOT_ACKNOWLEDGING: Entry(
         "`it has acknowledged no entry for … s`",
-        "Its disk is full or hangs. This is reported after 10 s.",
+        "The member's disk is full or hangs. The leader reports this after 10 s.",
         (_READ_THE_LOG,),
     ),
     Code.NOT_ANSWERING: Entry(
         "`it has not answered the leader for … s`",
-        "Its messages do not reach the leader. This is reported after 10 s, and also for a member that takes more than "
-        "70 s to install a snapshot.",
+        "The member's messages do not reach the leader. The leader reports this after 10 s, and also when a member "
+        "takes more than 70 s to install a snapshot.",
         (_READ_THE_LOG,),
     ),
 }
@@ -453,7 +488,7 @@ _CANNOT_CATCH_UP: Final = {
 _REFUSALS: Final = {
     Code.UNPROVEN: Entry(
         "",
-        "The node does not know the cluster secret, or its certificate is not that of this node.",
+        "The node does not know the cluster secret, or it presents a certificate that was not issued for this node.",
         (
             Way(
                 "[Give all nodes the same secret](upgrades.md#migrate-from-format-0), or correct "
@@ -463,28 +498,36 @@ _REFUSALS: Final = {
     ),
     Code.WRONG_NODE: Entry(
         "",
-        "Another node than the expected one answers at an address, or two nodes have the same ID.",
+        "An unexpected node answers at the address of a member, or two nodes have the same ID.",
         (Way("Correct `--raftId` or the address."),),
     ),
     Code.LOST_LOG: Entry(
         "",
-        "The node no longer has entries that it had acknowledged.",
-        (Way("If its own log confirms this, it reports `amnesiac` next. If not, look for a running copy of it."),),
+        "The node no longer has log entries that it had acknowledged.",
+        (
+            Way(
+                "If the node's own Raft log confirms the loss, the node reports `amnesiac` next. If it does not, "
+                "look for a running copy of the node, such as a cloned machine."
+            ),
+        ),
     ),
     Code.NEW_DISK: Entry(
-        "", "A learner has a new data directory.", more="Nothing. The leader records it, and then accepts the learner."
+        "",
+        "A learner has a new data directory.",
+        more="Nothing. The leader records the new directory, and then accepts the learner.",
     ),
 }
 
 _WARNINGS: Final = {
     Code.WRONG_CLOCK: Entry(
         "`clock: the clock of this machine is …`",
-        "It differs by more than `--maxClockOffset` from the cluster time, and is ignored.",
-        (Way("Synchronize it (NTP).", "timedatectl set-ntp true"),),
+        "The machine's clock differs from the cluster time by more than `--maxClockOffset`, so the cluster ignores "
+        "this clock.",
+        (Way("Synchronize the clock with NTP.", "timedatectl set-ntp true"),),
     ),
     Code.WRONG_CLUSTER_TIME: Entry(
         "`the cluster time is … ahead of the clocks of …`, or `behind`",
-        "The clocks of a majority agree with each other, and not with the cluster time.",
+        "The clocks of a majority agree with each other, but not with the cluster time, by which keys expire.",
         (
             Way(
                 "If {clocks_are} right, [correct the cluster time](runbooks.md#correct-the-cluster-time).",
@@ -495,11 +538,11 @@ _WARNINGS: Final = {
     ),
     Code.NO_TLS: Entry(
         "`passwords and data are sent without encryption, …`",
-        "There are [credentials or remote clients](security.md), but no [TLS](tls.md).",
+        "The cluster has [credentials or remote clients](security.md), but does not use [TLS](tls.md).",
         (
             Way(
-                "Set `elastickv_tls: true` in the inventory, and run this command. When all clients use TLS, run it "
-                "again without -e.",
+                "Set `elastickv_tls: true` in the inventory, and run this command, which still admits clients "
+                "without TLS. When all clients use TLS, run the command again without -e.",
                 f"{_SITE} -e elastickv_tls_required=false",
             ),
         ),
@@ -511,14 +554,19 @@ _WARNINGS: Final = {
     ),
     Code.LOG_DAMAGED: Entry(
         "`the log is being repaired: …`",
-        "The node cannot read an old record of its log. Followers that need the record get a snapshot, and the node "
-        "[removes it](guarantees.md#damaged-data) after a flush.",
+        "The node cannot read an old record of its Raft log. Followers that need the record get a snapshot instead, "
+        "and the node [deletes the record](guarantees.md#damaged-data) after its next flush to the database file.",
         (Way("Check the disk and the kernel's log. If this lasts, the disk may be too full for the flush."),),
     ),
     Code.COMPARISON_OVERDUE: Entry(
         "`the regular comparison of the data is overdue`",
-        "The members have not all agreed for twice `--storageCompareInterval`.",
-        (Way("Every member must run and complete it. Their logs say why they do not."),),
+        "No comparison has shown for twice `--storageCompareInterval` that all members have the same data.",
+        (
+            Way(
+                "Every member must be running and complete the comparison. The logs of the members say why the "
+                "comparison fails."
+            ),
+        ),
         more="See [the runbook](runbooks.md#elastickvcomparisonoverdue).",
     ),
     Code.DATA_DISPUTED: Entry(
@@ -526,149 +574,172 @@ _WARNINGS: Final = {
         "The regular comparison has found different digests.",
         (
             Way(
-                "If a voter is missing in this list, start it or wait for its result. Otherwise no node can tell which "
-                "copy is right: [docs/runbooks.md](runbooks.md#elastickvdatadiffer) has the steps under "
-                "ElastickvDataDiffer."
+                "If a voter is missing from this list, start that voter or wait for its result. Otherwise no node "
+                "can tell which copy is right: [docs/runbooks.md](runbooks.md#elastickvdatadiffer) has the steps "
+                "under ElastickvDataDiffer."
             ),
         ),
     ),
     Code.MANY_REPAIRS: Entry(
         "`n2 has needed … repairs in 30 days`",
-        "Shown from the third repair on.",
+        "The node has repaired damaged data at least three times in 30 days, so its hardware is probably failing.",
         (
             Way(
-                "Give its machine [a new disk](runbooks.md#elastickvrepairedoften), and test its memory. Then replace "
-                "the node.",
+                "Give the node's machine [a new disk](runbooks.md#elastickvrepairedoften), and test the machine's "
+                "memory. Then replace the node.",
                 REPLACE,
             ),
         ),
     ),
     Code.LITTLE_SPACE: Entry(
         "`n2 has … GB of free disk space, … % of the disk`",
-        "Less than a tenth is free.",
+        "Less than 10 % of the disk is free.",
         (Way("Delete data, or enlarge the disk."),),
     ),
     Code.LAGGING: Entry(
         "`n2 has not applied the last … entries of the log yet`, `… and is … behind`",
-        "It lags by more than 10,000 entries, or 30 seconds.",
-        (Way("It catches up by itself, unless its disk or network is too slow."),),
+        "The node lags behind the leader by more than 10,000 log entries, or by more than 30 seconds.",
+        (Way("The node catches up by itself, unless its disk or its network is too slow."),),
     ),
     Code.CERTIFICATE_EXPIRES: Entry(
         "`the certificate of n2 expires in …`, `the certificate of n2 has expired`",
-        "Less than 90 days are left, or less than a sixth of a short lifetime.",
-        (Way("", f"{PLAYBOOK}certificates"),),
-        more="Or [renew it](tls.md#renew-certificates) by hand.",
+        "The certificate is valid for less than 90 days or, if it is short-lived, for less than a sixth of its "
+        "lifetime.",
+        (Way("Renew the certificates.", f"{PLAYBOOK}certificates"),),
+        more="Without playbooks, [renew the certificate](tls.md#renew-certificates) by hand.",
     ),
     Code.AUTHORITY_EXPIRES: Entry(
-        '`the certificate of the authority "…" in the chain of n2 …`',
-        "The same for a root or intermediate certificate that expires before that of the node.",
-        (Way("Renew or replace the authority, as [docs/tls.md](tls.md#renew-certificates) describes."),),
+        '`the certificate of the CA "…" in the chain of n2 …`',
+        "A root or intermediate CA certificate expires soon, and earlier than the node's own certificate.",
+        (Way("Renew or replace the CA, as [docs/tls.md](tls.md#renew-certificates) describes."),),
     ),
     Code.LINK_FAULT: Entry(
         "`n1 cannot reach n2: …`",
-        "Both nodes run. If both are ready, they use the connections that n2 has opened.",
-        more=f"It depends on [the cause](#faults-of-links). See [the runbook]({_LINKS}).",
+        "Both nodes are running, but n1 cannot connect to n2. If both are ready, they use the connections that n2 "
+        "has opened to n1.",
+        more=f"The remedy depends on [the cause](#faults-of-links). See also [the runbook]({_LINKS}).",
     ),
     Code.UPGRADE_READY: Entry(
         "`the upgrade to … can be finalised with …`",
-        "All nodes know a newer format version.",
+        "All nodes support a newer format version than the cluster uses.",
         (Way("", f"{TOOL}finalize"),),
-        more="Afterwards, nodes [cannot go back](upgrades.md) to the release before.",
+        more="After this command, nodes [cannot go back](upgrades.md#go-back) to the previous release.",
     ),
     Code.UPGRADE_BLOCKED: Entry(
         "`the upgrade to … cannot be finalised yet: …`",
-        "Only some nodes are known to have a newer format version.",
+        "Only some nodes are known to support a newer format version.",
         more="Finish the [upgrade](upgrades.md), as the message says.",
     ),
     Code.OLD_LEADER_UNREACHABLE: Entry(
         "`Redis messages do not reach the leader n1, whose older release needs its Redis listener at …`",
-        "During an upgrade, subscribers miss messages.",
+        "During an upgrade, Pub/Sub subscribers miss messages, because the leader's Redis port cannot be reached.",
         more="Open that port, or finish the [upgrade](upgrades.md).",
     ),
     Code.ARCHIVE_BEHIND: Entry(
         "`the archive cannot restore the last …`, "
         "`the archive cannot restore anything before its first backup is complete`, `… has last reported … ago`",
-        "The archive is more than two minutes behind. The text ends with the machine of the archiver, and its error.",
+        "The archive is more than two minutes behind the cluster. The message ends with the machine on which the "
+        "archiver runs, and with the archiver's error.",
         (
             Way(
                 "The log of the archiver on that machine has the details.", "docker logs --tail 20 {container}-archive"
             ),
-            Way("If the cluster is no longer meant to have an archive, say so.", f"{TOOL}archive --forget"),
+            Way(
+                "If the cluster should no longer have an archive, this command ends the warning.",
+                f"{TOOL}archive --forget",
+            ),
         ),
         more="See [the runbook](runbooks.md#elastickvarchiveisbehind).",
     ),
     Code.BACKUP_FAILED: Entry(
         "`the last attempt to … a backup failed …`",
-        "The task is to create one, or to verify one. The warning stays until the same task succeeds.",
+        "Creating or verifying a backup has failed. The warning stays until the same task succeeds.",
         (
             Way(
-                "Read the log on the machine that has tried it, and remove the cause.",
+                "Read the log on the machine that ran the task, and remove the cause.",
                 "journalctl -u elastickv-backup-{task} --since -2d",
             ),
-            Way("Then try it again there, or wait for its timer.", "systemctl start elastickv-backup-{task}"),
+            Way(
+                "Then start the task again on that machine, or wait for its timer.",
+                "systemctl start elastickv-backup-{task}",
+            ),
         ),
         more="See [the runbook](runbooks.md#elastickvbackupfailed).",
     ),
     Code.BACKUP_OLD: Entry(
         "`the newest verified backup is … old`, `no backup was verified yet`",
-        "It is older than two days, or there is none after 10,000 log entries.",
+        "The newest verified backup is older than two days, or the cluster has written 10,000 log entries and has no "
+        "verified backup.",
         (Way("", f"{PLAYBOOK}backup"),),
-        more="Set up [backups](backups.md).",
+        more="This playbook sets up [backups](backups.md), and makes one if none was verified yet.",
     ),
     Code.OPEN_API: Entry(
         "`clients need credentials for …, but whoever reaches the port can use …`",
-        "One API has [credentials](credentials.md), and another one has none and is not on loopback. There is no "
-        "warning if all clients need a certificate.",
+        "One API requires [credentials](credentials.md), but another API requires none and does not listen on "
+        "loopback only. There is no warning if all clients need a TLS certificate.",
         (
             Way(
-                "Set what is missing in the inventory, even for an API that nobody uses: `elastickv_redis_password`, "
-                "`elastickv_dynamo_credentials` and `elastickv_grpc_tokens`. Give it to the clients, and run this "
-                "command.",
+                "Set the missing credentials in the inventory, even for an API that nobody uses: "
+                "`elastickv_redis_password`, `elastickv_dynamo_credentials` and `elastickv_grpc_tokens`. Give the "
+                "new credentials to the clients, and run this command.",
                 _SITE,
             ),
         ),
     ),
     Code.PUBLIC_SECRET: Entry(
         "`the cluster secret can be calculated from the cluster ID, …`",
-        "The data were [migrated from format 0](upgrades.md#migrate-from-format-0) without a secret.",
+        "The data was [migrated from format 0](upgrades.md#migrate-from-format-0) without a cluster secret.",
         (
             Way(
                 "Stop all nodes, write the same random text to the file cluster-secret in each data directory, and "
-                "start them.",
+                "start the nodes again. This command prints such a text.",
                 "openssl rand -hex 32",
             ),
         ),
+    ),
+    Code.SEARCH_UPKEEP_FAILS: Entry(
+        "`… the search index … keeps failing: …`",
+        "For at least 30 seconds, the leader has been unable to fill, seal, clean or merge a search index. Searches "
+        "fail until their index is filled, and get slower while it is not sealed or merged.",
+        (
+            Way(
+                "Fix the cause that the message names. If only this machine has the cause, transfer the leadership to "
+                "another node."
+            ),
+        ),
+        more="See [the runbook](runbooks.md#elastickvsearchupkeepfails).",
     ),
     Code.DOUBTFUL_SETTING: Entry(
         "`the other members cannot reach the Redis listener at …`, "
         "`--raftBootstrapMembers is used only together with --raftBootstrap`, "
         "`--leaderZones is set, but --zone is not`, `--electionTimeout counts as 300ms`, "
         "`the environment variable … is not a setting`, `… contains no settings`",
-        "A setting has no effect, or another one than it seems. For example, `--redisAddress` is on loopback, but "
-        "`--address` is not.",
-        more="Correct or remove it.",
+        "A setting has no effect, or not the effect that you probably want. For example, `--redisAddress` is a "
+        "loopback address, but `--address` is not.",
+        more="Correct or remove the setting.",
     ),
 }
 
 _DOCTOR: Final = {
     Code.RESTORE_UNFINISHED: Entry(
         "`a restore or a recovery has not finished`",
-        "`restore.yml` or `recover.yml` still runs, or was interrupted. Warnings about voters, zones, backups and the "
-        "archive are left out meanwhile.",
+        "`restore.yml` or `recover.yml` is still running, or was interrupted. Until it has finished, `doctor` leaves "
+        "out the warnings about voters, zones, backups and the archive.",
         (
             Way(
-                "Until it has, new writes may have only one copy and no archive. If the playbook no longer runs, run "
-                "the same command again."
+                "Until it has finished, new writes may have only one copy and may not be archived. If the playbook "
+                "is no longer running, run the same command again."
             ),
         ),
     ),
     Code.RECENT_DELETION: Entry(
         "`… was executed … ago, at …, by …`",
-        "FLUSHALL, FLUSHDB, SWAPDB or DeleteTable. The newest five are shown for a day, or until `undo.yml` has run. "
-        "A node that has restarted knows only the last one.",
+        "A client has sent FLUSHALL, FLUSHDB, SWAPDB or DeleteTable. The newest five such requests are shown for a "
+        "day, or until `undo.yml` has undone them. A node that has restarted remembers only the last request.",
         (
             Way(
-                "If that was a mistake, this [brings the data back](undo.md) from the archive, while clients go on.",
+                "If that was a mistake, this command [brings the data back](undo.md) from the archive, while clients "
+                "keep working.",
                 f"{PLAYBOOK}undo -e elastickv_undo_to={{time}} -e {{selection}}",
             ),
         ),
@@ -676,43 +747,48 @@ _DOCTOR: Final = {
     ),
     Code.MANY_DELETIONS: Entry(
         "`more than … requests such as FLUSHALL were executed within a day`",
-        "There were more than are shown.",
-        (Way("The newest ones follow. The logs of the nodes have all of them."),),
+        "There were more such requests than `doctor` lists.",
+        (Way("Only the newest requests are listed below. The logs of the nodes have all of them."),),
     ),
     Code.TOO_FEW_VOTERS: Entry(
         "`the cluster does not tolerate the loss of any node`",
-        "It has one or two voters.",
-        (Way("Add machines to the inventory, until there are three or five.", _SCALE),),
+        "The cluster has only one or two voters.",
+        (Way("Add machines to the inventory, until there are three or five voters.", _SCALE),),
     ),
     Code.EVEN_VOTERS: Entry(
-        "`… nodes tolerate the loss of no more nodes than …`",
-        "The number of voters is even.",
+        "`… voters tolerate no more failures than … voters`",
+        "The number of voters is even. For example, four voters tolerate one failure, as three voters do.",
         (Way("Add another machine to the inventory, or remove a node.", _SCALE),),
     ),
     Code.SAME_MACHINE: Entry(
         "`… nodes run on the same machine: …`",
-        "Voters have the same host in their addresses.",
-        (Way("They fail together."),),
-        more="Move them apart.",
+        "Several voters have the same host in their addresses.",
+        (Way("If that machine fails, these nodes fail together."),),
+        more="Move the nodes to separate machines.",
     ),
     Code.ZONE_UNKNOWN: Entry(
         "`the zone of … is not known`",
-        "Such a voter counts as lost with each zone.",
+        "The member was started without a zone. A voter without a zone counts as lost whenever any zone is lost.",
         (Way("Start every node with --zone."),),
     ),
     Code.ZONE_TOO_LARGE: Entry(
         "`the cluster does not survive the loss of zone …`",
-        "There is no warning if all voters are in one zone.",
-        (Way("Spread the voters over three zones, with less than half of them in each."),),
+        "The voters outside this zone are not a majority. There is no warning if all voters are in one zone.",
+        (Way("Spread the voters over three zones, with less than half of the voters in each zone."),),
     ),
     Code.LEADER_ZONES_DIFFER: Entry(
         "`the nodes have different --leaderZones: …`",
-        "The nodes prefer different leaders.",
-        (Way("Give all nodes the same list. The leadership only returns between nodes that agree."),),
+        "The nodes disagree about the zones that should have the leader.",
+        (
+            Way(
+                "Give all nodes the same list. The leadership returns to a preferred zone only between nodes that "
+                "have the same list."
+            ),
+        ),
     ),
     Code.LEADER_ZONE_EMPTY: Entry(
         "`--leaderZones names the zone …, in which there is no member`",
-        "Upper and lower case differ.",
+        "The name may be misspelt. Zone names are case-sensitive.",
         (Way("Correct the name. The zones of the members are: {zones}."),),
     ),
     Code.MIXED_RELEASES: Entry(
@@ -722,27 +798,31 @@ _DOCTOR: Final = {
     ),
     Code.SLOW_DISK: Entry(
         "`the disk of n2 is slow: …`",
-        "More than 1 % of its syncs take over 100 ms.",
-        (Way("Every write waits for the disks of a majority. Use local SSDs, and no other programs on this disk."),),
+        "More than 1 % of the node's calls of `fsync` take over 100 ms.",
+        (
+            Way(
+                "Every write waits for the disks of a majority. Use local SSDs, and let no other program use this disk."
+            ),
+        ),
     ),
     Code.SLOW_NETWORK: Entry(
         "`n2 answered 1 % of the heartbeats after more than … ms`",
-        "Shown for voters, above 100 ms.",
-        (Way("Its network is slow, or its machine is busy with something else."),),
+        "A voter answers more than 1 % of the leader's heartbeats after over 100 ms.",
+        (Way("The network to this node is slow, or the node's machine is busy with something else."),),
     ),
     Code.LITTLE_MEMORY: Entry(
         "`the … of n2 has only … MB of free memory`",
-        "Less than a tenth is free.",
-        (Way("Find out what uses it, or add memory. Otherwise Linux may end the node."),),
-        more="`elastickv_node_memory` is the limit of a container.",
+        "Less than 10 % of the memory of the machine, or of the container's limit, is free.",
+        (Way("Find out what uses the memory, or add memory. Otherwise the OOM killer of Linux may end the node."),),
+        more="`elastickv_node_memory` sets the memory limit of the container.",
     ),
     Code.BUSY: Entry(
         "`n2 uses … % of a processor core, and cannot use much more`",
-        "Shown above 80 %.",
+        "The node uses more than 80 % of one CPU core.",
         (
             Way(
-                "Distribute the clients over all nodes, because each of them "
-                "[answers reads](clients.md#what-a-follower-answers-itself)."
+                "Distribute the clients over all nodes, because every node [answers "
+                "reads](clients.md#what-a-follower-answers-itself)."
             ),
         ),
     ),
@@ -753,18 +833,20 @@ _ERRORS: Final = {
         "", "The leader has changed, or is about to. The step has had no effect.", (Way("Repeat the command."),)
     ),
     Code.UNREACHABLE: Entry(
-        "", "No connection to the node could be opened.", (Way("Check that it runs, its address, and the TLS flags."),)
+        "",
+        "No connection to the node could be opened.",
+        (Way("Check that the node is running, and check its address and the TLS flags."),),
     ),
     Code.TIMED_OUT: Entry(
         "", "The node has not answered in time. A change may have taken effect.", (Way("Repeat the command."),)
     ),
     Code.SECRET_NEEDED: Entry(
         "",
-        "The caller has not shown that it [may do this](security.md).",
-        (Way("Give `--raftDataDir` with the data directory of a present member."),),
+        "The caller has not proved that it [has the right](security.md) to make this call.",
+        (Way("Pass `--raftDataDir` with the data directory of a current member, which contains the cluster secret."),),
     ),
     Code.INDEX_TOO_OLD: Entry(
-        "", "The node no longer has the state at this index of the log.", (Way("Ask for a newer index."),)
+        "", "The node no longer has its data as it was at this index of the log.", (Way("Ask for a newer index."),)
     ),
     Code.DROPPED: Entry(
         "",
@@ -776,8 +858,12 @@ _ERRORS: Final = {
         "The reply to a forwarded request exceeds `client-output-buffer-limit`, and the client is disconnected.",
         (Way("Read less at once, or raise the limit."),),
     ),
-    Code.FAILED: Entry("", "Any other error. A later release may give it a code of its own.", more="Read its text."),
-    Code.UNKNOWN: Entry("", "The message of a node has a code that this release does not know.", more="Read its text."),
+    Code.FAILED: Entry(
+        "", "Any other error. A later release may give it a code of its own.", more="Read the text of the message."
+    ),
+    Code.UNKNOWN: Entry(
+        "", "The message of a node has a code that this release does not know.", more="Read the text of the message."
+    ),
 }
 
 SECTIONS: Final = {

@@ -58,7 +58,7 @@ def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[N
         text = "the cluster does not tolerate the loss of any node"
         yield warning(Code.TOO_FEW_VOTERS, text, "", playbooks)
     elif voters and len(voters) % 2 == 0:
-        text = f"{len(voters)} nodes tolerate the loss of no more nodes than {len(voters) - 1}"
+        text = f"{len(voters)} voters tolerate no more failures than {len(voters) - 1} voters"
         yield warning(Code.EVEN_VOTERS, text, "", playbooks)
     addresses = [parse_address(member["address"]) for member in voters]
     for host, count in Counter(address.host for address in addresses if not address.loopback).items():

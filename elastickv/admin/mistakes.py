@@ -60,7 +60,7 @@ def _undoing(
     until_ms, gap = unix_ms - 1, ""
     if archived * 1000 < until_ms and now - archived >= ARCHIVE_SECONDS:
         until_ms = int(archived * 1000)
-        gap = f" It is behind, and lacks the last {age_text(unix_ms / 1000 - archived)} before the request."
+        gap = f" The archive is behind, and lacks the last {age_text(unix_ms / 1000 - archived)} before the request."
     found = warning(
         deletion.code, deletion, "", playbooks, time=_time(until_ms), selection=f"elastickv_undo_{selection}"
     )

@@ -183,7 +183,7 @@ def _certificates(answers: Sequence[Report], now: float, playbooks: Playbooks) -
         if expires and now > (report.get("certificate_renewal_due") or expires - CERTIFICATE_SECONDS):
             when = f"expires in {_days(expires - now)}" if expires > now else "has expired"
             if authority := report.get("certificate_authority"):
-                text = f'the certificate of the authority "{authority}" in the chain of {report["id"]} {when}'
+                text = f'the certificate of the CA "{authority}" in the chain of {report["id"]} {when}'
                 found.append(warning(Code.AUTHORITY_EXPIRES, text, report["id"]))
             else:
                 text = f"the certificate of {report['id']} {when}"

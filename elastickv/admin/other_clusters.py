@@ -31,7 +31,7 @@ def two_clusters(problem: Problem, reports: Sequence[Report], playbooks: Playboo
             way = KEEP_BY_REPLACING if cluster_id in leading else KEEP_BY_STARTING
         cluster = f"{cluster_id} ({', '.join(report['id'] for report in nodes)})"
         ways.append(complete(way, playbooks, replaced=others, cluster=cluster, others=", ".join(others)))
-    danger = "Each of them accepts writes, which the other does not get. " if len(leading) > 1 else ""
+    danger = "Each cluster accepts writes, which the other cluster does not get. " if len(leading) > 1 else ""
     usual = notice(PROBLEM, problem)
     return replace(usual, remedy=danger + usual.remedy, alternatives=tuple(ways))
 

@@ -143,7 +143,7 @@ def _status(call: Call[StatusSettings]) -> int:
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
         lines = [*table(facts), *zone_lines(facts), formats, cluster, *soundness_lines(reports, time.time())]
         verified = max((report.get("backup_verified") or 0 for report in own_answers(reports)), default=0)
-        backup = f"backups: the newest verified one was made {age_text(time.time() - verified)} ago" if verified else ""
+        backup = f"backups: the newest verified backup is {age_text(time.time() - verified)} old" if verified else ""
         lines += [backup, archive, _reclaimable(reports), compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK

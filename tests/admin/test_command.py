@@ -65,10 +65,10 @@ def test_status_with_an_unreachable_member(
         "\nproblem: n3 at 127.0.0.1:1 does not answer: not reachable\n"
         "  Start the node.\n"
         "  ansible-playbook elastickv.cluster.start --limit n3\n"
-        "  If it has lost its data, or a new machine has its name in the inventory, replace it.\n"
+        "  If the node has lost its data, or a new machine has taken its name in the inventory, replace the node.\n"
         "  ansible-playbook elastickv.cluster.scale -e elastickv_replace=n3\n"
-        "  If its machine is lost for ever, delete it from the inventory and remove it. This also adds a host with a "
-        "new name that has taken its place there.\n"
+        "  If the machine is permanently lost, delete its host from the inventory, and remove the node with this "
+        "command. If you have put a host with a new name in its place, the command also adds that host.\n"
         "  ansible-playbook elastickv.cluster.scale -e elastickv_remove=n3\n"
     )
     assert cli.main(["status", "--absent=n3", "--address", f"127.0.0.1:1,{two_nodes[0].address}"]) == 0
@@ -161,8 +161,8 @@ def test_the_data_of_all_nodes_is_compared(
     second.node.data = "decaf"
     assert cli.main(status) == 1
     different = "the nodes have different data at index 12: n1 c0ffee (5 records), n2 decaf (5 records)"
-    advice = "Copy the data directory of the node that differs. Replace the node, or let the next regular comparison"
-    assert capsys.readouterr().out.endswith(f"\nproblem: {different}\n  {advice} repair it.\n")
+    advice = "Keep a copy of the data directory of the node that differs. Then replace that node, or let the next"
+    assert capsys.readouterr().out.endswith(f"\nproblem: {different}\n  {advice} regular comparison repair it.\n")
     assert cli.main([*status, "--json"]) == 1
     shown = json.loads(capsys.readouterr().out)
     assert shown["problems"] == [different]

@@ -30,7 +30,7 @@ def voters(*addresses: str) -> list[Member]:
         (["a:1", "b:1", "c:1"], None),
         (["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"], None),
         (["a:1"], "the cluster does not tolerate the loss of any node"),
-        (["a:1", "b:1", "c:1", "d:1"], "4 nodes tolerate the loss of no more nodes than 3"),
+        (["a:1", "b:1", "c:1", "d:1"], "4 voters tolerate no more failures than 3 voters"),
         (["a:1", "a:2", "c:1"], "2 nodes run on the same machine: a"),
     ],
 )

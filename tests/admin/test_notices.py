@@ -28,7 +28,7 @@ def test_a_healthy_cluster_needs_no_attention() -> None:
 @pytest.mark.parametrize(
     ("reason", "remedy"),
     [
-        ("the leader n1 has no space for a snapshot, because its state grows", "The state of the leader grows"),
+        ("the leader n1 has no space for a snapshot, because its state grows", "The leader's database file grows"),
         ("the leader n1 cannot create a snapshot: Input/output error", "Check the disk of the leader"),
         ("it has no space for the snapshot: 57 MiB are needed", "The disk of the member is too small"),
         ("it has acknowledged no entry for 12 s", "Read the log of the member"),
@@ -77,7 +77,7 @@ def test_a_dead_node() -> None:
         ({"certificate_expires": NOW - DAY}, "the certificate of n2 has expired", ".certificates"),
         (
             {"certificate_expires": NOW + DAY, "certificate_authority": "Root"},
-            'the certificate of the authority "Root" in the chain of n2 expires in 1 day',
+            'the certificate of the CA "Root" in the chain of n2 expires in 1 day',
             "",
         ),
         ({"backup_verified": 0, "applied_index": 12_345}, "no backup was verified yet", ".backup"),

@@ -30,7 +30,7 @@ def test_two_leaders():
     assert " ".join(table(facts)[1].split()) == "n2 b:1 leader 9 9 - 1.0 of another cluster, former"
     (found,) = notices(reports, problems(reports, NODES), 0, Playbooks(hosts={"n3": "db-3"}))
     assert (found.level, found.text) == ("problem", "more than one cluster: former, new")
-    assert found.remedy.startswith("Each of them accepts writes")
+    assert found.remedy.startswith("Each cluster accepts writes")
     assert [(way.remedy.partition(",")[0], way.command) for way in found.alternatives] == [
         ("To keep cluster new (n1)", f"{REPLACE}n2,db-3"),
         ("To keep cluster former (n2", f"{REPLACE}n1"),
