@@ -1,6 +1,6 @@
 ---
 # Returns the space of deleted data to the file systems, on one node after the other, while clients use the cluster.
-# --limit chooses the nodes, and --check shows how much they would return. See docs/disks.md.
+# --limit chooses the nodes, and --check shows how much they would return. See docs/sizing.md#give-space-back.
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
   vars: {elastickv_proof_title: Defragmentation}

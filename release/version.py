@@ -18,6 +18,7 @@ SOURCE = "elastickv/__init__.py"
 COPIES = [
     "docs/guide.md",
     "docs/install.md",
+    "docs/production.md",
     "galaxy.yml",
     "inventories/five_nodes/group_vars/elastickv/main.yml",
     "inventories/four_nodes/group_vars/elastickv/main.yml",

@@ -1,4 +1,4 @@
-"""`elastickv defrag`: returns the space of deleted data to the file systems of the nodes (docs/disks.md)."""
+"""`elastickv defrag`: returns the space of deleted data to the file systems of the nodes (docs/sizing.md#give-space-back)."""
 
 from __future__ import annotations
 

@@ -17,5 +17,6 @@ scenario:
     - side_effect mistakes.yml
     - converge
     - side_effect changes.yml
+    - side_effect production.yml
     - verify
     - destroy

@@ -1,4 +1,4 @@
-"""Writes the pages that come from declarations in the source: `python -m tests.docs.generated`."""
+"""Writes what comes from declarations in the source, and the copies of the index: `python -m tests.docs.generated`."""
 
 import re
 from pathlib import Path
@@ -11,6 +11,7 @@ from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.observability import reference as metrics
 from elastickv.redis_api import reference as redis
 from elastickv.tools import reference as commands
+from tests.docs import index
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
@@ -37,6 +38,8 @@ PAGES = {
     "commands.md": commands.page([(name, each.summary, each.load()) for name, each in SUBCOMMANDS.items()]),
     "redis-commands.md": with_table("redis-commands.md", redis.table()),
     "dynamodb.md": with_table("dynamodb.md", dynamodb.table(OPERATIONS)),
+    "../README.md": with_tables("../README.md", {"pages": index.table()}),
+    "../zensical.toml": index.with_navigation((DOCS.parent / "zensical.toml").read_text(encoding="utf-8")),
 }
 
 if __name__ == "__main__":

@@ -96,6 +96,12 @@ def section(page, title):
     return rest.partition("\n## ")[0]
 
 
+def steps(page):
+    """Return the shell blocks of each numbered section of a path, by its number."""
+    found = re.findall(r"^## (\d+)\. (.*?)(?=^## |\Z)", text(page), re.MULTILINE | re.DOTALL)
+    return {int(number): re.findall(r"^```sh\n(.*?)^```", body, re.MULTILINE | re.DOTALL) for number, body in found}
+
+
 def rows(markdown, heading):
     """Return the rows of the tables whose first column has this heading. Each cell is the list of its spans."""
     tables = re.findall(rf"^\| {heading} \|.*\n\|[-|]+\n((?:\|.*\n?)+)", markdown, re.MULTILINE)

@@ -1,97 +1,48 @@
-"""Runs the commands of the README, docs/install.md and docs/grpc.md, word for word, with a real node."""
+"""Runs the commands of the README and of docs/grpc.md, word for word, with a real node."""
 
 import base64
 import json
-import os
 import re
-import signal
 import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import PROJECT, blocks, copy_project, section, text
+from tests.docs.pages import PROJECT, blocks, copy_project, section, steps, text
 from tests.kit.tools import program
 
-HOST = f"127.{192 + os.getpid() % 8}.{os.getpid() // 8 % 256}.1"
-"""The node gets this address instead of localhost, where another Redis may run."""
-INSTALL, RUN, *_ = blocks("docs/install.md")
-MAKE, *EXAMPLES = blocks("README.md")
-CLIENTS = re.sub(r"127\.0\.0\.1\d", HOST, "".join(EXAMPLES))
-"""One node stands for all nodes of `make cluster`."""
-
-
-@pytest.fixture
-def shell(tmp_path):
-    """Return a function that runs commands until one fails, ends the node, and returns the output."""
-    programs = tmp_path / "programs"
-    programs.mkdir()
-    (programs / "redis-cli").write_text(f'#!/bin/sh\nexec {program("redis-cli")} -h {HOST} "$@"\n')
-    (programs / "redis-cli").chmod(0o755)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith(("ELASTICKV_", "AWS_"))}
-    environment |= {
-        "HOME": str(tmp_path),
-        "AWS_EC2_METADATA_DISABLED": "true",
-        "PATH": os.pathsep.join((str(programs), str(Path(sys.executable).parent), os.environ["PATH"])),
-        "PYTHONPATH": str(PROJECT),
-        "ELASTICKV_ADDRESS": f"{HOST}:50051",
-        "ELASTICKV_REDIS_ADDRESS": f"{HOST}:6379",
-        "ELASTICKV_DYNAMO_ADDRESS": f"{HOST}:8000",
-        "ELASTICKV_METRICS_ADDRESS": f"{HOST}:9090",
-    }
-
-    def run(commands, directory=tmp_path):
-        output, errors = tmp_path / "output", tmp_path / "errors"
-        with output.open("w") as out, errors.open("w") as err:
-            options = {"cwd": directory, "env": environment, "stdin": subprocess.DEVNULL, "start_new_session": True}
-            process = subprocess.Popen(
-                ["bash", "-ec", f"{commands}\nkill $!\nwait $!"], stdout=out, stderr=err, **options
-            )
-        try:
-            assert process.wait() == 0, output.read_text() + errors.read_text()
-        finally:
-            try:
-                os.killpg(process.pid, signal.SIGKILL)
-            except ProcessLookupError:
-                pass
-            process.wait()
-        return output.read_text()
-
-    return run
+INSTALL, RUN, MAKE = blocks("README.md")
+STOP = "\nkill $!\nwait $!"
 
 
 def check_first_steps(output, directory):
-    assert "PONG\n" in output
-    assert "n1 is the leader" in output
+    assert output.endswith('PONG\nOK\nOK\n1\nbook:1\n$\n{"title":"The Time Machine"}\n')
     described = set(re.findall(r"^\| `([^`/]+)/?` ", text("docs/data-directory.md"), re.MULTILINE))
     assert {"identity.json", "log"} <= {path.name for path in (directory / "data").iterdir()} <= described
 
 
 @pytest.mark.e2e
-def test_a_node_starts_and_is_written_and_read(shell, tmp_path):
-    output = shell(f"{RUN}{CLIENTS}aws dynamodb scan --endpoint-url http://{HOST}:8000 --table-name notes")
-    check_first_steps(output, tmp_path)
-    assert "\nOK\nhello\n" in output
-    assert '"S": "greeting"' in output
+def test_a_node_starts_and_finds_the_document_that_was_just_written(shell, tmp_path):
+    check_first_steps(shell.run(RUN + STOP), tmp_path)
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_the_same_after_the_installation(shell, tmp_path):
-    """`make installation` runs this, because it downloads all dependencies. Only the line with apt-get is left out."""
+    """`make installation` runs this, because it downloads all dependencies."""
     clone = copy_project(tmp_path / "clone")
-    with_apt, with_pip = INSTALL.splitlines()
-    assert with_apt.startswith("sudo apt-get ")
-    output = shell(f"unset PYTHONPATH\n{with_pip}\ncommand -v elastickv\n{RUN}", clone)
+    output = shell.run(f"unset PYTHONPATH\n{INSTALL}\ncommand -v elastickv\n{RUN}{STOP}", clone)
     assert f"\n{tmp_path}/elastickv-venv/bin/elastickv\n" in output
     check_first_steps(output, clone)
+
+
+def test_the_first_path_installs_the_program_as_the_readme_does():
+    assert steps("docs/try.md")[1] == [INSTALL]
 
 
 @pytest.mark.e2e
 def test_the_examples_of_grpc(shell):
     start = "".join(RUN.splitlines(keepends=True)[:2])
-    output = shell(start + blocks("docs/grpc.md")[0].replace("10.0.0.11", HOST))
+    output = shell.run(start + blocks("docs/grpc.md")[0].replace("10.0.0.11", shell.host) + STOP)
     put, get, scan, health = map(json.loads, re.findall(r"^\{$.*?^\}$", output, re.MULTILINE | re.DOTALL))
     assert put["success"]
     assert base64.b64decode(get["value"]) == b"hello"

@@ -1,13 +1,11 @@
-"""Every link leads to a file and a heading, and every page is in the tables of contents."""
+"""Every link leads to a file and a heading, and every page is in the index."""
 
 import os
 import re
-import tomllib
 from urllib.parse import unquote, urlsplit
 
-from tests.docs.pages import PROJECT, anchors, each_page, files, links, pages, section, text
-
-PARTS = ("Start", "Use", "Operate", "Reference", "Internals")
+from tests.docs import index
+from tests.docs.pages import PROJECT, anchors, each_page, files, links, pages, text
 
 
 def resolve(page, path):
@@ -35,28 +33,10 @@ def test_the_pages_that_code_and_messages_name_exist():
     assert sorted(each for each in named if not exists(*each[1:])) == []
 
 
-def entries(page, markdown):
-    return [(title, resolve(page, path)) for title, path in re.findall(r"\[([^]]+)\]\(([^)]+)\)", markdown)]
-
-
-def index():
-    return {part: entries("docs/README.md", section("docs/README.md", part)) for part in PARTS}
-
-
-def test_every_page_is_in_the_index():
-    listed = {name for part in index().values() for _, name in part}
-    assert {page for page in pages() if os.path.dirname(page) == "docs"} - listed == {"docs/README.md"}
-
-
-def test_the_readme_has_the_pages_of_the_index():
-    found = re.findall(r"^\| (\w+) \| (\[.*)", section("README.md", "Documentation"), re.MULTILINE)
-    assert [(part, entries("README.md", cell)) for part, cell in found] == list(index().items())
-
-
-def test_the_site_has_the_pages_of_the_index():
-    navigation = [item for each in tomllib.loads(text("zensical.toml"))["project"]["nav"] for item in each.items()]
-    parts = [(part, [item for each in below for item in each.items()]) for part, below in navigation if part in PARTS]
-    assert parts == list(index().items())
+def test_every_page_is_in_the_index_once():
+    listed = [name for part in index.parts().values() for _, name in part]
+    assert {page for page in pages() if os.path.dirname(page) == "docs"} - set(listed) == {"docs/README.md"}
+    assert len(listed) == len(set(listed))
 
 
 def test_every_decision_is_in_the_index():

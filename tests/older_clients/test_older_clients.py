@@ -160,6 +160,6 @@ def test_the_program_prints_the_same(
 def test_the_manual_names_the_version(library: str) -> None:
     """This also fails on another system than Debian 12, whose packages are not the ones to test."""
     one = LIBRARIES[library]
-    page = (REPOSITORY / "docs/applications.md").read_text(encoding="utf-8").partition("## Older libraries")[2]
+    page = (REPOSITORY / "docs/clients.md").read_text(encoding="utf-8").partition("## Older libraries")[2]
     (row,) = (line for line in page.splitlines() if line.startswith(f"| {one.name} "))
     assert one.version() in row.split("|")[2].replace(",", " ").split()

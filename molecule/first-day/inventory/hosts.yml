@@ -9,3 +9,16 @@ elastickv:
   vars:
     ansible_user: admin
     ansible_become: true
+# The machines of docs/production.md, at the addresses that tests/docs/production.py gives them.
+molecule_others:
+  hosts:
+    n1: {ansible_host: 10.213.77.111}
+    n2: {ansible_host: 10.213.77.112}
+    n3: {ansible_host: 10.213.77.113}
+    lb1: {ansible_host: 10.213.77.121}
+    lb2: {ansible_host: 10.213.77.122}
+    monitor: {ansible_host: 10.213.77.109}
+    spare: {ansible_host: 10.213.77.141}
+  vars:
+    ansible_user: admin
+    ansible_become: true

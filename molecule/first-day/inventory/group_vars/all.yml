@@ -12,3 +12,4 @@ molecule_drills:
   - no-change-with-a-wrong-flag
   - limits-changed-and-removed
   - dead-machine-replaced
+  - path-to-production

@@ -1,0 +1,89 @@
+"""Follows the three paths of the manual from top to bottom, with other addresses.
+
+docs/production.md needs machines from its step 5 on, so the Molecule scenario `first-day` runs the whole page.
+"""
+
+import json
+import re
+import shlex
+import signal
+
+import pytest
+import redis
+
+from tests.docs import production
+from tests.docs.pages import PROJECT, blocks, steps
+from tests.kit.certificates import Authority
+from tests.kit.eventually import wait_until
+from tests.kit.references.redis_server import Server, running_redis_server
+
+pytestmark = pytest.mark.e2e
+
+
+def test_try_it_in_five_minutes(shell, tmp_path):
+    """test_commands.py runs step 1, the installation."""
+    page = steps("docs/try.md")
+    script = "".join(f"{''.join(page[number])}echo END OF STEP\n" for number in sorted(page)[1:])
+    output = shell.run(script.replace("127.0.0.", f"{shell.network}."))
+    started, written, found, scanned, killed, _, _ = output.split("END OF STEP\n")
+    assert "3 of 3 nodes answer; 1 more may fail" in started
+    assert written == "OK\nhello\n"
+    assert found == 'OK\nOK\nOK\n1\nbook:2\n$\n{"title":"Machines and Mechanisms","year":1999}\n'
+    assert '"S": "greeting"' in scanned
+    assert re.search(r"\n1\n2\n.*3 of 3 nodes answer.*\n2\n$", killed, re.DOTALL), killed
+    assert not (tmp_path / "elastickv-trial").exists()
+
+
+def test_move_an_application_over(shell, tmp_path):
+    """One node with TLS and a password stands for the endpoint of a cluster."""
+    page = {number: "".join(found).replace("10.0.0.10", shell.host) for number, found in steps("docs/move.md").items()}
+    (tmp_path / "redis.password").write_text("new-password\n")
+    tls = Authority(tmp_path).flags("n1", shell.host)
+    shell.start(f"elastickv {shlex.join(tls)} --redisRequirePassFile redis.password")
+    new = redis.Redis(shell.host, password="new-password", ssl=True, ssl_ca_certs=tmp_path / "ca.crt")
+    with running_redis_server(server=Server.REDIS_8) as server, server.client() as old, new:
+        old.config_set("requirepass", "old-password")
+        old.config_set("repl-diskless-sync-delay", 0)
+        old.set("session", "ann", ex=3600)
+        old.rpush("jobs", "first")
+        connect = page[1].replace("old.example.com:6379", f"{server.host}:{server.port}")
+        wait_until(new.ping, "the node answers")
+        assert shell.run(connect) == "PONG\nPONG\n"
+
+        # Redis 8.8 has arrays, which the cluster lacks.
+        old.execute_command("ARLEN", "missing")
+        assert shell.run(connect + page[2]).startswith("PONG\nPONG\narlen\n")
+        assert new.dbsize() == 0
+
+        copying = shell.start(f"{connect}exec {page[3]}")
+        wait_until(lambda: "up to date" in shell.printed(copying) or copying.poll() is not None, "it is up to date")
+        old.rpush("jobs", "second")
+        copying.send_signal(signal.SIGINT)
+        assert copying.wait() == 0, shell.printed(copying)
+
+        shown = "".join(block for block in blocks("docs/move.md") if block.startswith(("1200000", "catching up")))
+        assert [
+            line for line in re.sub(r"1200000|1000", "2", shown).splitlines() if line not in shell.printed(copying)
+        ] == []
+        assert shell.run(connect + page[4] + page[6]).startswith("PONG\nPONG\n2\n")
+        assert new.lrange("jobs", 0, -1) == [b"first", b"second"]
+        assert 0 < new.ttl("session") <= 3600
+        assert b"second" in (tmp_path / "dump.rdb").read_bytes()
+
+
+def test_the_path_to_production_gives_the_example_all_its_secrets(shell, tmp_path):
+    collection = tmp_path / ".ansible/collections/ansible_collections/elastickv/cluster"
+    collection.mkdir(parents=True)
+    (collection / "inventories").symlink_to(PROJECT / "inventories")
+    shell.environment |= {"AWS_ACCESS_KEY_ID": "0123", "AWS_SECRET_ACCESS_KEY": "a/b+c"}
+    shell.run(production.commands([2], shell.network))
+    production.edit_inventory(tmp_path, shell.network, "s3:http://127.0.0.1:1/bucket")
+    shell.run(production.commands([4], shell.network))
+
+    node = json.loads(shell.run("ansible-inventory -i production/hosts.yml --host n3"))
+    used = set(re.findall(r"\{\{ (vault_\w+)", json.dumps(node)))
+    assert used == {name for name in node if name.startswith("vault_")}
+    assert re.fullmatch("[0-9a-f]{64}", node["vault_elastickv_backup_password"])
+    assert node["vault_elastickv_backup_environment"] == {"AWS_ACCESS_KEY_ID": "0123", "AWS_SECRET_ACCESS_KEY": "a/b+c"}
+    assert (node["ansible_host"], node["elastickv_image_source"]) == (f"{shell.network}.113", "archive")
+    assert (tmp_path / "production/group_vars/elastickv/vault.yml").read_text().startswith("$ANSIBLE_VAULT;")
