@@ -106,6 +106,7 @@ class Code(StrEnum):
     OPEN_API = auto()
     PUBLIC_SECRET = auto()
     DOUBTFUL_SETTING = auto()
+    SEARCH_UPKEEP_FAILS = auto()
 
     # warnings of `doctor`
     RESTORE_UNFINISHED = auto()

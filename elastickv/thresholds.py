@@ -31,6 +31,8 @@ class Thresholds:
     """A command with more words is a job. Each of them may change several records."""
     reading_jobs: int = _threshold(2, least=1)
     """How many jobs of an API have a snapshot at the same time."""
+    job_poll_ns: int = _threshold(20_000_000, least=2_000_000)
+    """How often a job that cannot begin yet, such as a search in an index that is being filled, looks again."""
     piece_items: int = _threshold(512, least=1)
     piece_bytes: int = _threshold(128 << 10, least=1)
     """A large reply is encoded, written and freed in such pieces."""
@@ -191,6 +193,10 @@ class Thresholds:
     """So many segments are merged into one, and so many blocks are sealed together at most."""
     idle_index_ns: int = _threshold(1_000_000_000, least=1_000_000)
     """When nothing of an index has been sealed for so long, fewer segments are merged, too."""
+    upkeep_retry_ns: int = _threshold(200_000_000, least=10_000_000)
+    """Filling, sealing or merging is tried again so long after it was refused or interrupted."""
+    upkeep_fault_retry_ns: int = _threshold(10_000_000_000, least=100_000_000)
+    """The same after a fault that has been logged."""
     segment_documents: int = _threshold(1 << 16, least=8)
     """No merge makes a larger segment. The stored format allows no more than the default."""
     segment_bytes: int = _threshold(64 << 20, least=16 << 10)
@@ -203,6 +209,16 @@ class Thresholds:
     """The size of a page of a dictionary."""
     text_piece_bytes: int = _threshold(64 << 10, least=1)
     """So much of a text is split into words without a pause."""
+    copied_keys: int = _threshold(1024, least=1)
+    """So many keys are copied into a new segment at a time."""
+    listed_matches: int = _threshold(256, least=1)
+    """The keys and scores of so many matches are read at a time."""
+    bisected_match_share: int = _threshold(32, least=1)
+    """If a segment has so many times more documents than one side of an intersection, it uses a binary search."""
+    bisected_score_share: int = _threshold(8, least=1)
+    """The same if a word is in so many times more documents than are scored."""
+    compared_sign_words: int = _threshold(1 << 15, least=1)
+    """So many words of 64 signs are compared with those of a query vector at a time."""
     vector_piece_numbers: int = _threshold(128 << 10, least=1)
     """So many numbers of vectors are converted to floats at a time."""
     code_page_bytes: int = _threshold(2 << 20, least=1)

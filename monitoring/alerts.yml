@@ -269,3 +269,11 @@ groups:
         annotations:
           summary: "{{ $value }} blocks of a search index wait for sealing, which slows searches and writes down"
           runbook: docs/runbooks.md#elastickvsealingisbehind
+
+      - alert: ElastickvSearchUpkeepFails
+        expr: max by (cluster) (elastickv_search_upkeep_failing_indexes) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader cannot fill, seal or merge {{ $value }} of the search indexes"
+          runbook: docs/runbooks.md#elastickvsearchupkeepfails

@@ -341,3 +341,19 @@ tests:
             exp_annotations:
               summary: 22 blocks of a search index wait for sealing, which slows searches and writes down
               runbook: docs/runbooks.md#elastickvsealingisbehind
+
+  - name: The upkeep of search indexes keeps failing, also at the next leader; a short failure does not count
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_search_upkeep_failing_indexes{instance="a"}', values: 1x3 0x5 2x2 0x7}
+      - {series: 'elastickv_search_upkeep_failing_indexes{instance="b"}', values: 0x12 2x7}
+    alert_rule_test:
+      - alertname: ElastickvSearchUpkeepFails
+        eval_time: 3m
+      - alertname: ElastickvSearchUpkeepFails
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The leader cannot fill, seal or merge 2 of the search indexes
+              runbook: docs/runbooks.md#elastickvsearchupkeepfails

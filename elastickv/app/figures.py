@@ -146,6 +146,7 @@ class Figures:
     def _search(self) -> Iterator[m.Point]:
         state, replica = self._parts.redis.state, self._parts.replica
         yield m.SEARCH_WRITES_WAIT(int(state.sealing_is_behind))
+        yield m.SEARCH_UPKEEP_FAILING(self._parts.redis.index_upkeep.failing_indexes())
         yield m.SEARCH_CACHE_BYTES(state.search_cache.size_bytes)
         yield m.SEARCH_CACHE_LIMIT(state.search_cache.most_bytes)
         if replica.paused or replica.stopping or replica.damage or replica.awaits_snapshot:

@@ -39,7 +39,6 @@ from elastickv.thresholds import THRESHOLDS
 log = logging.getLogger(__name__)
 
 NO_MEMORY: Final = "the request needs more memory than the node has left for clients; nothing was done"
-_POLL_SECONDS: Final = 0.02
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -203,7 +202,8 @@ class Jobs:
         if seconds <= 0 or job.fault is not None or not self._store.serving or is_ready():
             self.add(job)
         else:
-            asyncio.get_running_loop().call_later(_POLL_SECONDS, self.add_when, job, is_ready, seconds - _POLL_SECONDS)
+            pause = THRESHOLDS.job_poll_ns / 1e9
+            asyncio.get_running_loop().call_later(pause, self.add_when, job, is_ready, seconds - pause)
 
     @property
     def idle(self) -> bool:

@@ -288,6 +288,10 @@ SEARCH_UNSEALED_BLOCKS = _gauge(
     "The most blocks of rows that wait for sealing in one index that is filled. Above 24, writes wait.",
 )
 SEARCH_WRITES_WAIT = _gauge("elastickv_search_writes_wait", "1 on the leader while writes wait for sealing.")
+SEARCH_UPKEEP_FAILING = _gauge(
+    "elastickv_search_upkeep_failing_indexes",
+    "On the leader, the indexes that it could not fill, seal or merge at its last attempt.",
+)
 SEARCH_CACHE_BYTES = _gauge("elastickv_search_cache_bytes", "Memory of the parts of indexes that this node caches.")
 SEARCH_CACHE_LIMIT = _gauge("elastickv_search_cache_limit_bytes", "The limit of this cache.")
 

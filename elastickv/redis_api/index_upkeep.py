@@ -1,21 +1,23 @@
 """The leader's work on search indexes: it fills new ones, seals rows and merges segments.
 
-Each of the three has a task, which sleeps while there is nothing to do. A step is a request like any other: it waits
-for a job that writes, and for its own commit.
+Each of the three has a task, which sleeps while there is nothing to do, and a fourth task drops incomplete segments.
+A step is a request like any other: it waits for a job that writes, and for its own commit.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from typing import TYPE_CHECKING, Final
 
+from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Job
 from elastickv.kv.keyspace import u64
 from elastickv.kv.view import View
 from elastickv.marks import reached
+from elastickv.problems import Problem
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
@@ -25,6 +27,7 @@ from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
 from elastickv.redis_api.search.rows.filling import fill_some
 from elastickv.redis_api.search.rows.layout import Manifest, SegmentEntry, read_manifest
 from elastickv.redis_api.search.rows.merging import is_half_deleted, merge_when_idle, next_merge
+from elastickv.redis_api.search.upkeep_failures import UpkeepFailures
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
@@ -32,24 +35,39 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-RETRY_SECONDS: Final = 0.2
-RETRY_AFTER_FAULT_SECONDS: Final = 10.0
+_LONGEST_PAUSE_SECONDS: Final = 60.0
 _GONE: Final = "the index was dropped or changed"
 
 Work = Callable[[Index, Manifest], Awaitable[bool]]
 """Returns whether it has done something."""
 
 
-class _Queue:
-    """The prefixes of the indexes that one task must look at, each at most once."""
+class _Task:
+    """One kind of work, with the prefixes of the indexes that it must look at, each at most once."""
 
-    def __init__(self) -> None:
+    def __init__(self, name: str, work: Work, clock: Clock) -> None:
+        self.name = name
+        self.work = work
+        self.failures = UpkeepFailures(name, clock)
         self._prefixes: dict[bytes, None] = {}
+        self._postponed: set[bytes] = set()
         self._has_some = asyncio.Event()
 
     def add(self, prefix: bytes) -> None:
-        self._prefixes[prefix] = None
-        self._has_some.set()
+        if prefix not in self._postponed:
+            self._prefixes[prefix] = None
+            self._has_some.set()
+
+    def postpone(self, prefix: bytes, seconds: float) -> None:
+        """Leave a failed index alone for a while, and go on with the others. If many fail, each waits longer."""
+        self._prefixes.pop(prefix, None)
+        self._postponed.add(prefix)
+        seconds = min(seconds * len(self._postponed), _LONGEST_PAUSE_SECONDS)
+        asyncio.get_running_loop().call_later(seconds, self._resume, prefix)
+
+    def _resume(self, prefix: bytes) -> None:
+        self._postponed.remove(prefix)
+        self.add(prefix)
 
     async def take(self) -> bytes:
         while not self._prefixes:
@@ -60,13 +78,30 @@ class _Queue:
         return prefix
 
 
+def _reason_and_pause(error: Exception) -> tuple[str, int]:
+    """Log why an attempt has failed. Return that for `status`, with the nanoseconds until the next attempt."""
+    if isinstance(error, RedisError):  # `loading` has logged the reason
+        return error.text.removeprefix(b"ERR ").decode(errors="replace"), THRESHOLDS.upkeep_fault_retry_ns
+    if not isinstance(error, KvError):
+        log.error("work on a search index failed", exc_info=error)
+    elif error.fault is not Fault.INTERNAL:
+        log.debug("work on a search index was interrupted: %s", error)
+        return error.message, THRESHOLDS.upkeep_retry_ns
+    return "an internal error, which is in the log", THRESHOLDS.upkeep_fault_retry_ns
+
+
 class IndexUpkeep:
     def __init__(self, state: ServerState, on_behind: Callable[[], None]) -> None:
         """`on_behind` is called when `ServerState.sealing_is_behind` has changed."""
         self._state = state
         self._on_behind = on_behind
-        self._queues: list[_Queue] = []
-        self._tasks: list[asyncio.Task[None]] = []
+        self._tasks = [
+            _Task("filling", self._fill, state.clock),
+            _Task("sealing", self._seal, state.clock),
+            _Task("cleaning", self._drop_incomplete, state.clock),
+            _Task("merging", self._merge, state.clock),
+        ]
+        self._running: list[asyncio.Task[None]] = []
         self._buildings: list[Building] = []
         self._merging: tuple[bytes, int] = (b"", 0)
         """The prefix of the index in which a merge is running, and the number of its segments at the beginning."""
@@ -80,49 +115,54 @@ class IndexUpkeep:
         state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
 
     def start(self) -> None:
-        for name, work in (("filling", self._fill), ("sealing", self._seal), ("merging", self._merge)):
-            self._queues.append(_Queue())
-            task = self._run(self._queues[-1], work)
-            self._tasks.append(asyncio.get_running_loop().create_task(task, name=f"{name} search indexes"))
+        loop = asyncio.get_running_loop()
+        self._running = [loop.create_task(self._run(task), name=f"{task.name} search indexes") for task in self._tasks]
         for prefix in self._state.indexes.by_prefix:
             self._wake(prefix)
 
     async def stop(self) -> None:
-        for task in self._tasks:
-            await cancel(task)
+        for running in self._running:
+            await cancel(running)
         self._behind.clear()
         self._update_behind()
 
+    def failing_indexes(self) -> int:
+        """How many indexes could not be filled, sealed, cleaned or merged at the last attempt."""
+        return len({prefix for task in self._tasks for prefix in task.failures.among(self._own_prefixes())})
+
+    def warnings(self) -> list[Problem]:
+        return [warning for task in self._tasks if (warning := task.failures.warning(self._own_prefixes()))]
+
+    def _own_prefixes(self) -> Collection[bytes]:
+        return self._state.indexes.by_prefix if self._state.store.serving else ()
+
     def _wake(self, prefix: bytes) -> None:
-        for queue in self._queues:
-            queue.add(prefix)
+        for task in self._tasks:
+            task.add(prefix)
 
-    async def _run(self, queue: _Queue, work: Work) -> None:
+    async def _run(self, task: _Task) -> None:
         while True:
-            prefix = await queue.take()
-            pause = await self._work_on(prefix, work)
+            prefix = await task.take()
+            try:
+                await self._work_on(prefix, task.work)
+                task.failures.forget(prefix)
+            except Exception as error:
+                self._note_failure(task, prefix, *_reason_and_pause(error))
             self._update_behind()
-            if pause is not None and self._state.store.serving:
-                queue.add(prefix)
-            await asyncio.sleep(pause or 0)
+            await asyncio.sleep(0)
 
-    async def _work_on(self, prefix: bytes, work: Work) -> float | None:
-        """Return after how many seconds a failed attempt is repeated."""
-        state = self._state
-        try:
-            await self._wait_for_turn()
-            index = state.indexes.by_prefix.get(prefix)
-            if index is not None and await work(index, self._manifest(index)):
-                self._wake(prefix)
-            return None
-        except KvError as error:
-            log.debug("work on a search index was interrupted: %s", error)
-            return RETRY_SECONDS
-        except RedisError:  # `loading` has logged the reason
-            return RETRY_AFTER_FAULT_SECONDS
-        except Exception:
-            log.exception("work on a search index failed")
-            return RETRY_AFTER_FAULT_SECONDS
+    async def _work_on(self, prefix: bytes, work: Work) -> None:
+        await self._wait_for_turn()
+        index = self._state.indexes.by_prefix.get(prefix)
+        if index is not None and await work(index, self._manifest(index)):
+            self._wake(prefix)
+
+    def _note_failure(self, task: _Task, prefix: bytes, reason: str, pause_ns: int) -> None:
+        if prefix not in self._own_prefixes():
+            task.failures.forget(prefix)
+            return
+        task.failures.note(prefix, self._state.indexes.by_prefix[prefix].listing.name, reason)
+        task.postpone(prefix, pause_ns / 1e9)
 
     async def _wait_for_turn(self) -> None:
         """Like the writes of clients, a step waits while too many bytes are not committed or not flushed."""
@@ -156,8 +196,6 @@ class IndexUpkeep:
             raise
 
     async def _merge(self, index: Index, manifest: Manifest) -> bool:
-        if await self._drop_incomplete(index, manifest):
-            return True
         entries = next_merge(manifest.segments) or self._merge_if_idle(index.prefix, manifest)
         if not entries:
             return False
@@ -217,6 +255,9 @@ class IndexUpkeep:
                 if await state.store.execute(step):
                     return
                 await asyncio.sleep(0)
+        except Exception:
+            self._wake(index.prefix)  # the incomplete segment must be dropped
+            raise
         finally:
             self._buildings.remove(building)
             state.indexes.building_bytes = sum([one.written_bytes for one in self._buildings])
@@ -231,7 +272,8 @@ class IndexUpkeep:
             for incarnation in left:
                 reached("an incomplete segment is dropped")
                 self._state.databases.clearing.drop(u64(incarnation))
-            manifest.store(view, index.prefix, building=[one for one in manifest.building if one in running])
+            present = read_manifest(view, index.prefix)
+            present.store(view, index.prefix, building=[one for one in present.building if one not in left])
 
         if left:
             await self._state.store.execute(drop)

@@ -117,7 +117,7 @@ class RedisServer:
         return self._peers.obstacles()
 
     def warnings(self) -> list[Problem]:
-        return self._peers.older.warnings()
+        return self._peers.older.warnings() + self.index_upkeep.warnings()
 
     def use_passwords(self, require_pass: str) -> None:
         """Apply the passwords that --redisRequirePass has now, as after a start with them."""

@@ -379,7 +379,7 @@ TOGETHER: list[dict[Fault, list[str]]] = [
     {other_data_and_no_third_voter: ["DataDiffer", "ComparisonOverdue"]},
     {damage_without_a_leader: ["StateDamaged"]},
     {repeated_damage: ["RepairedOften"]},
-    {leader_that_cannot_seal: ["SealingIsBehind"]},
+    {leader_that_cannot_seal: ["SealingIsBehind", "SearchUpkeepFails"]},
     {too_many_connections: ["ConnectionsRefused"], stuttering_follower: ["SlowNetwork"]},
     {
         leader_changes: ["LeaderChangesOften"],

@@ -22,6 +22,14 @@ _CHOICES = {
     "search_jobs": (1, None),
     "search_cache_bytes": (0, 100, 4000, None, None),
     "cached_definitions": (1, None),
+    "copied_keys": (1, 3, None),
+    "listed_matches": (1, 3, None),
+    "bisected_match_share": (1, 2, None),
+    "bisected_score_share": (1, None),
+    "compared_sign_words": (1, 4, None),
+    "upkeep_retry_ns": (10_000_000, None),
+    "upkeep_fault_retry_ns": (100_000_000, None),
+    "job_poll_ns": (2_000_000, None),
 }
 """None is the default."""
 NAMES = frozenset(_CHOICES)

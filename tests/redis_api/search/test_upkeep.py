@@ -7,9 +7,12 @@ import numpy as np
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.problems import Code
 from elastickv.redis_api import index_upkeep
 from elastickv.redis_api.search.rows.layout import SegmentEntry
 from elastickv.redis_api.search.rows.merging import next_merge
+from elastickv.redis_api.search.segments.building import Merging, Sealing
+from elastickv.redis_api.search.upkeep_failures import LASTING_SECONDS
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.eventually import eventually
@@ -18,8 +21,8 @@ CREATE = "FT.CREATE index SCHEMA text TEXT n NUMERIC"
 
 
 @pytest.fixture
-async def client(node, monkeypatch):
-    monkeypatch.setattr(index_upkeep, "RETRY_SECONDS", 0)
+async def client(node):
+    THRESHOLDS.upkeep_retry_ns = 0
     return SearchClient(node)
 
 
@@ -112,6 +115,73 @@ async def test_a_failed_step_changes_no_answer_and_leaves_nothing_behind(client)
     while client.store.run(lambda _: client.databases.purge(1000)):
         pass
     assert client.stored_elements() == 0
+
+
+def broken(*_, **__):
+    raise IndexError("planted")
+
+
+async def lasting_warning(node):
+    await eventually(node.server.index_upkeep.failing_indexes)
+    assert node.server.warnings() == []
+    node.store.clock.advance(LASTING_SECONDS)
+    await eventually(node.server.warnings)
+    [warning] = node.server.warnings()
+    assert warning.code is Code.SEARCH_UPKEEP_FAILS
+    return warning
+
+
+@pytest.mark.parametrize(
+    ("task", "owner", "name"),
+    [("filling", index_upkeep, "fill_some"), ("sealing", Sealing, "_switch"), ("merging", Merging, "_switch")],
+)
+async def test_a_lasting_failure_is_a_warning_until_it_ends(node, client, monkeypatch, task, owner, name):
+    """Each attempt to seal or merge leaves an incomplete segment. Dropping that is no success of the attempt."""
+    THRESHOLDS.block_rows, THRESHOLDS.merged_segments, THRESHOLDS.filled_documents = 2, 2, 1
+    THRESHOLDS.step_bytes, THRESHOLDS.segment_chunk_bytes, THRESHOLDS.upkeep_fault_retry_ns = 64, 64, 10_000_000
+    write(client, range(10))
+    with monkeypatch.context() as fault:
+        fault.setattr(owner, name, broken)
+        client.do(CREATE)
+        expected = f"{task} the search index 'index' keeps failing: an internal error, which is in the log"
+        assert await lasting_warning(node) == expected
+        await eventually(lambda: not client.info("incomplete_segments"))
+    await eventually(lambda: not (node.server.index_upkeep.failing_indexes() or client.info("indexing")))
+    assert (node.server.warnings(), count(client, "common")) == ([], 10)
+
+
+async def test_a_full_disk_is_one_warning_for_all_indexes_and_only_of_the_leader(node, client):
+    THRESHOLDS.filled_documents, THRESHOLDS.upkeep_retry_ns = 1, 10_000_000
+    write(client, range(20))
+    client.do("FT.CREATE 'two\nlines' SCHEMA n NUMERIC", CREATE)
+    client.store.view.full = "the disk is full"
+    client.state.update_growth_refusal()
+    await eventually(lambda: node.server.index_upkeep.failing_indexes() == 2)
+    await lasting_warning(node)
+    expected = (
+        "filling the search index 'two\\nlines' and 1 more keeps failing: the disk is full, or maxmemory is exceeded"
+    )
+    await eventually(lambda: node.server.warnings() == [expected])
+    client.do("FT.DROPINDEX index")
+    assert node.server.index_upkeep.failing_indexes() == 1
+    node.store.change(serving=False, leader=None)
+    assert (node.server.warnings(), node.server.index_upkeep.failing_indexes()) == ([], 0)
+
+
+async def test_an_index_that_cannot_be_sealed_delays_no_other_index(client, monkeypatch):
+    THRESHOLDS.block_rows, THRESHOLDS.upkeep_fault_retry_ns = 1, 60 * 10**9
+    attempts, step = [], Sealing.step
+
+    def fail_for_one(sealing, view):
+        attempts.append(sealing.index.listing.name)
+        return broken() if attempts[-1] == b"failing" else step(sealing, view)
+
+    monkeypatch.setattr(Sealing, "step", fail_for_one)
+    client.do("FT.CREATE failing SCHEMA n NUMERIC", CREATE)
+    for number in range(3):
+        write(client, [number])
+        await client.upkeep()
+    assert (client.info("unsealed_rows"), attempts.count(b"failing")) == (0, 1)
 
 
 async def test_writes_wait_while_sealing_is_far_behind_but_reads_do_not(node, client):

@@ -20,7 +20,6 @@ from elastickv.redis_api.search.segments.segment import Part
 from elastickv.redis_api.search.segments.vectors import Signs, packed_bits, rotated
 from elastickv.thresholds import THRESHOLDS
 
-_WORDS_AT_ONCE: Final = 1 << 15
 _WORDS_PER_STEP: Final = 256
 _GATHERED_SHARE: Final = 2
 """Less than half of a segment's signs are picked before they are compared."""
@@ -90,7 +89,7 @@ def _estimates(search: Search, field: Field, signs: Signs, rows: Array, query: A
 def _count_differences(search: Search, bits: Array, query_bits: Array, large_bits: Array) -> tuple[Array, Array]:
     """In how many signs each vector differs from the query: among all, and among the query's large numbers."""
     words, vectors = bits.shape
-    step = max(1, _WORDS_AT_ONCE // words)
+    step = max(1, THRESHOLDS.compared_sign_words // words)
     counts = np.empty((2, vectors), np.uint16)
     for start in range(0, vectors, step):
         differences = bits[:, start : start + step] ^ query_bits[:, None]

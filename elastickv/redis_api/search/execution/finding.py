@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice
-from typing import Final
 
 import numpy as np
 
@@ -25,8 +24,7 @@ from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import HNSW
 from elastickv.redis_api.search.segments.opening import open_segments
 from elastickv.redis_api.search.segments.segment import Segment
-
-_HITS_AT_ONCE: Final = 256
+from elastickv.thresholds import THRESHOLDS
 
 
 @dataclass(slots=True)
@@ -123,7 +121,7 @@ class Found:
         if with_scores:
             self._confirm_statistics()
         rest = iter(places)
-        while some := list(islice(rest, _HITS_AT_ONCE)):
+        while some := list(islice(rest, THRESHOLDS.listed_matches)):
             hits: dict[Place, Hit] = {}
             for segment, positions in self._as_matches(some):
                 listed = positions.tolist()

@@ -17,12 +17,11 @@ from elastickv.redis_api.search.rows.layout import KEY_FORMAT
 from elastickv.redis_api.search.rows.writing import key_record
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of, mask_of, steps_for
 from elastickv.redis_api.search.segments.segment import Part, Segment
+from elastickv.thresholds import THRESHOLDS
 
 _COSTS: Final[dict[type, int]] = {Keys: 0, Tags: 0, Word: 1, And: 2, Or: 2, Range: 3, Circle: 4, Near: 6}
 _OTHER_COST: Final = 5
 """The children of an intersection are evaluated in this order, each for the matches of those before."""
-_FEW_SHARE: Final = 32
-"""If the documents are so much fewer than those of their segment, a binary search is faster than a mask."""
 
 
 def _cost(node: Node) -> int:
@@ -33,7 +32,7 @@ def _common(within: Array | None, positions: Array, size: int) -> Array:
     if within is None or not len(positions):
         return positions
     few, many = (within, positions) if len(within) < len(positions) else (positions, within)
-    if len(few) * _FEW_SHARE < size:
+    if len(few) * THRESHOLDS.bisected_match_share < size:
         return np.asarray(few[many.take(many.searchsorted(few), mode="clip") == few])
     return np.asarray(few[mask_of(many, size)[few]])
 

@@ -25,13 +25,12 @@ Ranks = Callable[[Segment, Array], tuple[Array, Array]]
 
 _TEXTS: Final = (TEXT, TAG)
 _POSITION_BITS: Final = 32
-_LISTED_AT_ONCE: Final = 4096
 
 
 def places_in(matches: Matches) -> Iterator[Place]:
     for segment, positions in matches:
-        for start in range(0, len(positions), _LISTED_AT_ONCE):
-            for position in positions[start : start + _LISTED_AT_ONCE].tolist():
+        for start in range(0, len(positions), THRESHOLDS.listed_matches):
+            for position in positions[start : start + THRESHOLDS.listed_matches].tolist():
                 yield segment, position
 
 

@@ -13,10 +13,10 @@ from elastickv.redis_api.search.execution.search import Matches, Search
 from elastickv.redis_api.search.query.nodes import And, Node, Optional, Or, Query, Word
 from elastickv.redis_api.search.segments.arrays import Array, steps_for
 from elastickv.redis_api.search.segments.segment import Part, Segment
+from elastickv.thresholds import THRESHOLDS
 
 K1: Final = 1.2
 B: Final = 0.75
-_FEW_SHARE: Final = 8
 
 
 class Scorer:
@@ -73,7 +73,7 @@ class Scorer:
         owners, frequencies = self._matcher.terms.frequencies(segment, word)
         if not len(owners):
             return np.zeros(len(positions))
-        if len(positions) * _FEW_SHARE < len(owners):
+        if len(positions) * THRESHOLDS.bisected_score_share < len(owners):
             at = owners.searchsorted(positions)
             own = frequencies.take(at, mode="clip") * (owners.take(at, mode="clip") == positions)
         else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Iterator
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 import orjson
@@ -20,8 +20,6 @@ from elastickv.redis_api.search.segments.segment import Part, Segment, column_of
 from elastickv.redis_api.search.segments.stored import CODES, KEYS, SIGNS, name_of
 from elastickv.redis_api.search.segments.vectors import SCALE, rotated, rows_per_piece, signed
 from elastickv.thresholds import THRESHOLDS
-
-_KEYS_AT_ONCE: Final = 1024
 
 
 class _Stream:
@@ -112,8 +110,8 @@ class SegmentWriter:
     def _write_keys(self) -> None:
         offset, lengths = self._stream.size, []
         for (source, _), kept in zip(self._sources, self.kept, strict=True):
-            for start in range(0, len(kept), _KEYS_AT_ONCE):
-                keys = source.keys(kept[start : start + _KEYS_AT_ONCE].tolist())
+            for start in range(0, len(kept), THRESHOLDS.copied_keys):
+                keys = source.keys(kept[start : start + THRESHOLDS.copied_keys].tolist())
                 lengths.append(np.fromiter(map(len, keys), np.intp, len(keys)))
                 self._stream.append(b"".join(keys))
         span = [offset, self._stream.size - offset]
