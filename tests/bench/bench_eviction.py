@@ -57,6 +57,8 @@ def run(client: redis.Redis, policy: str, maximum: int, keys: int, count: int) -
     """Return the hit ratio and the number of stored keys."""
     client.flushall()
     client.config_set("maxmemory-policy", policy)
+    # Both servers lower all LFU counters when a minute begins. A run is so short that only some runs would meet that.
+    client.config_set("lfu-decay-time", 0)
     client.config_set("maxmemory", maximum)
     ratio = hit_ratio(client, keys, count)
     kept = client.dbsize()

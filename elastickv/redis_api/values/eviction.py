@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import islice
+from operator import itemgetter
 from random import Random
 from typing import Final, Protocol
 
@@ -153,11 +154,13 @@ class Eviction:
     def _evict_best(self, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
         """Evict the best candidates among the next run of keys and those that were kept."""
         run = self._next_run(by_prefix)
-        candidates = self._pool + run
+        candidates = run + self._pool
         if self._at_random or self.accesses is None:
             self._rng.shuffle(candidates)
         else:
-            ranked = sorted(zip(self.accesses.ranks(candidates), candidates, strict=True))
+            # Of equal ranks, the candidate that has waited longest is evicted first. If the key decided, some keys would
+            # always be evicted before their second use.
+            ranked = sorted(zip(self.accesses.ranks(candidates), candidates, strict=True), key=itemgetter(0))
             candidates = [record for _, record in ranked]
         freed = 0
         for _ in range(min(max(1, len(run) // self.samples), len(candidates))):
