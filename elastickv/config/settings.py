@@ -54,15 +54,17 @@ class RaftSettings:
         "",
         f"ID of this node; required when other nodes are configured, otherwise {SINGLE_NODE_ID}",
     )
-    data_dir: Path = flag("raftDataDir", PATH, "data/", "data directory; only the node ID that created it can use it")
+    data_dir: Path = flag(
+        "raftDataDir", PATH, "data/", "data directory; only a node with the ID that created the directory can use it"
+    )
     bootstrap: bool = flag(
         "raftBootstrap",
         BOOLEAN,
         "false",
-        "create a cluster with the members in --raftBootstrapMembers, or only with this node when that list is empty. "
-        "Several nodes or all may have it, with the same list and release: they create exactly one cluster. "
-        "A node that already has data ignores this flag, so it may stay on the command line. A node without --raftId, "
-        "members and address maps always creates its own cluster",
+        "create a cluster with the members in --raftBootstrapMembers, or with only this node if that list is empty. "
+        "Several nodes, or all nodes, may have this flag with the same list and release, and still create exactly "
+        "one cluster. A node that already has data ignores this flag, so it may stay on the command line. A node "
+        "that has no --raftId, no members and no address maps always creates its own cluster",
     )
     bootstrap_members: tuple[Member, ...] = flag(
         "raftBootstrapMembers",
@@ -74,61 +76,63 @@ class RaftSettings:
         "raftRedisMap",
         ADDRESS_MAP,
         "",
-        "Redis address of members by their Raft address, for Sentinel and Cluster clients, for Pub/Sub with nodes of "
-        "earlier releases, and for forwarding in format 1. Members announce their --redisAddress themselves, so this "
-        "is only needed when addresses are translated (NAT)",
+        "Redis address of each member, by its Raft address, as Sentinel and Cluster clients and nodes of older "
+        "releases should use it. Members announce their --redisAddress themselves, so this flag is needed only when "
+        "addresses are translated (NAT)",
     )
     dynamo_map: Mapping[str, str] = flag(
         "raftDynamoMap",
         ADDRESS_MAP,
         "",
-        "the same for DynamoDB; only used in format 1. When the other members cannot reach the leader's DynamoDB "
-        "listener, they forward requests to its Raft address",
+        "DynamoDB address of each member, by its Raft address; used only while the cluster has format 1. Members "
+        "that cannot reach the leader's DynamoDB listener forward requests to the leader's Raft address",
     )
     zone: str = flag(
         "zone",
         ZONE,
         "",
-        "name of the machines that can fail together with this one, such as an availability zone or a site. "
-        "`elastickv status` then says whether the cluster survives the loss of each zone",
+        "name of this node's failure domain, such as a rack, an availability zone or a site. `elastickv status` then "
+        "says whether the cluster survives the loss of each zone",
     )
     leader_zones: tuple[str, ...] = flag(
         "leaderZones",
         ZONES,
         "",
-        "the zones that should have the leader, the most preferred first; the same on all nodes. The leadership "
-        "returns to a voter there when it has been fit for 10 times --electionTimeout",
+        "the zones that should have the leader, the most preferred zone first; give all nodes the same list. The "
+        "leadership returns to a voter in a preferred zone when that voter has been ready and has reached a majority "
+        "for 10 times --electionTimeout",
     )
     heartbeat_interval: float = flag(
         "heartbeatInterval",
         duration(least=0.01, most=60),
         "100ms",
-        "how often the leader sends heartbeats. From 270 ms on, reads of an idle cluster wait for a round trip between "
-        "the nodes",
+        "how often the leader sends heartbeats. With 270 ms or more, reads in an idle cluster have to wait for a "
+        "round trip between the nodes",
     )
     election_timeout: float = flag(
         "electionTimeout",
         duration(least=0.05, most=600),
         "1s",
-        "a follower starts an election when it has received nothing from a leader for this duration; "
-        "at least 3 times --heartbeatInterval, and less than 300ms counts as 300ms. If the process of the leader has "
-        "ended, it starts one after 0.3 s",
+        "a follower starts an election when it has received nothing from a leader for this duration. The value must "
+        "be at least 3 times --heartbeatInterval, and less than 300ms counts as 300ms. If the leader's process has "
+        "ended, a follower starts an election after only 0.3 s",
     )
     lease_reads: bool = flag(
         "raftLeaseReads",
         BOOLEAN,
         "true",
-        "as the leader, answer reads without asking the other nodes while it has a lease. Set it to false on virtual "
-        "machines that can be paused, saved or migrated: their clocks may stop, so a former leader could answer with "
-        "old values. Then a majority confirms every read (ReadIndex)",
+        "let the leader answer reads without asking the other nodes while it has a lease. Set this to false on "
+        "virtual machines that can be paused, saved or migrated: their clocks may stop, so a former leader could "
+        "answer with stale values. With false, a majority confirms every read (ReadIndex)",
     )
     minority_delay: float = flag(
         "raftMinorityDelay",
         duration(least=0, most=0.02),
         "3ms",
-        "while writes follow each other faster than this, the leader sends them at once only to the fastest majority, "
-        "and to the other followers in batches, which saves CPU time and syncs. If a follower of the majority slows "
-        "down, a write waits this much longer at most. 0 sends every write to all followers at once",
+        "while writes follow each other faster than this, the leader sends them immediately only to the fastest "
+        "majority, and in batches to the other followers, which saves CPU time and calls of fsync. If a follower in "
+        "that majority slows down, a write is delayed by at most this duration. 0 sends every write to all followers "
+        "immediately",
     )
     max_clock_offset: float = flag(
         "maxClockOffset",
@@ -140,40 +144,41 @@ class RaftSettings:
         "raftMaxAppendBytes",
         size(least=1 << 10, most=64 << 20),
         "1mb",
-        "size of the entries that are sent to a follower in one message; a single larger entry is sent alone",
+        "size of the log entries that are sent to a follower in one message; a single larger entry is sent alone",
     )
     max_entry_bytes: int = flag(
         "raftMaxEntryBytes",
         size(least=4 << 20, most=768 << 20),
         "32mb",
-        "limit for the data that one command, transaction or script writes, because it becomes one log entry; this "
-        "also limits the value of a Redis SET. A large entry needs several times its size in memory and delays other "
-        "requests while it is sent",
+        "limit for the data that one command, transaction or script writes, because this data becomes one log entry; "
+        "this also limits the value of a Redis SET. A large entry needs several times its size in memory, and delays "
+        "other requests while it is sent",
     )
     max_inflight_bytes: int = flag(
         "raftMaxInflightBytes",
         size(least=1 << 20, most=64 << 20),
         "16mb",
-        "limit for the log entries that a follower has not acknowledged; the entry that reaches it is still sent. "
-        "While this much is not committed, further writes of Redis clients wait, but reads do not",
+        "limit for the size of the log entries that a follower has not acknowledged yet; the entry that reaches the "
+        "limit is still sent. While this much data is not committed, further writes of Redis clients wait, but reads "
+        "do not",
     )
     snapshot_entries: int = flag(
         "raftSnapshotEntries",
         integer(least=100, most=10**9),
         "10000",
-        "applied entries after which the log is truncated",
+        "number of applied entries after which the Raft log is truncated",
     )
     log_retain: int = flag(
         "raftLogRetain",
         integer(least=0, most=10**9),
         "5000",
-        "applied entries that stay in the log, so that a follower that lags a little needs no snapshot",
+        "number of applied entries that stay in the Raft log, so that a follower that lags a little needs no snapshot",
     )
     log_retain_bytes: int = flag(
         "raftLogRetainBytes",
         size(least=0, most=1 << 40),
         "64mb",
-        "the same in bytes; the lower of the two limits applies",
+        "size of the applied entries that stay in the Raft log; the lower of this limit and --raftLogRetain applies",
     )
 
     @property
@@ -193,41 +198,41 @@ class GrpcSettings:
         "address",
         ADVERTISED_ADDRESS,
         "localhost:50051",
-        "gRPC listener, and the Raft address that the other members use",
+        "address of the gRPC listener, which is also the Raft address at which the other members reach this node",
     )
     group: RaftGroup | None = flag(
         "raftGroups",
         RAFT_GROUP,
         "",
-        "ID of the cluster's one Raft group, which is otherwise 1, and the address of this node in it. That address "
-        "is the default of --address, and must be equal to it. Several groups are refused",
+        "ID of the cluster's only Raft group (1 without this flag), and the address of this node in that group. This "
+        "address is the default of --address, and the two must be equal. Several groups are refused",
     )
     ranges: tuple[ShardRange, ...] = flag(
         "shardRanges",
         SHARD_RANGES,
         "",
-        "the ranges of keys that the service Distribution reports, such as `:m=1,m:=1`. They must belong to the one "
-        "group, and together have each key once",
+        "the key ranges that the gRPC service Distribution reports, such as `:m=1,m:=1`. The ranges must belong to "
+        "the only Raft group, and together cover every key exactly once",
     )
     max_message_bytes: int = flag(
         "grpcMaxMessageBytes",
         size(least=4 << 20, most=(1 << 31) - 1),
         "64mb",
-        "largest message, received or sent",
+        "size limit for a gRPC message, received or sent",
     )
     max_concurrent_requests: int = flag(
         "grpcMaxConcurrentRequests",
         integer(least=16, most=10**6),
         "1024",
-        "limit for concurrent requests of RawKV, and the same for TransactionalKV and for Distribution; more are "
-        "refused with RESOURCE_EXHAUSTED",
+        "limit for concurrent requests to each of the services RawKV, TransactionalKV and Distribution; further "
+        "requests are refused with RESOURCE_EXHAUSTED",
     )
     trust_members: bool = flag(
         "grpcTrustMembers",
         BOOLEAN,
         "true",
-        "clients on the machines of the members may change the cluster without the cluster secret; set it to false "
-        "when a proxy on one of these machines forwards requests of others",
+        "let clients on the machines of the members change the cluster without the cluster secret; set this to false "
+        "if a proxy on one of these machines forwards requests from other machines",
     )
     tokens_file: Path | None = flag(
         "grpcTokensFile",
@@ -268,8 +273,8 @@ class RedisSettings:
         "redisRequirePass",
         STRING,
         "",
-        "password of the default user on all nodes; it takes effect when the first node starts with it. Every user of "
-        "the machine can see command lines, so prefer --redisRequirePassFile",
+        "password of the default user on all nodes; it takes effect as soon as one node starts with this password. "
+        "Every user of the machine can see command lines, so prefer --redisRequirePassFile",
         secret=True,
     )
     """Of several passwords, each has its own line."""
@@ -277,10 +282,12 @@ class RedisSettings:
         "redisRequirePassFile",
         OPTIONAL_PATH,
         "",
-        "file with the password. Further lines are other passwords that are valid, such as the previous one until all "
-        "clients know the new one. A node that receives SIGHUP reads the file again",
+        "file with the password of the default user. Further lines contain further valid passwords, such as the "
+        "previous password until all clients have the new password. A node that receives SIGHUP reads the file again",
     )
-    max_clients: int = flag("redisMaxClients", integer(least=1, most=10**6), "10000", "limit for clients of this node")
+    max_clients: int = flag(
+        "redisMaxClients", integer(least=1, most=10**6), "10000", "limit for the number of Redis clients of this node"
+    )
     databases: int = flag("redisDatabases", integer(least=1, most=1 << 14), "16", "number of databases for SELECT")
     proto_max_bulk_len: int = flag(
         "redisProtoMaxBulkLen",
@@ -298,8 +305,8 @@ class RedisSettings:
         "redisClientOutputBufferLimit",
         OUTPUT_LIMITS,
         "normal 0 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60",
-        "when a client that does not read its replies is disconnected, as in redis.conf: hard limit, soft limit, and "
-        "how many seconds it may exceed the soft limit; 0 is no limit",
+        "limits at which a client that does not read its replies is disconnected, as in redis.conf: the hard limit, "
+        "the soft limit, and for how many seconds the client may exceed the soft limit; 0 is no limit",
     )
     timeout: int = flag(
         "redisTimeout",
@@ -323,14 +330,15 @@ class RedisSettings:
         "redisScriptMemory",
         optional(size(least=16 << 20, most=1 << 36)),
         "",
-        "memory limit for all scripts and functions together; while they use more than half of it, they cannot call "
-        "commands. Without this flag: 256mb, or an eighth of the memory if that is less",
+        "memory limit for all scripts and functions together; while they use more than half of this limit, they "
+        "cannot call commands. Without this flag: 256mb, or an eighth of the memory if that is less",
     )
     sentinel_masters: tuple[str, ...] = flag(
         "redisSentinelMasters",
         NAMES,
         "mymaster",
-        "names under which clients that use Redis Sentinel find the leader; empty if they must not",
+        "master names under which clients that use Redis Sentinel find the leader; with an empty list, they do not "
+        "find it",
     )
     cluster_enabled: bool = flag(
         "redisClusterEnabled",
@@ -348,8 +356,8 @@ class RedisSettings:
         "redisAvailabilityZone",
         STRING,
         "",
-        "zone of this node in INFO and HELLO, for clients that prefer to read in their own zone. Without this flag: "
-        "--zone",
+        "zone that this node reports in INFO and HELLO, for clients that prefer to read in their own zone. Without "
+        "this flag: the value of --zone",
     )
 
 
@@ -362,17 +370,16 @@ class DynamoSettings:
         "dynamoCredentialsFile",
         OPTIONAL_PATH,
         "",
-        "file with lines of `accessKeyId secretAccessKey [sessionToken]`, or a credentials file of AWS, the same on "
-        "every node. Requests must be "
-        "signed with one of these credentials (Signature Version 4), which may do everything, or with an access key "
-        "that is stored in the cluster. Without either, no signature is required. A node that receives SIGHUP reads "
-        "the file again",
+        "file with lines of `accessKeyId secretAccessKey [sessionToken]`, or an AWS credentials file; give every "
+        "node the same file. Requests must be signed (Signature Version 4) with one of these credentials, which have "
+        "all permissions, or with an access key that is stored in the cluster. If neither exists, no signature is "
+        "required. A node that receives SIGHUP reads the file again",
     )
     max_connections: int = flag(
         "dynamoMaxConnections",
         integer(least=1, most=10**6),
         "10000",
-        "limit for client connections; further ones are closed immediately",
+        "limit for the number of DynamoDB connections; further connections are closed immediately",
     )
     idle_timeout: float = flag(
         "dynamoIdleTimeout",
@@ -403,8 +410,8 @@ class MetricsSettings:
         "metricsAddress",
         OPTIONAL_LISTEN_ADDRESS,
         "localhost:9090",
-        "listener for the web console, /metrics, /livez and /readyz; an address other than loopback requires a token; "
-        "empty disables it",
+        "listener for the web console, /metrics, /livez and /readyz. An address other than loopback requires a "
+        "token, and an empty address disables the listener",
     )
     token: str = flag(
         "metricsToken",
@@ -439,40 +446,38 @@ class TlsSettings:
         choice("off", "allow", "prefer", "require", off=FALSE_WORDS),
         "off",
         "allow: every port accepts clients with and without TLS; prefer: this node also uses TLS when it connects to "
-        "others; require: connections without TLS are refused. To change a running cluster, restart all nodes with one "
-        "mode after the other",
+        "other nodes; require: connections without TLS are refused. To turn TLS on in a running cluster, restart all "
+        "nodes with allow, then with prefer, and then with require; to turn it off, go the other way",
     )
     cert_file: Path | None = flag(
         "tlsCertFile",
         OPTIONAL_PATH,
         "",
-        "certificate of this node, followed by intermediate ones (PEM). Its DNS names contain the node ID and "
-        "--tlsNodeName, and its other names are the addresses that clients use. A node that receives SIGHUP reads this "
-        "and the next two files again",
+        "certificate of this node, followed by any intermediate certificates (PEM). Its DNS names must include the "
+        "node ID and --tlsNodeName, and its other names are the addresses that clients use. A node that receives "
+        "SIGHUP reads this file, --tlsKeyFile and --tlsCaFile again",
     )
     key_file: Path | None = flag("tlsKeyFile", OPTIONAL_PATH, "", "private key of the certificate (PEM)")
-    ca_file: Path | None = flag(
-        "tlsCaFile", OPTIONAL_PATH, "", "certificates of the authorities that this node trusts (PEM)"
-    )
+    ca_file: Path | None = flag("tlsCaFile", OPTIONAL_PATH, "", "CA certificates that this node trusts (PEM)")
     node_name: str = flag(
         "tlsNodeName",
         STRING,
         "elastickv-node",
-        "DNS name that the certificates of all nodes of this cluster have, and no others. Nodes only accept each other "
-        "with this name",
+        "DNS name that is in the certificate of every node of this cluster, and in no other certificate. A node "
+        "accepts another node only if its certificate has this name",
     )
     auth_clients: str = flag(
         "tlsAuthClients",
         choice("no", "optional", "yes", no=FALSE_WORDS, yes=TRUE_WORDS),
         "no",
-        "whether clients need a certificate, as with tls-auth-clients in redis.conf. Nodes always need one",
+        "whether clients need a certificate, as with tls-auth-clients in redis.conf. Nodes always need a certificate",
     )
     remote_clients: bool = flag(
         "remoteClients",
         BOOLEAN,
         "false",
-        "clients connect from other machines than those of the members. The only effect is a warning while --tls is "
-        "off. The playbooks set it if there are elastickv_firewall_client_networks",
+        "declare that clients connect from machines other than the members. The only effect is a warning while --tls "
+        "is off. The playbooks set this flag if elastickv_firewall_client_networks is not empty",
     )
 
     @property
@@ -491,39 +496,40 @@ class StorageSettings:
         "storageFlushInterval",
         optional(duration(least=0.005, most=60)),
         "",
-        "how long applied changes may stay in memory before they are written to the state on disk; the log on disk "
-        "has them already. Without this flag: 5s, and up to 5m while writes continue and more than 32mb of them may "
-        "be in memory",
+        "how long applied changes may stay in memory before they are written to the database file; they are already "
+        "on disk in the Raft log. Without this flag: 5s, but up to 5m while writes continue and the write buffer "
+        "(--storageMemtableBytes) may be larger than 32mb",
     )
     memtable_bytes: int | None = flag(
         "storageMemtableBytes",
         optional(size(least=1 << 20, most=1 << 36)),
         "",
-        "size of the applied changes in memory, or half the size of their log entries, at which they are written "
-        "earlier. Without this flag: 32mb or a 64th of the memory, whichever is less; with a large state, half its "
-        "size, up to 256mb and a sixteenth of the memory. When the disk is so slow that eight times the first size "
-        "waits for it, further writes of Redis clients wait, but reads do not",
+        "size of the write buffer: applied changes are written to the database file before --storageFlushInterval "
+        "when they reach this size in memory, or their log entries reach twice this size. Without this flag, the "
+        "base size is 32mb or 1/64 of the memory, whichever is less, and the buffer grows to half the size of the "
+        "database file, but to at most 256mb and 1/16 of the memory. When the disk is so slow that eight times the "
+        "base size is waiting to be written, further writes of Redis clients wait, but reads do not",
     )
     compare_interval: float = flag(
         "storageCompareInterval",
         duration(least=0, most=365 * 86400),
         "24h",
-        "how often the members read all their data and compare them, so that a damaged copy is found and repaired; 0 "
-        "turns this off. The value of the leader counts",
+        "how often the members read and compare all their data, so that a damaged copy is found and repaired; 0 "
+        "turns the comparisons off. Only the leader's value counts",
     )
     map_bytes: int = flag(
         "storageMapBytes",
         size(least=16 << 20, most=1 << 44),
         "1024gb",
-        "address space that the file of the state reserves. It uses neither memory nor disk until it is filled. "
-        "When the system allows less, the node reserves less and grows it as needed",
+        "virtual address space that is reserved for the database file. This space uses neither memory nor disk until "
+        "it is filled. If the system allows less, the node reserves less and enlarges the reservation as needed",
     )
     reserve_bytes: int = flag(
         "storageReserveBytes",
         size(least=0, most=1 << 44),
         "64mb",
-        "when less disk space than this (at most a quarter of the disk) is free, requests that add data are refused; "
-        "requests that remove data still work",
+        "the reserve: when less disk space than this is free, requests that add data are refused, but requests that "
+        "remove data still work. The reserve is at most a quarter of the disk",
     )
 
 
@@ -556,8 +562,9 @@ class LogSettings:
         "auditLogFile",
         OPTIONAL_PATH,
         "",
-        "file for the audit log, with one JSON object per line: who has changed members, users, settings or "
-        "credentials. By default, these lines are in the log, with the logger audit, regardless of --logLevel",
+        "file for the audit log, which records who has changed members, users, settings or credentials, as one JSON "
+        "object per line. By default, these lines go to the normal log with the logger name audit, regardless of "
+        "--logLevel",
     )
 
 
@@ -569,7 +576,8 @@ class NodeSettings:
         "config",
         OPTIONAL_PATH,
         "",
-        "file whose keys are the names of flags: .yaml, .yml, .toml, .json, or any other for lines of `name = value`",
+        "configuration file whose keys are the names of flags. The extension .yaml, .yml, .toml or .json selects the "
+        "format; any other file has lines of `name = value`",
     )
     request_timeout: float = flag(
         "requestTimeout",
@@ -581,26 +589,26 @@ class NodeSettings:
         "maxmemoryClients",
         optional(size(least=0)),
         "",
-        "memory that the clients of all APIs together may make this node hold; beyond it, the largest is disconnected, "
-        "as with maxmemory-clients in redis.conf. 0 is no limit. Without this flag: a quarter of the memory of the "
-        "container or machine",
+        "limit for the memory that this node uses for the clients of all APIs together; above the limit, the client "
+        "that uses the most is disconnected, as with maxmemory-clients in redis.conf. 0 is no limit. Without this "
+        "flag: a quarter of the memory of the container or machine",
     )
     drain_time: float = flag(
         "drainTime",
         duration(least=0, most=3600),
         "0s",
         "how long a node that was asked to stop still accepts connections and requests, while /readyz and the gRPC "
-        "health service report that it is not ready. Set it when clients connect through a load balancer, or DNS with "
-        "health checks, to the time that this needs to notice: 10s, for example, if it checks every 3 s and three "
-        "checks must fail",
+        "health service report that it is not ready. If clients connect through a load balancer, or through DNS with "
+        "health checks, set this to the time that the health checks need to notice: for example 10s if they run "
+        "every 3 s and three checks must fail",
     )
     shutdown_timeout: float = flag(
         "shutdownTimeout",
         duration(least=0, most=600),
         "5s",
         "how long a stopping node may take to transfer its leadership and to finish the requests in progress, in "
-        "addition to --drainTime. Then it closes the remaining connections. Whatever stops the process, such as Docker "
-        "or systemd, must wait longer than both together before it kills the process",
+        "addition to --drainTime. After that, the node closes the remaining connections. Docker, systemd or whatever "
+        "stops the process must wait longer than both durations together before it kills the process",
     )
     watchdog_timeout: float = flag(
         "watchdogTimeout",
@@ -619,8 +627,8 @@ class CheckSettings:
         "dryRun",
         BOOLEAN,
         "false",
-        "check the flags, the environment and --config, and end with exit code 0 or 2. Nothing is started or created, "
-        "and the addresses and other files need not exist",
+        "only check the flags, the environment and --config, and exit with code 0 if they are valid or 2 if not. "
+        "Nothing is started or created, and the addresses and the other files need not exist",
     )
 
 

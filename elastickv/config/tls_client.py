@@ -16,12 +16,12 @@ class TlsClientSettings:
         "tlsCaFile",
         OPTIONAL_PATH,
         "",
-        "certificates of the authorities of the nodes (PEM), to connect with TLS. The flags for TLS can also be "
-        "environment variables, such as ELASTICKV_TLS_CA_FILE",
+        "CA certificates (PEM) with which to verify the nodes; this flag turns TLS on. The TLS flags can also be set "
+        "as environment variables, such as ELASTICKV_TLS_CA_FILE",
     )
     tls_cert_file: Path | None = flag("tlsCertFile", OPTIONAL_PATH, "", "certificate of this client (PEM)")
     tls_key_file: Path | None = flag("tlsKeyFile", OPTIONAL_PATH, "", "private key of the certificate (PEM)")
-    tls_node_name: str = flag("tlsNodeName", STRING, "elastickv-node", "the same as for the nodes")
+    tls_node_name: str = flag("tlsNodeName", STRING, "elastickv-node", "the --tlsNodeName of the nodes")
 
     @property
     def for_redis_py(self) -> dict[str, Any]:

@@ -116,17 +116,22 @@ LIVE = _gauge("elastickv_live", "1 while /livez succeeds.")
 READY = _gauge("elastickv_ready", "1 while /readyz succeeds.")
 LINK_FAULT = _gauge(
     "elastickv_link_fault",
-    "1 while one node cannot reach another, which may be stopped. The cause is refused, no_answer, dns, certificate "
-    "or large_packets.",
+    "1 while the node `source` cannot reach the node `target`, which may simply be stopped. The cause is refused, "
+    "no_answer, dns, certificate or large_packets.",
     "source",
     "target",
     "cause",
 )
-LINKS_DROPPED = _counter("elastickv_links_dropped_total", "Connections with other nodes that ended in silence.")
-CLIENTS_MEMORY = _gauge("elastickv_clients_memory_bytes", "Memory that the clients of all APIs make this node hold.")
-CLIENTS_MEMORY_LIMIT = _gauge("elastickv_clients_memory_limit_bytes", "Its limit, --maxmemoryClients; 0 for none.")
+LINKS_DROPPED = _counter(
+    "elastickv_links_dropped_total", "Connections with other nodes that ended while the other node was not responding."
+)
+CLIENTS_MEMORY = _gauge("elastickv_clients_memory_bytes", "Memory that this node uses for the clients of all APIs.")
+CLIENTS_MEMORY_LIMIT = _gauge(
+    "elastickv_clients_memory_limit_bytes", "Limit of the memory for clients (--maxmemoryClients); 0 for no limit."
+)
 CLIENTS_SHED = _counter(
-    "elastickv_clients_shed_total", "Connections, requests and caches of clients that were given up for lack of memory."
+    "elastickv_clients_shed_total",
+    "Connections, requests and caches of clients that were evicted because the memory for clients was used up.",
 )
 SCRAPE_ERRORS = _counter("elastickv_scrape_errors_total", "Errors while metrics were collected.")
 
@@ -162,7 +167,8 @@ RAFT_MEMBER_MATCH_INDEX = _gauge(
 )
 RAFT_MEMBER_LAG = _gauge(
     "elastickv_raft_member_lag_seconds",
-    "Age of the oldest committed entry that the member lacks; at most the age of the leadership (leader only).",
+    "Age of the oldest committed entry that the member lacks, but at most the time since this node became the leader "
+    "(leader only).",
     "group",
     "member_id",
 )
@@ -191,9 +197,9 @@ RAFT_MEMBER_STUCK = _gauge(
 RAFT_NUM_PEERS = _gauge("elastickv_raft_num_peers", "Voters other than this node.", "group")
 RAFT_TERM = _gauge("elastickv_raft_term", "Current term.", "group")
 RAFT_COMMIT_INDEX = _gauge("elastickv_raft_commit_index", "Last entry known to be committed.", "group")
-RAFT_APPLIED_INDEX = _gauge("elastickv_raft_applied_index", "Last entry applied to the state.", "group")
+RAFT_APPLIED_INDEX = _gauge("elastickv_raft_applied_index", "Last entry applied to the data.", "group")
 RAFT_FLUSHED_INDEX = _gauge(
-    "elastickv_raft_flushed_index", "Last entry whose changes are in the state on disk.", "group"
+    "elastickv_raft_flushed_index", "Last entry whose changes are in the database file.", "group"
 )
 RAFT_FIRST_LOG_INDEX = _gauge("elastickv_raft_first_log_index", "First entry still in the log.", "group")
 RAFT_LAST_LOG_INDEX = _gauge("elastickv_raft_last_log_index", "Last entry in the log.", "group")
@@ -211,7 +217,8 @@ RAFT_CHANGE_PENDING = _gauge(
 )
 CLOCK_DIFFERENCE = _gauge(
     "elastickv_clock_difference_seconds",
-    "How far the clock of this machine is ahead of the cluster time. More than --maxClockOffset is wrong.",
+    "How far the clock of this machine is ahead of the cluster time. A clock that differs by more than "
+    "--maxClockOffset is reported and ignored.",
 )
 RAFT_PROBLEM = _gauge(
     "elastickv_raft_problem", "1 while this node reports a problem of its own to `elastickv status`.", "group"
@@ -221,7 +228,7 @@ RAFT_LEADER_CHANGES = _counter(
 )
 RAFT_PROPOSALS_FAILED = _counter(
     "elastickv_raft_proposals_failed_total",
-    "Proposals that were refused or dropped, or whose outcome is unknown. One can contain many requests.",
+    "Raft proposals that were refused or dropped, or whose outcome is unknown. One proposal can contain many requests.",
     "group",
 )
 RAFT_DISPATCH_DROPPED = _counter(
@@ -240,7 +247,8 @@ LEASE_READS = _counter(
 REDIS_REQUESTS = _counter(
     "elastickv_redis_requests_total",
     "Known commands by outcome: ok, error (executed with an error), rejected (not executed). A forwarded command "
-    "counts on the leader. One whose commit fails later counts as ok here, and as an error reply.",
+    "counts on the leader. A command whose commit fails later counts as ok here, and also in "
+    "elastickv_redis_errors_total.",
     "command",
     "outcome",
 )
@@ -260,9 +268,7 @@ REDIS_EXECUTION = _declare(
 REDIS_ERRORS = _counter(
     "elastickv_redis_errors_total", "Error replies by their first word, as in INFO errorstats.", "error"
 )
-REDIS_CLIENTS = _gauge(
-    "elastickv_redis_connected_clients", "Open connections of clients; in format 1 also those of forwarding nodes."
-)
+REDIS_CLIENTS = _gauge("elastickv_redis_connected_clients", "Open connections of Redis clients.")
 REDIS_CONNECTIONS = _counter("elastickv_redis_connections_total", "Accepted connections.")
 REDIS_CONNECTIONS_REJECTED = _counter(
     "elastickv_redis_connections_rejected_total",
@@ -276,7 +282,7 @@ SEARCH_FILLING = _gauge("elastickv_search_filling_indexes", "Indexes that are st
 SEARCH_DOCUMENTS = _gauge("elastickv_search_documents", "Documents in all indexes.")
 SEARCH_FAILURES = _gauge(
     "elastickv_search_indexing_failures",
-    "Writes of documents that an index could not take, since its creation. FT.INFO has the last reason.",
+    "Writes of documents that could not be indexed, since each index was created. FT.INFO shows the last reason.",
 )
 SEARCH_BYTES = _gauge("elastickv_search_index_bytes", "Size of the rows and segments of all indexes.")
 SEARCH_SEGMENTS = _gauge("elastickv_search_segments", "Sealed segments of all indexes.")
@@ -285,7 +291,8 @@ SEARCH_UNSEALED_ROWS = _gauge(
 )
 SEARCH_UNSEALED_BLOCKS = _gauge(
     "elastickv_search_unsealed_blocks",
-    "The most blocks of rows that wait for sealing in one index that is filled. Above 24, writes wait.",
+    "Largest number of blocks of rows that wait for sealing in any one index, among the indexes that are completely "
+    "filled. Above 24, writes wait.",
 )
 SEARCH_WRITES_WAIT = _gauge("elastickv_search_writes_wait", "1 on the leader while writes wait for sealing.")
 SEARCH_UPKEEP_FAILING = _gauge(
@@ -293,7 +300,9 @@ SEARCH_UPKEEP_FAILING = _gauge(
     "On the leader, the indexes that it could not fill, seal or merge at its last attempt.",
 )
 SEARCH_CACHE_BYTES = _gauge("elastickv_search_cache_bytes", "Memory of the parts of indexes that this node caches.")
-SEARCH_CACHE_LIMIT = _gauge("elastickv_search_cache_limit_bytes", "The limit of this cache.")
+SEARCH_CACHE_LIMIT = _gauge(
+    "elastickv_search_cache_limit_bytes", "Memory limit of this node's cache for search indexes."
+)
 
 DYNAMODB_REQUESTS = _counter(
     "elastickv_dynamodb_requests_total",
@@ -315,7 +324,9 @@ DYNAMODB_CONNECTIONS_REJECTED = _counter(
     "Connections that were refused because of --dynamoMaxConnections, or for lack of file descriptors.",
 )
 
-RELAY_STREAMS = _counter("elastickv_relay_streams_total", "Streams to a leader that this node has opened.")
+RELAY_STREAMS = _counter(
+    "elastickv_relay_streams_total", "Streams for forwarded requests that this node has opened to a leader."
+)
 RELAY_INTERRUPTED = _counter(
     "elastickv_relay_interrupted_requests_total",
     "Forwarded requests whose stream was lost without harm, by outcome: recovered (answered from the log), repeated "
@@ -353,16 +364,16 @@ LOG_SYNC_DURATION = _declare(
 STORAGE_FLUSH_DURATION = _declare(
     Type.HISTOGRAM,
     "elastickv_storage_flush_duration_seconds",
-    "Time to write applied changes to the state on disk.",
+    "Time to write applied changes to the database file.",
     "group",
 )
 STORAGE_MEMTABLE_BYTES = _gauge(
-    "elastickv_storage_memtable_bytes", "Size of the applied changes that are not in the state on disk yet.", "group"
+    "elastickv_storage_memtable_bytes", "Size of the applied changes that are not in the database file yet.", "group"
 )
-STORAGE_STATE_BYTES = _gauge("elastickv_storage_state_bytes", "Size of the state on disk.", "group")
+STORAGE_STATE_BYTES = _gauge("elastickv_storage_state_bytes", "Size of the database file.", "group")
 STORAGE_RECLAIMABLE_BYTES = _gauge(
     "elastickv_storage_reclaimable_bytes",
-    "Free pages in the state on disk, which `elastickv defrag` would return to the file system.",
+    "Free pages in the database file, which `elastickv defrag` would return to the file system.",
     "group",
 )
 STORAGE_LOG_BYTES = _gauge("elastickv_storage_log_bytes", "Size of the Raft log on disk.", "group")
@@ -376,12 +387,12 @@ STORAGE_DISK_BYTES = _gauge(
 )
 ARCHIVE_RESTORABLE = _gauge(
     "elastickv_archive_restorable_timestamp_seconds",
-    "The newest time that the archive can restore, as it reports every 10 seconds; 0 until its first backup is "
-    "complete. Absent when the cluster has no archive.",
+    "The newest time that the archive can restore, as the archiver reports it every few seconds; 0 until the first "
+    "backup in the archive is complete. Absent when the cluster has no archive.",
 )
 BACKUP_VERIFIED = _gauge(
     "elastickv_backup_verified_timestamp_seconds",
-    "When the newest backup was made that `elastickv verify` has verified; 0 when there is none.",
+    "Creation time of the newest backup that `elastickv verify` has verified; 0 when there is none.",
 )
 BACKUP_FAILED = _gauge(
     "elastickv_backup_failed",
@@ -390,11 +401,12 @@ BACKUP_FAILED = _gauge(
 )
 TLS_EXPIRY = _gauge(
     "elastickv_tls_certificate_expiry_timestamp_seconds",
-    "The earliest expiry in the chain of certificates of this node; 0 without TLS.",
+    "The earliest expiry in this node's certificate chain, including the CA certificates; 0 without TLS.",
 )
 TLS_RENEWAL = _gauge(
     "elastickv_tls_certificate_renewal_timestamp_seconds",
-    "When the renewal is due: 90 days before that expiry, or a sixth of a short lifetime; 0 without TLS.",
+    "When the certificate should be renewed: 90 days before the earliest expiry in the chain or, for a short-lived "
+    "certificate, when a sixth of its lifetime is left; 0 without TLS.",
 )
 STORAGE_DISK_FULL = _gauge(
     "elastickv_storage_disk_full",
@@ -407,29 +419,31 @@ STORAGE_DISK_BROKEN = _gauge(
     "group",
 )
 STORAGE_DAMAGED = _gauge(
-    "elastickv_storage_damaged", "1 while the state of this node is damaged and not repaired yet.", "group"
+    "elastickv_storage_damaged", "1 while the database file of this node is damaged and not repaired yet.", "group"
 )
 STORAGE_RECENT_REPAIRS = _gauge(
     "elastickv_storage_recent_repairs",
-    "How often a damaged state of this node was replaced in the last 30 days; at most 10.",
+    "How often this node has replaced its damaged database file in the last 30 days; at most 10.",
     "group",
 )
 STORAGE_LACKS_CHECKSUMS = _gauge(
-    "elastickv_storage_lacks_checksums", "1 until all records in the state of this node have checksums.", "group"
+    "elastickv_storage_lacks_checksums",
+    "1 until all records in the database file of this node have checksums.",
+    "group",
 )
 STORAGE_AGREED = _gauge(
     "elastickv_storage_agreed_timestamp_seconds",
-    "When the last regular comparison began in which all members had the same data; 0 when there was none.",
+    "Start time of the last regular comparison in which all members had the same data; 0 when there was none.",
     "group",
 )
 STORAGE_COMPARISON_OVERDUE = _gauge(
     "elastickv_storage_comparison_overdue",
-    "1 on the leader when the members have not agreed for twice `--storageCompareInterval`.",
+    "1 on the leader when no comparison has succeeded for twice `--storageCompareInterval`.",
     "group",
 )
 STORAGE_DISPUTED = _gauge(
     "elastickv_storage_disputed",
-    "1 when the voters had different data in the last comparison, and no majority had the same.",
+    "1 when the voters had different data in the last comparison, and no majority had the same data.",
     "group",
 )
 

@@ -52,8 +52,8 @@ class SetSettings(DeleteSettings):
         "secretFile",
         OPTIONAL_PATH,
         "",
-        "file with the secret access key, such as /dev/stdin. Without it, a new key gets a random one, which is shown "
-        "only once",
+        "file with the secret access key, such as /dev/stdin. Without this flag, a new key gets a random secret, "
+        "which is shown only once",
     )
 
 
@@ -62,8 +62,8 @@ Usage: elastickv access-key list [flags]          show the access keys that are 
        elastickv access-key set ID [flags]        create an access key, or change it
        elastickv access-key delete ID [flags]     delete an access key, which is refused from then on
 
-All nodes use a change at once. What `set` has no flag for stays as it is. The keys of --dynamoCredentialsFile are not
-shown and not changed.
+A change takes effect on all nodes at once. `set` changes only the properties whose flags you give. The keys in
+--dynamoCredentialsFile are neither shown nor changed.
 
 """
 

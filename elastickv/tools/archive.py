@@ -19,22 +19,26 @@ class ArchiveSettings(SecretSettings):
 
     every: float = flag("every", duration(least=1), "24h", "time between two complete backups")
     keep: float = flag("keep", duration(least=1), "168h", "how far back the cluster can be restored to any second")
-    as_json: bool = flag("json", BOOLEAN, "false", "write the log as JSON, also on a terminal, and results")
+    as_json: bool = flag("json", BOOLEAN, "false", "write the results and the log as JSON, even on a terminal")
     check: bool = flag(
         "check",
         BOOLEAN,
         "false",
-        "instead, only try whether the archive can be written, and create it if there is none; for a bucket, also "
-        "check its versioning, Object Lock and lifecycle rules",
+        "do not archive, but check that the archive can be written, and create it if there is none; for a bucket, "
+        "also check its versioning, Object Lock and lifecycle rules",
     )
     change_password: bool = flag(
         "changePassword",
         BOOLEAN,
         "false",
-        "instead, make the first line of the password file the password of an archive that another line opens",
+        "do not archive, but change the password of the archive to the first line of the password file; another line "
+        "must contain the current password",
     )
     forget: bool = flag(
-        "forget", BOOLEAN, "false", "instead, tell the cluster that it has no archive any more; needs no DIRECTORY"
+        "forget",
+        BOOLEAN,
+        "false",
+        "do not archive, but tell the cluster that it no longer has an archive; needs no DIRECTORY",
     )
 
 
@@ -42,10 +46,12 @@ USAGE = f"""\
 Usage: elastickv archive DIRECTORY [flags]
        elastickv archive --forget [flags]
 
-Archives a running cluster continuously, until it is stopped: complete backups, and between them every change within a
-second or two. `elastickv restore DIRECTORY --until TIME` restores the data of any second. The directory must not fail
-together with the nodes. If nodes fail, it uses others, and after a restart it goes on where it was. If several
-machines run it with the same directory, one of them archives, and another one continues when that one fails.
+Archives a running cluster continuously, until you stop the command. The archive gets complete backups and, between
+them, every change within a second or two. `elastickv restore DIRECTORY --until TIME` then restores the data of any
+second. Put the directory where it does not fail together with the nodes.
+
+If a node fails, the archiver reads from another node, and after a restart it continues where it stopped. If several
+machines run this command with the same directory, one machine archives, and another takes over when that machine fails.
 
 The cluster keeps the log entries that the archive still needs, and warns when the archive is behind.
 

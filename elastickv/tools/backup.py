@@ -33,10 +33,16 @@ class BackupSettings(SecretSettings):
         "failed",
         optional(Kind("text", _reason)),
         "",
-        "instead, report that a backup has failed, and why; the first 500 characters are kept. Needs no FILE",
+        "make no backup, but report to the cluster that a backup task has failed with this reason, of which the "
+        "first 500 characters are kept. Needs no FILE",
     )
-    succeeded: bool = flag("succeeded", BOOLEAN, "false", "instead, report that it has succeeded again. Needs no FILE")
-    task: str = flag("task", choice(*BACKUP_TASKS), "create", "what has failed or succeeded")
+    succeeded: bool = flag(
+        "succeeded",
+        BOOLEAN,
+        "false",
+        "make no backup, but report to the cluster that the backup task has succeeded again. Needs no FILE",
+    )
+    task: str = flag("task", choice(*BACKUP_TASKS), "create", "the task that --failed or --succeeded reports")
 
 
 USAGE = """\

@@ -27,7 +27,8 @@ class CompareSettings(RedisClientSettings):
         "expirySlack",
         duration(least=0),
         "10s",
-        "how much expiry times may differ, because a copy of the remaining time expires later",
+        "by how much the expiry times may differ, because a key that was copied with its remaining TTL expires a "
+        "little later",
     )
     target_password_file: Path | None = flag(
         "targetPassFile", OPTIONAL_PATH, "", "file with the password of the target, to keep it out of the command line"
@@ -36,7 +37,7 @@ class CompareSettings(RedisClientSettings):
         "targetTlsCaFile",
         OPTIONAL_PATH,
         "",
-        "certificates of the authorities of a rediss:// target, if the system does not trust them",
+        "CA certificates for a rediss:// target, if the system does not trust its CA",
     )
     target_cert_file: Path | None = flag(
         "targetTlsCertFile", OPTIONAL_PATH, "", "certificate to show to a rediss:// target that asks for one"
@@ -49,10 +50,10 @@ class CompareSettings(RedisClientSettings):
 USAGE = """\
 Usage: elastickv compare TARGET [flags]
 
-Compares every Redis key of a cluster, with its value and expiry time, all functions and the definitions of search
-indexes with a copy on Redis or Valkey 7.0 or newer. TARGET is its URL, such as
-redis://user:password@new.example.com:6379, or rediss://… for TLS. No client may write to either meanwhile. The exit
-code is 0 only if both have the same data. Nothing is changed without --cleanUp.
+Compares a cluster with a copy on Redis or Valkey 7.0 or newer: every Redis key with its value and expiry time, all
+functions, and the definitions of the search indexes. TARGET is the URL of the copy, such as
+redis://user:password@new.example.com:6379, or rediss://… for TLS. No client may write to either side meanwhile. The
+exit code is 0 only if both sides have the same data. Without --cleanUp, nothing is changed.
 
 """
 

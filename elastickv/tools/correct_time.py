@@ -20,11 +20,11 @@ class CorrectTimeSettings(ChangeSettings):
 USAGE = """\
 Usage: elastickv correct-time [flags]
 
-Sets the time of the cluster to the clocks of a majority of the voters, if these agree with each other and not with the
-cluster. `elastickv status` says when this is so. Check first that the clocks are right.
+Sets the cluster time to the clocks of a majority of the voters, if these clocks agree with each other but not with the
+cluster time. `elastickv status` says when this is the case. Check first that the clocks are right.
 
-Keys that have expired do not return, and IDs and timestamps still rise. The deadlines of keys do not change: after the
-time was set back by an hour, a key that got its time to live by the wrong time lives an hour longer.
+Keys that have expired do not return, and IDs and timestamps keep rising. The expiry times of keys do not change. For
+example, after the time was set back by an hour, a key whose TTL was set while the time was wrong lives an hour longer.
 
 """
 

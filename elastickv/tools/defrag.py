@@ -1,4 +1,4 @@
-"""`elastickv defrag`: returns the space of deleted data to the file systems of the nodes (docs/sizing.md#give-space-back)."""
+"""`elastickv defrag`: returns the space of deleted data to the file system (docs/sizing.md#give-space-back)."""
 
 from __future__ import annotations
 
@@ -18,9 +18,11 @@ class DefragSettings(ChangeSettings):
         "minPercent",
         integer(least=0, most=100),
         "10",
-        "skip nodes that would return less than this share of their state, or less than 1 MiB",
+        "skip nodes that would return less than this percentage of their database file, or less than 1 MiB",
     )
-    force: bool = flag("force", BOOLEAN, "false", "need no healthy cluster, and keep the leader")
+    force: bool = flag(
+        "force", BOOLEAN, "false", "run even if the cluster is not healthy, and do not transfer the leadership first"
+    )
     timeout: float = flag("timeout", duration(least=1), "1h", "how long each node may take")
 
 
@@ -28,7 +30,7 @@ USAGE = """\
 Usage: elastickv defrag [flags]
 
 Returns the space of deleted data to the file system, on one node after the other, while clients use the cluster. The
-leader is the last one, and transfers its leadership first. Each node needs free space for a copy of its data.
+leader comes last, and first transfers its leadership. Each node needs free disk space for a copy of its data.
 
 """
 

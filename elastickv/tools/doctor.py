@@ -22,8 +22,8 @@ USAGE = """\
 Usage: elastickv doctor [flags]
 
 Examines a cluster and its machines, and lists what is wrong or soon will be, the worst first, with the remedy. The exit
-code is 1 if there is a problem, and 0 if there are only warnings. For a day, FLUSHALL, FLUSHDB, SWAPDB and
-DeleteTable are warnings, with the way to undo them.
+code is 1 if there is a problem, and 0 if there are only warnings. A FLUSHALL, FLUSHDB, SWAPDB or DeleteTable of the
+last 24 hours is shown as a warning, with the way to undo it.
 
 """
 

@@ -56,12 +56,13 @@ Usage: elastickv drill [run] [flags]      send requests to a cluster while you t
        elastickv drill report [flags]     write the report again, also for a drill that was killed
 
 A drill records every request with its reply, samples the status of each node, and finally checks that the history is
-linearizable: that one machine that never failed could have given the same replies. Its clients repeat a request once at
-another node if it certainly had no effect, and they follow nodes that join or leave the cluster. The keys of a drill
-begin with "drill:" and are deleted at the end.
+linearizable, which means that a single machine that never failed could have given the same replies. If a request
+certainly had no effect, the drill's clients retry it once at another node. They also follow nodes that join or leave
+the cluster. The keys of a drill begin with "drill:" and are deleted at the end.
 
-Further clients run transactions over several keys, long ones, and some with WATCH. The drill reports half transactions,
-lost updates and extra updates. The limits do not apply to these clients.
+Additional clients run transactions over several keys, including long transactions and transactions with WATCH. The
+drill reports half transactions, lost updates and extra updates. Limits such as --maxFailed do not apply to these
+clients.
 
 The drill writes report.html and report.json to the directory --out. If it runs on the machine of a member, the web
 console shows the report, too. The exit code is 0 when the history is linearizable, no transaction was wrong and no
@@ -102,28 +103,32 @@ class ReportSettings(DirectorySettings):
         "0s",
         "fail when no write was acknowledged for longer than this; 0 is no limit",
     )
-    max_read_gap: float = flag("maxReadGap", duration(least=0), "0s", "the same for reads")
+    max_read_gap: float = flag(
+        "maxReadGap", duration(least=0), "0s", "fail when no read succeeded for longer than this; 0 is no limit"
+    )
     max_write_p99: float = flag(
         "maxWriteP99", duration(least=0), "0s", "fail when the p99 latency of writes is higher; 0 is no limit"
     )
-    max_read_p99: float = flag("maxReadP99", duration(least=0), "0s", "the same for reads")
+    max_read_p99: float = flag(
+        "maxReadP99", duration(least=0), "0s", "fail when the p99 latency of reads is higher; 0 is no limit"
+    )
     max_failed: int = flag(
         "maxFailed",
         integer(least=-1, most=10**9),
         "-1",
-        "fail when more requests failed at two nodes; -1 is no limit",
+        "fail when more requests than this have failed at both attempts; -1 is no limit",
     )
     max_unknown: int = flag(
         "maxUnknown",
         integer(least=-1, most=10**9),
         "-1",
-        "fail when more writes have an unknown outcome, because the reply was lost; -1 is no limit",
+        "fail when more writes than this have an unknown outcome, because the reply was lost; -1 is no limit",
     )
     check_timeout: float = flag(
         "checkTimeout",
         duration(least=0.1),
         "1m",
-        "deadline of the linearizability check; after it the result is undecided",
+        "time limit for the linearizability check; if the check takes longer, the result is undecided",
     )
 
     @property
@@ -173,10 +178,16 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "ID of a process; the drill also ends when this process has ended, as `tail --pid` does; 0 is none",
     )
     clients: int = flag(
-        "clients", integer(least=0, most=100), "1", "clients per node that begin each request at this node"
+        "clients",
+        integer(least=0, most=100),
+        "1",
+        "number of clients per node that send each request to their own node first",
     )
     roaming: int = flag(
-        "roaming", integer(least=0, most=500), "3", "clients that stay at the next node after a failure"
+        "roaming",
+        integer(least=0, most=500),
+        "3",
+        "number of clients that switch to the next node after a failure, and stay there",
     )
     pause: float = flag("pause", duration(least=0, most=60), "10ms", "mean pause of a client between two requests")
     timeout: float = flag("timeout", duration(least=0.05, most=600), "10s", "timeout of a request")
@@ -187,7 +198,8 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "keyLifetime",
         duration(least=0.1, most=600),
         "5s",
-        "how long clients use the same keys; a shorter time makes the check faster, a longer one finds more",
+        "how long clients use the same keys; a shorter time makes the check faster, and a longer time finds more "
+        "faults",
     )
     keep_keys: bool = flag("keepKeys", BOOLEAN, "false", "do not delete the drill's keys at the end")
     transactions: str = flag(
@@ -201,7 +213,8 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "longTransaction",
         duration(least=0, most=1),
         "10ms",
-        "how long a long transaction computes; a fault hits a longer one more often, but all Redis clients wait for it",
+        "how long a long transaction runs; a fault is more likely to hit a longer transaction, but all Redis clients "
+        "wait for it",
     )
 
     @property

@@ -19,17 +19,18 @@ class ExportSettings(RedisClientSettings):
         "rdbDialect",
         choice("auto", "valkey", "redis"),
         "auto",
-        "which server must load the file if fields of hashes have deadlines; auto is the cluster's rdb-dialect",
+        "which server must be able to load the file if hash fields have a TTL; auto uses the cluster's setting "
+        "rdb-dialect",
     )
 
 
 USAGE = """\
 Usage: elastickv export FILE [flags]
 
-Writes all Redis keys and functions of a cluster to an RDB file, as they are at one moment, while clients write. Valkey
-and Redis 7.0 and newer load the file when they start. If fields of hashes have deadlines, it needs Valkey 9, or
+Writes all Redis keys and functions of a cluster to an RDB file, as they are at one moment, while clients keep writing.
+Valkey and Redis 7.0 and newer load the file when they start. If hash fields have a TTL, the file needs Valkey 9, or
 Redis 7.4 with --rdbDialect redis. The command compares the file with the cluster, and fails if they differ. Search
-indexes are not in the file; the command prints the FT.CREATE of each.
+indexes are not in the file, so the command prints the FT.CREATE command for each index.
 
 """
 

@@ -19,8 +19,8 @@ class FinalizeSettings(ChangeSettings):
 USAGE = """\
 Usage: elastickv finalize [flags]
 
-Finalises an upgrade, after all nodes run the new release. Then the cluster uses the new format version, and no node can
-go back to the release before. `elastickv status` shows whether there is an upgrade to finalise.
+Finalizes an upgrade, after all nodes run the new release. The cluster then uses the new format version, and no node can
+go back to the previous release. `elastickv status` shows whether there is an upgrade to finalize.
 
 """
 

@@ -30,7 +30,7 @@ class ImportSettings(RedisClientSettings):
         "sourceTlsCaFile",
         OPTIONAL_PATH,
         "",
-        "certificates of the authorities of a rediss:// server, if the system does not trust them",
+        "CA certificates for a rediss:// server, if the system does not trust its CA",
     )
     source_cert_file: Path | None = flag(
         "sourceTlsCertFile", OPTIONAL_PATH, "", "certificate to show to a rediss:// server that asks for one"
@@ -48,9 +48,9 @@ USAGE = """\
 Usage: elastickv import SOURCE [flags]
        elastickv import --finish [flags]
 
-Copies all keys and functions of Redis or Valkey into a cluster. SOURCE is an RDB file, "-" for one on standard input,
-or the URL of a running server, such as redis://user:password@old.example.com:6379, or rediss://… for TLS. With any node
-of a Redis Cluster, all shards are copied. Search indexes are only copied from a running server.
+Copies all keys and functions of Redis or Valkey into a cluster. SOURCE is an RDB file, "-" for an RDB file on standard
+input, or the URL of a running server, such as redis://user:password@old.example.com:6379, or rediss://… for TLS. If the
+URL names any node of a Redis Cluster, all shards are copied. Search indexes are copied only from a running server.
 
 From a running server, the command first copies all data, and then every change, until you stop it. To move an
 application, wait until the command says that it is up to date, and stop the application. Then press Ctrl-C once: the

@@ -11,9 +11,10 @@ USAGE = """\
 Usage: elastickv inspect [flags]
 
 Shows what the data directory of a stopped node contains. When a cluster has lost its quorum, the node with the highest
-last term has the newest data, and among those with the same term, the one with the highest last index.
-It reads all data, and fails if the state is damaged. It then still shows the log, which `elastickv recover` can combine
-with the state of another node.
+last term has the newest data. If several nodes have that term, take the node with the highest last index.
+
+The command reads all data, and fails if the database file (the "state") is damaged. It then still shows the Raft log,
+which `elastickv recover` can combine with the database file of another node.
 
 """
 

@@ -18,8 +18,8 @@ class LeaderSettings(ChangeSettings):
         "from",
         NODE_ID,
         "",
-        "if this node is the leader, transfer the leadership to a voter that has caught up: in the most preferred "
-        "zone, and there the nearest to a majority",
+        "if this node is the leader, transfer the leadership to a voter that has caught up: a voter in the most "
+        "preferred zone, and within that zone the voter with the shortest round trip to a majority",
     )
     max_lag: int = flag(
         "maxLag", integer(least=0, most=10**9), "1000", "how many log entries the new leader may lag behind"
@@ -32,7 +32,8 @@ Usage: elastickv leader [flags]                      show the leader
        elastickv leader --to ID [flags]              transfer the leadership to a node
        elastickv leader --from ID [flags]            transfer the leadership away from a node, before you stop it
 
-With --leaderZones, the leadership returns to a preferred zone after a minute, or after a restart of the former leader.
+With --leaderZones, the leadership returns to a preferred zone after a minute, or as soon as the former leader has
+restarted.
 
 """
 

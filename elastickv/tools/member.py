@@ -21,7 +21,7 @@ class MemberSettings(ChangeSettings):
         "timeout",
         duration(least=1),
         "5m",
-        "how long the change may take, with the time in which a new voter catches up",
+        "how long the change may take, including the time that a new voter needs to catch up",
     )
 
 
@@ -39,8 +39,8 @@ Usage: elastickv member list [flags]                 show the members
        elastickv member demote ID [flags]            make a voter a learner
        elastickv member remove ID [flags]            remove a member, whose machine may be dead
 
-HOST:PORT is the --address of the node. Every command succeeds without a change when the member is already in the wanted
-state. Changes after which the voters that answer would not be a majority are refused.
+HOST:PORT is the --address of the node. If the member is already in the wanted state, the command succeeds without
+changing anything. A change is refused if, after it, too few voters would answer to form a majority.
 
 """
 

@@ -13,16 +13,17 @@ USAGE = """\
 Usage: elastickv recover CLUSTER_ID [flags]
        elastickv recover CLUSTER_ID --stateFrom DIR --logFrom DIR [flags]
 
-Continues a cluster that has lost its quorum for ever. The data directory must belong to a stopped node of this
-cluster. The node then becomes the only member of a new cluster, with everything that it has. Start it with the same
-flags as before, and add the other nodes with empty data directories (elastickv member add). The lost machines cannot
-join the new cluster if they return.
+Continues a cluster that has permanently lost its quorum. The data directory must belong to a stopped node of this
+cluster. That node then becomes the only member of a new cluster, with all the data that it has. Start the node with the
+same flags as before, and add the other nodes with empty data directories (elastickv member add). If the lost machines
+return, they cannot join the new cluster.
 
-What only the lost nodes had is lost: `elastickv inspect` shows which node has the newest data. There is no way back, so
-copy the directory first.
+Writes that only the lost nodes had are lost, so first use `elastickv inspect` to find the node with the newest data.
+The command cannot be undone, so copy the data directory before you run it.
 
-If the node with the newest log has a damaged state, --stateFrom and --logFrom combine its log with the sound state of
-another node. These two directories are only read. The data directory must be empty, and gets the node of --stateFrom.
+If the node with the newest Raft log has a damaged database file (its "state"), --stateFrom and --logFrom combine that
+log with the intact database file of another node. These two directories are only read. The data directory must then be
+empty, and becomes the directory of the node in --stateFrom.
 
 """
 
@@ -30,10 +31,13 @@ another node. These two directories are only read. The data directory must be em
 @dataclass(frozen=True, slots=True)
 class RecoverSettings(NodeSettings):
     discard_damaged: bool = flag(
-        "discardDamaged", BOOLEAN, "false", "if the state is damaged, go on without the damaged records"
+        "discardDamaged", BOOLEAN, "false", "if the database file is damaged, continue without the damaged records"
     )
     state_from: Path | None = flag(
-        "stateFrom", OPTIONAL_PATH, "", "with --logFrom: the data directory of a stopped node with a sound state"
+        "stateFrom",
+        OPTIONAL_PATH,
+        "",
+        "with --logFrom: the data directory of a stopped node with an intact database file",
     )
     log_from: Path | None = flag(
         "logFrom",

@@ -28,7 +28,8 @@ class RestoreSettings(NodeSettings):
         "cluster",
         STRING,
         "",
-        "if the archive has several clusters: use this one, or one that had ended before it began",
+        "if the archive has several clusters: the ID of the cluster to use. For a time before this cluster began, a "
+        "cluster that had ended by then is used",
     )
     as_of: datetime | None = flag(
         "asOf",
@@ -38,19 +39,20 @@ class RestoreSettings(NodeSettings):
         "bucket with versioning",
     )
     only_list: bool = flag(
-        "list", BOOLEAN, "false", "restore nothing: show the times that FILE has, and requests such as FLUSHALL"
+        "list", BOOLEAN, "false", "restore nothing, but show the times that FILE covers, and requests such as FLUSHALL"
     )
 
 
 USAGE = f"""\
 Usage: elastickv restore FILE [flags]
 
-Creates a data directory from a backup, or from standard input if FILE is "-". FILE can also be a directory that
-`elastickv archive` has written. Then --until restores the data of any time, otherwise the newest.
---list shows which times it has, and when FLUSHALL, FLUSHDB, SWAPDB and DeleteTable were executed.
+Creates a data directory from a backup file, or from standard input if FILE is "-". FILE can also be a directory that
+`elastickv archive` has written. The command then restores the newest data, or with --until the data of an earlier time.
+--list shows which times the archive covers, and when FLUSHALL, FLUSHDB, SWAPDB and DeleteTable were executed.
 
-The data directory must be empty. Afterwards, start the node with the same flags: it is the only member of a new
-cluster. Add the other nodes with empty data directories (elastickv member add). Members of the old cluster cannot join.
+The data directory must be empty. Afterwards, start the node with the same flags; it is the only member of a new
+cluster. Then add the other nodes with empty data directories (elastickv member add). Members of the old cluster cannot
+join the new cluster.
 
 {locations.HELP}
 """

@@ -22,10 +22,10 @@ from elastickv.config import (
 from elastickv.config.kinds import PATH
 
 CREDENTIALS = (
-    "credentials: the data directory of any member. Only the cluster secret is read from it, and nothing is written. "
-    "By default ELASTICKV_RAFT_DATA_DIR, or ./data if --address is a loopback address"
+    "data directory of any member, from which the command reads the cluster secret and nothing else; nothing is "
+    "written. By default ELASTICKV_RAFT_DATA_DIR, or ./data if --address is a loopback address"
 )
-TRUSTED_CREDENTIALS = f"{CREDENTIALS}. On a member's machine, it is only needed with --grpcTrustMembers=false"
+TRUSTED_CREDENTIALS = f"{CREDENTIALS}. On a member's machine, this flag is needed only with --grpcTrustMembers=false"
 
 
 def secret_dir(given: Path | None, addresses: Iterable[Address]) -> Path | None:
@@ -43,7 +43,7 @@ def passwords_in(file: Path | None, flag_name: str = "redisRequirePassFile") -> 
 
 
 def password_flag() -> Path | None:
-    text = "file with the Redis password, such as that of a node. If it has several, they are tried in turn"
+    text = "file with the Redis password, such as the password file of a node. Several passwords are tried in turn"
     return flag("redisRequirePassFile", OPTIONAL_PATH, "", text, old_name="redisPassFile")
 
 
@@ -53,7 +53,8 @@ class _AddressSettings:
         "address",
         ADVERTISED_ADDRESSES,
         "localhost:50051",
-        "gRPC address of any node of the cluster, or of several in case some do not answer; or ELASTICKV_ADDRESS",
+        "gRPC address of any node of the cluster, or several addresses in case some nodes do not answer; or "
+        "ELASTICKV_ADDRESS",
     )
     as_json: bool = flag("json", BOOLEAN, "false", "write the result as JSON")
 
@@ -127,5 +128,5 @@ class RedisClientSettings(TlsClientSettings, _RedisAddressSettings):
     """Flags of subcommands that are clients of the Redis API"""
 
     tls_node_name: str = flag(
-        "tlsNodeName", STRING, "", "not used: the certificate must have the host of --redisAddress"
+        "tlsNodeName", STRING, "", "not used: the node's certificate must contain the host of --redisAddress"
     )

@@ -27,9 +27,12 @@ class StatusSettings(ProtectedSettings):
         "nodes",
         MEMBERS,
         "",
-        "the expected nodes, which are queried instead of --address; each difference to the voters is a problem",
+        "the nodes that the cluster should have, which are queried instead of --address; every difference between "
+        "this list and the actual members is a problem",
     )
-    learners: tuple[str, ...] = flag("learners", NODE_IDS, "", "those of --nodes that are expected to be learners")
+    learners: tuple[str, ...] = flag(
+        "learners", NODE_IDS, "", "the nodes in --nodes that should be learners; the others should be voters"
+    )
     absent: tuple[str, ...] = flag(
         "absent", NODE_IDS, "", "nodes that are not checked, because they are dead or were stopped on purpose"
     )
@@ -37,7 +40,8 @@ class StatusSettings(ProtectedSettings):
         "wait",
         duration(least=0),
         "0s",
-        "how long to wait until the cluster is healthy and every node has applied what was committed at the beginning",
+        "how long to wait until the cluster is healthy and every node has applied all entries that were committed "
+        "when the command began",
     )
     stable: float = flag(
         "stable", duration(least=0), "2s", "with --wait: how long the leader and the term must not change"
@@ -46,8 +50,9 @@ class StatusSettings(ProtectedSettings):
         "digest",
         BOOLEAN,
         "false",
-        "compare all keys and values of the nodes, which reads all their data; clients may write meanwhile. It "
-        "shows the number of stored records, of which a large key has many, and that of Redis keys",
+        "compare all keys and values of the nodes, which reads all their data; clients may write meanwhile. The "
+        "result shows the number of Redis keys, and the number of stored records, which is higher when large keys "
+        "are split",
     )
 
 
@@ -55,7 +60,7 @@ USAGE = """\
 Usage: elastickv status [flags]
 
 Asks a node for the members of the cluster and shows the status of each member. The exit code is 0 when the cluster is
-healthy: there is one leader, and every member answers, follows it and is ready. Otherwise it is 1.
+healthy: there is one leader, and every member answers, follows that leader and is ready. Otherwise it is 1.
 
 """
 

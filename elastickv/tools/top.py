@@ -51,9 +51,9 @@ class TopSettings(SecretSettings):
 USAGE = """\
 Usage: elastickv top [flags]
 
-Shows the members of a cluster, their load, and the requests of all clients, and updates them until you press q. Other
-keys show the slow log of Redis (s), the Redis keys that are used most (k), the Redis clients of all nodes (l), and the
-cluster again (c). If the output is not a terminal, the page of --show is written once:
+Shows the members of a cluster, their load and the requests of all clients, and keeps updating the screen until you
+press q. Press s for the slow log of Redis, k for the most used Redis keys, l for the Redis clients of all nodes, and c
+for the cluster again. If the output is not a terminal, the page that --show selects is printed once:
 
   elastickv top --show clients | less
 

@@ -41,7 +41,8 @@ class UndoSettings(RedisClientSettings):
         "cluster",
         STRING,
         "",
-        "if the archive has several clusters: use this one, or one that had ended before it began",
+        "if the archive has several clusters: the ID of the cluster to use. For a time before this cluster began, a "
+        "cluster that had ended by then is used",
     )
     database: int | None = flag("database", _DATABASE, "", "select the Redis keys of this database")
     pattern: str = flag(
@@ -52,7 +53,7 @@ class UndoSettings(RedisClientSettings):
     )
     table: str = flag("table", STRING, "", "select this DynamoDB table")
     into_database: int | None = flag("intoDatabase", _DATABASE, "", "write the keys of --database to this database")
-    prefix: str = flag("prefix", STRING, "", "write each key with this text before its name")
+    prefix: str = flag("prefix", STRING, "", "put this prefix before the name of each key that is written")
     into_table: str = flag("intoTable", STRING, "", "write the items to this table")
     replace: bool = flag(
         "replace", BOOLEAN, "false", "overwrite selected keys or items that exist, and delete those that did not exist"
@@ -62,7 +63,7 @@ class UndoSettings(RedisClientSettings):
         "scratch",
         OPTIONAL_PATH,
         "",
-        "existing directory for a temporary copy of all data of that time; by default that of TMPDIR",
+        "existing directory for a temporary copy of all data of that time; by default the directory in TMPDIR",
     )
     dynamo_address: Address = flag(
         "dynamoAddress", ADVERTISED_ADDRESS, "localhost:8000", "DynamoDB address of any node of the cluster"
@@ -71,7 +72,8 @@ class UndoSettings(RedisClientSettings):
         "dynamoCredentialsFile",
         OPTIONAL_PATH,
         "",
-        "file with an access key, such as that of a node or a credentials file of AWS. Its first key is used",
+        "file with a DynamoDB access key, such as the credentials file of a node or of AWS. The first key in the "
+        "file is used",
     )
 
 
@@ -80,12 +82,14 @@ Usage: elastickv undo SOURCE [--until TIME] --database NUMBER [--match PATTERN] 
        elastickv undo SOURCE [--until TIME] --match PATTERN [flags]
        elastickv undo SOURCE [--until TIME] --table NAME [flags]
 
-Brings Redis keys or a DynamoDB table of an earlier time back into a running cluster. SOURCE is an archive, which needs
---until, a backup, or "-" for one on standard input. --match '*' selects all keys of all databases, as after a FLUSHALL.
+Brings Redis keys or a DynamoDB table back into a running cluster, as they were at an earlier time. SOURCE is an archive
+(which needs --until), a backup file, or "-" for a backup on standard input. After a FLUSHALL, use --match '*', which
+selects all keys of all databases.
 
-Keys and items that are missing come back, and those that exist stay as they are. With --replace, the selection becomes
-what it was: later changes of it are lost, and so are keys and items that were added to it. Try --dryRun first.
-Search indexes of the selected keys are created again. After an interruption, run the same command again.
+Keys and items that are missing come back, and those that exist stay as they are. With --replace, the selected data
+becomes exactly what it was: later changes are lost, and selected keys and items that were added later are deleted. Try
+--dryRun first. Search indexes of the selected keys are created again. After an interruption, run the same command
+again.
 
 {locations.HELP}
 """

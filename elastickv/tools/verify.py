@@ -20,7 +20,7 @@ class VerifySettings(ProtectedSettings):
         "scratch",
         OPTIONAL_PATH,
         "",
-        "existing directory for the restored data, which is deleted; by default that of TMPDIR",
+        "existing directory for the restored data, which is deleted afterwards; by default the directory in TMPDIR",
     )
 
 
@@ -28,11 +28,11 @@ USAGE = f"""\
 Usage: elastickv verify FILE [flags]
 
 Proves that a backup can be used: restores it to a temporary directory, compares the data, checks the search indexes,
-starts a node with it on this machine's loopback address, and reads keys of every type. FILE can be "-" for standard
-input, or an archive.
+starts a node with the data on this machine's loopback address, and reads keys of every type. FILE can also be "-" for
+standard input, or an archive.
 
-With --address, the time of the backup is recorded in that cluster. All its nodes show it as the metric
-elastickv_backup_verified_timestamp_seconds, so that an old one can raise an alert.
+With --address, the time of the backup is recorded in that cluster. All nodes then show this time as the metric
+elastickv_backup_verified_timestamp_seconds, so that an alert can fire when the newest verified backup is too old.
 
 {locations.HELP}
 """
