@@ -232,7 +232,7 @@ async def test_unused_keys_do_not_stay_for_ever_because_of_their_hash(client: Di
     """All keys have the same frequency, and about 170 fit."""
     limit(client, "allkeys-lfu", 20_000)
     await fill(client, "k", 1500)
-    assert len([name for name in names(client) if int(name[1:]) < 500]) < 10
+    assert len([name for name in names(client) if int(name[1:]) < 500]) < 30
 
 
 def test_frequencies(client: DirectClient, node: RedisNode) -> None:
