@@ -65,3 +65,11 @@ def test_the_figures_of_the_readme_are_those_of_the_page_on_performance():
     table = "\n".join(line for line in section("README.md", "Figures").splitlines() if line.startswith("|"))
     assert len(numbers(table)) > 5
     assert numbers(table) <= numbers(text("docs/performance.md"))
+
+
+@pytest.mark.parametrize("name", ["production", "hardened", "zones", "five_nodes", "four_nodes"])
+def test_the_example_inventories_use_what_a_rotation_writes_into_the_vault(name):
+    """Otherwise rotate.yml would end the old password in step 1, while clients still use it."""
+    written = re.findall(r"^vault_\w+", blocks("docs/credentials.md")[0], re.MULTILINE)
+    assert "vault_elastickv_redis_previous_passwords" in written
+    assert [each for each in written if each not in text(f"inventories/{name}/group_vars/elastickv/main.yml")] == []

@@ -81,7 +81,7 @@ def test_the_path_to_production_gives_the_example_all_its_secrets(shell, tmp_pat
     shell.run(production.commands([4], shell.network))
 
     node = json.loads(shell.run("ansible-inventory -i production/hosts.yml --host n3"))
-    used = set(re.findall(r"\{\{ (vault_\w+)", json.dumps(node)))
+    used = set(re.findall(r"\{\{ (vault_\w+) (?!\| default)", json.dumps(node)))
     assert used == {name for name in node if name.startswith("vault_")}
     assert re.fullmatch("[0-9a-f]{64}", node["vault_elastickv_backup_password"])
     assert node["vault_elastickv_backup_environment"] == {"AWS_ACCESS_KEY_ID": "0123", "AWS_SECRET_ACCESS_KEY": "a/b+c"}

@@ -31,6 +31,7 @@ elastickv_backup_archive_path: s3:https://s3.eu-west-1.amazonaws.com/example-bac
 
 # The secrets are in vault.yml. Without it, the playbooks stop with an error.
 elastickv_redis_password: "{{ vault_elastickv_redis_password }}"
+elastickv_redis_previous_passwords: "{{ vault_elastickv_redis_previous_passwords | default([]) }}"
 elastickv_dynamo_credentials: "{{ vault_elastickv_dynamo_credentials }}"
 elastickv_grpc_tokens: "{{ vault_elastickv_grpc_tokens }}"
 elastickv_metrics_token: "{{ vault_elastickv_metrics_token }}"
