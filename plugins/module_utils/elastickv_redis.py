@@ -27,6 +27,7 @@ def tls_of(p: Mapping[str, Any]) -> ssl.SSLContext | None:
     if not p["ca_certs"]:
         return None
     context = ssl.create_default_context(cafile=p["ca_certs"])
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would refuse certificates that nodes accept
     if p["client_cert_file"]:
         context.load_cert_chain(p["client_cert_file"], p["client_key_file"])
     return context

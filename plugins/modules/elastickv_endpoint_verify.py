@@ -69,6 +69,7 @@ def context(endpoint: dict[str, Any], directory: str, protocol: str = "") -> ssl
     if not endpoint["tls"]:
         return None
     tls = ssl.create_default_context(cafile=f"{directory}/ca.crt")
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would refuse certificates that nodes accept
     tls.load_cert_chain(f"{directory}/client.pem")
     tls.set_alpn_protocols([protocol] if protocol else [])
     return tls

@@ -12,6 +12,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from elastickv.config.tls_client import STRICT_CHECKS
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.rdb_file import Key
 from elastickv.tools.migration.replication import Replication
@@ -30,6 +31,7 @@ class Tls(NamedTuple):
     def context(self) -> ssl.SSLContext:
         """Raises OSError if a file cannot be used."""
         context = ssl.create_default_context()
+        context.verify_flags &= ~STRICT_CHECKS
         if self.authorities:
             context.load_verify_locations(self.authorities)
         if self.certificate:
@@ -38,7 +40,8 @@ class Tls(NamedTuple):
 
     def for_redis_py(self) -> dict[str, Any]:
         files = zip(("ssl_ca_certs", "ssl_certfile", "ssl_keyfile"), self, strict=True)
-        return {"ssl": True, "ssl_check_hostname": True, **{name: str(file) for name, file in files if file}}
+        checks = {"ssl_check_hostname": True, "ssl_exclude_verify_flags": [STRICT_CHECKS]}
+        return {"ssl": True, **checks, **{name: str(file) for name, file in files if file}}
 
 
 class Server:
