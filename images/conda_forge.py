@@ -1,4 +1,4 @@
-"""Installs programs from conda-forge that Debian 12 does not have, or only in versions that are too old.
+"""Installs programs from conda-forge that Debian 12 or 13 does not have, or only in other versions.
 
     python images/conda_forge.py DIRECTORY PROGRAM...
 
@@ -27,8 +27,10 @@ PACKAGES = {
     "npm": "nodejs=24",
     "patchelf": "patchelf=0.17",
     "postgres": "postgresql=18 pgvector=0.8",  # only the benchmark of search installs them
+    "python-3.13": "python=3.13",  # for the compiled modules of the image in `make test`
     "python-3.14": "python=3.14",  # for `make coverage`
     "redis-cli-8.8": "redis-server=8.8",
+    "redis-server-7.0": "redis-server=7.0",
     "redis-server-7.4": "redis-server=7.4",
     "redis-server-8.8": "redis-server=8.8",
     "syft": "syft=1",

@@ -26,7 +26,7 @@ class Server(Enum):
     """The value is the name of the program."""
 
     VALKEY = "valkey-server"
-    REDIS_7_0 = "redis-server"
+    REDIS_7_0 = "redis-server-7.0"
     REDIS_7_4 = "redis-server-7.4"
     REDIS_8 = "redis-server-8.8"
 
