@@ -126,6 +126,13 @@ core: $(READY)
 	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(OF_COMPILED:%=--ignore=%) --ignore=tests/e2e
 	@pytest -q tests/redis_api/test_local_reads.py
 
+# `make test` runs these first. Otherwise all workers of pytest would translate the same files to bytecode at the same time.
+.PHONY: core-bytecode compiled-bytecode
+core-bytecode: $(READY)
+	@pytest -q --collect-only $(OF_COMPILED:%=--ignore=%) --ignore=tests/e2e
+compiled-bytecode: $(READY)
+	@pytest -q --collect-only $(OF_COMPILED) tests/e2e
+
 .PHONY: test
 test: $(READY) ## run what CI runs: all checks and tests but the slow ones and the long Molecule scenarios, and show how long each phase took
 	@.ci/test

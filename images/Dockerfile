@@ -9,10 +9,10 @@ FROM ${BASE}
 
 # Elastickv is copied last, so that a new version only changes the last layers, which are small.
 COPY bin/ /usr/local/bin/
-COPY packages/ /usr/local/lib/python3.11/dist-packages/
+COPY packages/ /usr/local/lib/python3.13/dist-packages/
 # Python does not compare these files with their sources, and does not write them again, so the root file system can be read-only.
 RUN python3 -m compileall -q -j 0 --invalidation-mode unchecked-hash \
-        /usr/lib/python3.11 /usr/local/lib/python3.11/dist-packages && \
+        /usr/lib/python3.13 /usr/local/lib/python3.13/dist-packages && \
     groupadd --gid 10001 elastickv && \
     useradd --uid 10001 --gid 10001 --no-create-home --home-dir /var/lib/elastickv --shell /usr/sbin/nologin \
         --no-log-init elastickv && \

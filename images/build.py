@@ -5,7 +5,7 @@
 `make image` runs this with the Python of .venv. The image is for the processor of the Docker engine, amd64 or arm64.
 The build has four steps. All but the last use the network, and only when their inputs have changed:
 
-1. The base is Debian 12 with Python and redis-cli (base.Dockerfile). It is based on debian:bookworm-slim or, if no
+1. The base is Debian 13 with Python and redis-cli (base.Dockerfile). It is based on debian:trixie-slim or, if no
    registry is available, on a minimal system that debootstrap creates from Debian's packages.
 2. The wheels in requirements.lock are downloaded to build/wheels, and their hashes are checked. They are unpacked on
    this machine, because the image has neither pip nor a compiler, and because a container may not trust the
@@ -32,11 +32,27 @@ import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
 import conda_forge
 import dockerd
+
+
+@dataclass(frozen=True)
+class Debian:
+    """A release of Debian for whose Python wheels are downloaded or compiled. This program may run with another one."""
+
+    name: str
+    python: str
+    glibc_minor: int
+
+
+DEBIAN = Debian("trixie", python="3.13", glibc_minor=41)
+"""The system of the image."""
+PREVIOUS_DEBIAN = Debian("bookworm", python="3.11", glibc_minor=36)
+"""A release also has a compiled wheel for this system."""
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent
@@ -49,17 +65,14 @@ LOCAL_NAME = f"localhost/{NAME}"
 """The name that the playbooks use. Docker never looks for it in a public registry."""
 LAST_BUILT = f"{LOCAL_NAME}:checkout"
 """The image that was built last, compiled or not. inventories/local uses it."""
-BASE = "elastickv-base:bookworm"
-COMPILER = "elastickv-compiler:bookworm"
+BASE = f"elastickv-base:{DEBIAN.name}"
+COMPILER = "elastickv-compiler"
 COMPILER_CACHE = "elastickv-compiler-cache"
 BOOTSTRAPPED = "elastickv-debian"
 INPUTS_LABEL = "org.elastickv.inputs"
 """Label with a hash of everything that the image was built from. The image is not built again while it is the same."""
 
 PULL_SECONDS = 90
-PYTHON = "3.11"
-"""The Python version of Debian 12, for which the wheels are downloaded. This program may run with another one."""
-GLIBC_MINOR = 36
 
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 """The processors, as Docker and as Linux call them."""
@@ -143,7 +156,7 @@ def make_base(kind: str, *, fresh: bool) -> None:
     if not fresh and inputs_of(BASE).strip() == inputs:
         say(f"{BASE} is up to date (--fresh-base builds it with the latest Debian packages)")
         return
-    origin = debian("bookworm", kind)
+    origin = debian(DEBIAN.name, kind)
     say(f"building {BASE} from {origin} with Debian's packages")
     with tempfile.TemporaryDirectory(prefix="elastickv-base-") as empty:
         # The cache would contain the packages of the previous build.
@@ -194,8 +207,9 @@ def _bootstrapped(release: str) -> str:
 
 
 def _exclude_documentation(system: Path) -> None:
-    """Prevent dpkg from installing documentation, as in debian:bookworm-slim."""
+    """Prevent dpkg from installing documentation other than licenses, as in Debian's slim images."""
     lines = [f"path-exclude /usr/share/{name}/*" for name in ("doc", "man", "info", "locale", "lintian")]
+    lines.append("path-include /usr/share/doc/*/copyright")
     (system / "etc/dpkg/dpkg.cfg.d/slim").write_text("\n".join(lines) + "\n")
     (system / "etc/apt/apt.conf.d/slim").write_text('APT::Install-Recommends "0";\nAcquire::Languages "none";\n')
 
@@ -224,17 +238,17 @@ def architecture() -> str:
     return found
 
 
-def platforms() -> list[str]:
-    """Return all wheel platforms that Debian 12 supports on the processor of the image, the newest first."""
+def platforms(system: Debian = DEBIAN) -> list[str]:
+    """Return all wheel platforms that the system supports on the processor of the image, the newest first."""
     machine = MACHINES[architecture()]
-    tags = [f"manylinux_2_{minor}_{machine}" for minor in range(GLIBC_MINOR, 16, -1)]
+    tags = [f"manylinux_2_{minor}_{machine}" for minor in range(system.glibc_minor, 16, -1)]
     return [*tags, f"manylinux2014_{machine}", f"manylinux_2_5_{machine}", f"manylinux1_{machine}", f"linux_{machine}"]
 
 
-def debian_python() -> list[str]:
-    """Return the options that make pip choose wheels for the Python in the image."""
-    choice = [word for each in platforms() for word in ("--platform", each)]
-    return [*choice, "--python-version", PYTHON, "--implementation", "cp", "--only-binary", ":all:"]
+def debian_python(system: Debian = DEBIAN) -> list[str]:
+    """Return the options that make pip choose wheels for the Python of the system."""
+    choice = [word for each in platforms(system) for word in ("--platform", each)]
+    return [*choice, "--python-version", system.python, "--implementation", "cp", "--only-binary", ":all:"]
 
 
 def pip(*arguments: str) -> None:
@@ -244,7 +258,7 @@ def pip(*arguments: str) -> None:
 def fetch_wheels() -> None:
     lock = HERE / "requirements.lock"
     complete_file = WHEELS / ".complete"
-    inputs = digest(lock.read_bytes(), "\n".join(platforms()).encode())
+    inputs = digest(lock.read_bytes(), "\n".join(debian_python()).encode())
     if complete_file.exists() and complete_file.read_text() == inputs:
         say("build/wheels is complete")
         return
@@ -259,33 +273,42 @@ def fetch_wheels() -> None:
     complete_file.write_text(inputs)
 
 
-def compiled_wheel(source: Path) -> Path:
-    """Compile the project in the directory `source`, and return its wheel, which is in build/compiled."""
-    base = run("docker", "image", "inspect", "--format", "{{.Id}}", BASE).strip()
-    lock, dockerfile = HERE / "compiler.lock", HERE / "compiler.Dockerfile"
-    compiler = digest(base.encode(), lock.read_bytes(), dockerfile.read_bytes())
-    complete_file = COMPILED / ".complete"
-    inputs = digest(compiler.encode(), digest_of_files(source).encode())
-    if complete_file.exists() and complete_file.read_text() == inputs:
-        say("build/compiled is up to date")
-        return next(COMPILED.glob("*.whl"))
-    if inputs_of(COMPILER).strip() != compiler:
-        say(f"building {COMPILER} with Debian's packages")
+def make_compiler(system: Debian) -> str:
+    """Build the image that compiles for the Python of the system, and return its name."""
+    name, lock, dockerfile = f"{COMPILER}:{system.name}", HERE / "compiler.lock", HERE / "compiler.Dockerfile"
+    # The modules of the node image are compiled on its base, so they get the headers of exactly its Python.
+    base = run("docker", "image", "inspect", "--format", "{{.Id}}", BASE).strip() if system == DEBIAN else system.name
+    inputs = digest(base.encode(), lock.read_bytes(), dockerfile.read_bytes())
+    if inputs_of(name).strip() != inputs:
+        origin = BASE if system == DEBIAN else debian(system.name)
+        say(f"building {name} with Debian's packages")
         with tempfile.TemporaryDirectory(prefix="elastickv-compiler-") as tools:
-            pip("install", "--quiet", "--no-deps", "--target", tools, *debian_python(), "--requirement", str(lock))
-            docker_build(dockerfile, [COMPILER], Path(tools), compiler, BASE=BASE)
-    say("compiling the hot modules (the first time about six minutes, divided by the number of cores)")
-    shutil.rmtree(COMPILED, ignore_errors=True)
+            pip("install", "--quiet", "--no-deps", "--target", tools, *debian_python(system), "-r", str(lock))
+            docker_build(dockerfile, [name], Path(tools), inputs, BASE=origin)
+    return name
+
+
+def compiled_wheel(source: Path, system: Debian = DEBIAN) -> Path:
+    """Compile the project in the directory `source`, and return its wheel, which is in build/compiled/<its Python>."""
+    compiler, directory = make_compiler(system), COMPILED / system.python
+    complete_file = directory / ".complete"
+    inputs = digest(inputs_of(compiler).encode(), digest_of_files(source).encode())
+    if complete_file.exists() and complete_file.read_text() == inputs:
+        say(f"{directory.relative_to(ROOT)} is up to date")
+        return next(directory.glob("*.whl"))
+    say(f"compiling for Python {system.python} (the first time about six minutes, divided by the number of cores)")
+    shutil.rmtree(directory, ignore_errors=True)
+    COMPILED.mkdir(parents=True, exist_ok=True)
     options = ["--network", "none", "--volume", f"{COMPILER_CACHE}:/cache"]
-    container = run("docker", "create", *options, COMPILER).strip().splitlines()[-1]
+    container = run("docker", "create", *options, compiler).strip().splitlines()[-1]
     try:
         run("docker", "cp", f"{source}/.", f"{container}:/source")
         run("docker", "start", "--attach", container, timeout=3600)
-        run("docker", "cp", f"{container}:/compiled", str(COMPILED))
+        run("docker", "cp", f"{container}:/compiled", str(directory))
     finally:
         run("docker", "rm", "--force", container)
     complete_file.write_text(inputs)
-    return next(COMPILED.glob("*.whl"))
+    return next(directory.glob("*.whl"))
 
 
 @contextmanager

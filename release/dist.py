@@ -3,7 +3,8 @@
     python release/dist.py
 
 `make release` runs this with the Python of .venv. The files are made in build/release, and dist/ is only changed when
-all of them are there. The image contains the compiled wheel, so the modules are compiled once.
+all of them are there. The modules are compiled twice: for the image, whose wheel is also released, and for the Python
+of the Debian release before.
 """
 
 from __future__ import annotations
@@ -47,14 +48,19 @@ def image() -> str:
     return tags[0]
 
 
-def manylinux_wheel() -> None:
-    """auditwheel gives the wheel of the image the tags of all systems whose C library is new enough for it."""
+def manylinux_wheel(system: build.Debian) -> None:
+    """auditwheel gives the wheel the tags of all systems whose C library is new enough for it."""
     # If the image was up to date, build/compiled may be missing, or contain a wheel of other sources.
     with build.sources() as source:
-        wheel = build.compiled_wheel(source)
+        wheel = build.compiled_wheel(source, system)
     path = f"{conda_forge.program('patchelf').parent}{os.pathsep}{os.environ['PATH']}"
     command = [sys.executable, "-m", "auditwheel", "repair", "--wheel-dir", str(STAGING), str(wheel)]
     build.run(*command, environment={"PATH": path})
+
+
+def compiled_wheels() -> None:
+    for system in (build.DEBIAN, build.PREVIOUS_DEBIAN):
+        manylinux_wheel(system)
 
 
 def sdist_and_pure_wheel() -> None:
@@ -124,8 +130,8 @@ def main() -> int:
             collection()
             sdist_and_pure_wheel()
             name = image()
-            say("checking the compiled wheel, and listing what the image contains")
-            manylinux_wheel()
+            say("building the compiled wheels, and listing what the image contains")
+            compiled_wheels()
             bill_of_materials(name)
             checksums()
             DIST.mkdir(exist_ok=True)

@@ -41,8 +41,13 @@ def test_an_uncompiled_image_takes_no_name_from_the_compiled_one(build, monkeypa
 @pytest.mark.parametrize(("engine", "machine"), [("amd64", "x86_64"), ("arm64", "aarch64")])
 def test_the_wheels_are_for_the_processor_of_the_engine(build, monkeypatch, engine, machine):
     monkeypatch.setattr(build, "run", lambda *command: f"{engine}\n")
-    assert f"manylinux_2_36_{machine}" in build.platforms()
+    assert build.platforms()[0] == f"manylinux_2_41_{machine}"
+    assert build.platforms(build.PREVIOUS_DEBIAN)[0] == f"manylinux_2_36_{machine}"
     assert all(tag.endswith(machine) for tag in build.platforms())
+
+
+def test_make_test_can_install_the_python_of_the_image(build):
+    assert build.conda_forge.PACKAGES[f"python-{build.DEBIAN.python}"] == f"python={build.DEBIAN.python}"
 
 
 def test_another_processor_is_refused(build, monkeypatch):

@@ -193,7 +193,7 @@ def test_the_image_does_not_run_as_root(image: dict[str, Any], options: list[str
 def test_the_hot_modules_are_compiled_and_the_path_of_the_program_can_be_omitted(image: dict[str, Any]) -> None:
     assert image["Config"]["Entrypoint"] == ["/app"]
     first, *others = shell("/app /app version", "/app version", "/app /app --version", "/app --version")
-    assert first.startswith(f"elastickv {__version__} ")
+    assert first.startswith(f"elastickv {__version__} (Python 3.13.")
     assert first.endswith(", compiled)")
     assert [line.split()[0] for line in others] == ["elastickv"] * 3
 
@@ -208,7 +208,14 @@ def test_the_image_has_no_build_tools_and_no_caches(image: dict[str, Any]) -> No
 
 def test_the_image_has_the_tools_of_the_guide(image: dict[str, Any]) -> None:
     redis, grpcurl = shell("redis-cli --version", "grpcurl --version 2>&1")
-    assert (redis.split()[0], grpcurl) == ("redis-cli", "grpcurl v1.9.3")
+    assert (redis.split()[0], grpcurl) == ("valkey-cli", "grpcurl v1.9.3")
+
+
+def test_the_image_is_debian_13_with_the_licenses_of_its_packages(image: dict[str, Any]) -> None:
+    release, license_of_redis_cli = shell(
+        "cat /etc/debian_version", "grep --max-count 1 ^License: /usr/share/doc/valkey-tools/copyright"
+    )
+    assert (release.partition(".")[0], license_of_redis_cli) == ("13", "License: BSD-3-clause")
 
 
 def test_the_error_explains_how_to_change_the_owner_of_the_data_directory(
@@ -230,6 +237,7 @@ def test_a_drill_in_a_container_leaves_its_report_on_the_host(machines: list[Mac
         *("--dynamoAddress", f"{machine.ip}:8000", "--metricsAddress", f"{machine.ip}:9090"),
     )
     wait_until(lambda: machine.redis("PING") == "PONG" and machine.redis("SET", "a", "b") == "OK", "the node serves")
+    assert run("docker", "exec", machine.name, "redis-cli", "-h", machine.ip, "GET", "a").stdout == "b\n"
     drill = ("drill", "--address", f"{machine.ip}:50051", "--duration", "2s", "--out", "/report")
     done = run("docker", "run", "--rm", "--network", "host", "-v", f"{report}:/report", IMAGE, *drill)
     assert "linearizable: " in done.stdout

@@ -8,21 +8,22 @@ import pytest
 from tests.ansible.plugins import PROJECT
 
 # dist.py changes the search path of modules, so it is imported in a process of its own.
-SHOW_THE_WHEEL = """
+SHOW_THE_WHEELS = """
 import pathlib, sys
 import dist
 dist.build.COMPILED = pathlib.Path(sys.argv[1])
-dist.build.compiled_wheel = lambda source: pathlib.Path("present.whl")
+dist.build.compiled_wheel = lambda source, system: pathlib.Path(f"present-{system.python}.whl")
 dist.build.run = lambda *command, environment: print(command[-1])
 dist.conda_forge.program = pathlib.Path
-dist.manylinux_wheel()
+dist.compiled_wheels()
 """
 
 
 @pytest.mark.parametrize("left", [[], ["earlier.whl"]])
-def test_the_compiled_wheel_is_that_of_the_present_sources(tmp_path, left):
+def test_the_compiled_wheels_are_those_of_the_present_sources_for_debian_13_and_12(tmp_path, left):
     for name in left:
-        (tmp_path / name).touch()
-    command = [sys.executable, "-c", SHOW_THE_WHEEL, tmp_path]
+        (tmp_path / "3.13").mkdir()
+        (tmp_path / "3.13" / name).touch()
+    command = [sys.executable, "-c", SHOW_THE_WHEELS, tmp_path]
     done = subprocess.run(command, cwd=PROJECT / "release", capture_output=True, text=True)
-    assert (done.returncode, done.stdout) == (0, "present.whl\n"), done.stderr
+    assert (done.returncode, done.stdout) == (0, "present-3.13.whl\npresent-3.11.whl\n"), done.stderr

@@ -25,13 +25,16 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 NETWORK = f"127.{200 + os.getpid() % 50}.11."
 GIT_URL = f"git+{PROJECT.as_uri()}"
 FILES = {
-    "compiled": f"elastickv-{__version__}-cp311-cp311-*manylinux*.whl",
+    "compiled 3.11": f"elastickv-{__version__}-cp311-cp311-*manylinux*.whl",
+    "compiled 3.13": f"elastickv-{__version__}-cp313-cp313-*manylinux*.whl",
     "pure": f"elastickv-{__version__}-py3-none-any.whl",
     "sdist": f"elastickv-{__version__}.tar.gz",
     "image": f"elastickv-{__version__}-a??64.tar.gz",
     "materials": f"elastickv-{__version__}-a??64.cdx.json",
     "collection": f"elastickv-cluster-{__version__}.tar.gz",
 }
+PYTHONS = {"oldest": "3.11", "of the image": "3.13", "newest": "3.14"}
+"""The newest Python is the last one for which all dependencies have wheels."""
 
 conda_forge = load(PROJECT / "images" / "conda_forge.py", "tests_conda_forge")
 
@@ -63,9 +66,7 @@ def run(tmp_path, monkeypatch):
 
 @pytest.fixture(scope="module")
 def pythons():
-    """The newest Python is the last one for which all dependencies have wheels."""
-    packages = {"oldest": "python=3.11", "newest": "python=3.14"}
-    return {age: conda_forge.install(each) / "bin" / "python" for age, each in packages.items()}
+    return {age: conda_forge.install(f"python={each}") / "bin" / "python" for age, each in PYTHONS.items()}
 
 
 def does_its_job(executable, directory, nodes=1):
@@ -108,8 +109,9 @@ def does_its_job(executable, directory, nodes=1):
         *(
             (installer, source, age)
             for installer in ("pip", "pipx", "uv")
-            for source, age in (("compiled", "oldest"), ("git", "oldest"), ("pure", "newest"), ("git", "newest"))
+            for source, age in (("compiled 3.11", "oldest"), ("git", "oldest"), ("pure", "newest"), ("git", "newest"))
         ),
+        ("pip", "compiled 3.13", "of the image"),
         ("pip", "pure", "oldest"),
         ("pip", "sdist", "newest"),
     ],
@@ -124,11 +126,12 @@ def test_the_installed_program_does_its_job(installer, source, age, pythons, run
     else:
         run(program("uv"), "tool", "install", "--system-certs", "--python", python, what)
     executable = tmp_path / "bin" / "elastickv"
-    told = re.fullmatch(r"elastickv (\S+) \(Python 3\.(\d+)\S*?(, compiled)?\)\n", run(executable, "version"))
+    told = re.fullmatch(r"elastickv (\S+) \(Python (3\.\d+)\S*?(, compiled)?\)\n", run(executable, "version"))
     assert told[1] == __version__
-    assert told[2] == {"oldest": "11", "newest": "14"}[age]
-    assert bool(told[3]) == (source == "compiled")
-    assert does_its_job(executable, tmp_path).count("is not compiled") == (source != "compiled")
+    assert told[2] == PYTHONS[age]
+    compiled = source.startswith("compiled")
+    assert bool(told[3]) == compiled
+    assert does_its_job(executable, tmp_path).count("is not compiled") == (not compiled)
 
 
 def test_the_lowest_declared_versions_give_a_cluster_that_works(pythons, run, tmp_path):
@@ -151,7 +154,7 @@ def test_the_bill_of_materials_has_what_the_image_contains():
     wanted = {name: version for name, (version, _) in pins(PROJECT / "images" / "requirements.lock").items()}
     wanted |= {"elastickv": __version__, "grpcurl": "1.9.3"}
     assert {name: found.get(name) for name in wanted} == wanted
-    assert {"libc6", "redis-tools"} <= found.keys()
+    assert {"libc6", "valkey-tools"} <= found.keys()
 
 
 @pytest.mark.parametrize("with_micromamba", [False, True])
