@@ -82,8 +82,8 @@ class Thresholds:
     """While clients nearly use up their budget of memory, they are counted again after this fraction of it."""
     idle_command_bytes: int = _threshold(64 << 10, least=0)
     """After more input, an idle client keeps only the name of its last command."""
-    often_read_records: int = _threshold(4096, least=1)
-    """The size of the cache of `View.get_often`."""
+    read_cache_bytes: int = _threshold(32 << 20, least=0)
+    """The most memory for flushed records that were read. A node with a smaller memtable takes only as much as that."""
 
     # storing and replicating data: strings and collections of Redis
 
@@ -323,6 +323,10 @@ class Thresholds:
     """The engine sorts so many puts at a time. Sorting holds the interpreter lock, and so blocks the event loop."""
     large_neighbour_bytes: int = _threshold(16 << 10, least=0)
     """Beside missing keys, the checksum of such a record is tested only once in a transaction."""
+    large_neighbours: int = _threshold(4096, least=1)
+    """How many of these records a transaction remembers."""
+    known_gap_bytes: int = _threshold(4 << 20, least=0)
+    """The memory for pairs of neighbours whose checksums were right, so that further misses there test nothing."""
     checksum_step_records: int = _threshold(2048, least=1)
     """So many older records, of at most `commit_bytes`, get their checksums in one commit."""
     log_mark_bytes: int = _threshold(1 << 20, least=1)

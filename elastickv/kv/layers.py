@@ -18,6 +18,10 @@ Puts = dict[bytes, bytes | None]
 
 ENTRY_OVERHEAD: Final = 160
 """Approximate memory that a new key needs besides the bytes of the key and its value."""
+_LARGEST_CACHED_SHARE: Final = 64
+"""A record is not cached if it is larger than this fraction (1/64) of the cache."""
+_REFUSED_CACHES: Final = 16
+"""A full cache starts again when it has refused this many times its size, because other keys may be hot by then."""
 _LABEL_BYTES: Final = 2
 """The first bytes of a key that select its list. They distinguish the kinds of records (see `kv.keyspace`)."""
 
@@ -27,6 +31,7 @@ class Layer:
 
     __slots__ = (
         "_distributed",
+        "_offered_bytes",
         "_sorted",
         "_unsorted",
         "beneath",
@@ -47,8 +52,10 @@ class Layer:
         self.logged_bytes = 0
         """In the applied layer: its approximate memory, and the size of its log entries (see `state_machine`)."""
         self.beneath: dict[bytes, bytes | None] = {}
-        """A cache of the engine's values, for `View.get_often`. It has only keys that this layer does not write. They
-        cannot change in the engine while this is the lowest layer, because only this layer is flushed then."""
+        """A cache of the flushed values, with None for missing keys. It only counts for keys that this layer does not
+        write. They cannot change while this is the lowest layer, because only this layer is flushed then."""
+        self._offered_bytes = 0
+        """The size of all records that were offered to `beneath` since it was empty."""
         self.gaps: list[bytes] = []
         """The start and the end of each range in which neither this layer nor an older one has a value, in order. Scans
         note long runs of deleted keys here, and jump over them later. Only for layers that are written by `merge`."""
@@ -61,6 +68,19 @@ class Layer:
 
     def __bool__(self) -> bool:
         return bool(self.puts or self.ranges)
+
+    def remember_beneath(self, key: bytes, value: bytes | None, cache_bytes: int) -> None:
+        """Offer a flushed record to the cache. A full cache replaces nothing: with more keys than fit, replacing would
+        cost more than the hits save."""
+        size = len(key) + ENTRY_OVERHEAD if value is None else len(key) + len(value) + ENTRY_OVERHEAD
+        if size * _LARGEST_CACHED_SHARE > cache_bytes:
+            return
+        self._offered_bytes += size
+        if self._offered_bytes <= cache_bytes:
+            self.beneath[key] = value
+        elif self._offered_bytes > _REFUSED_CACHES * cache_bytes:
+            self.beneath.clear()
+            self._offered_bytes = 0
 
     def keys(self, start: bytes = b"", end: bytes = b"") -> list[bytes]:
         """Return all keys with start <= key < end in order (end b"": no upper bound), and possibly keys before and

@@ -6,7 +6,8 @@ The layers, newest first:
 - *in flight*: batches that are in the log and not committed yet;
 - *applied*: the memtable, with committed writes that are not in the engine yet;
 - *frozen*: the part of the memtable that is being written to the buffer or the engine;
-- *flushed*: the engine, and its write buffer if the state is large.
+- *flushed*: the engine, and its write buffer if the state is large. What `get` finds there, or does not find, is cached
+  until the next flush, so the checksum of a hot record is tested only once.
 
 The reply of a read that found its value in *forming* or *in flight* must wait until that batch is committed. The view
 keeps the newest such batch in `dependency`.
@@ -71,6 +72,7 @@ class View:
         "applied",
         "attempt",
         "buffer",
+        "cache_bytes",
         "corrections",
         "dependency",
         "depth",
@@ -99,6 +101,8 @@ class View:
         self.most_buffered = MOST_BUFFERED
         """An API that limits the size of the data lowers this, because buffered changes count in addition to the values
         that they replace."""
+        self.cache_bytes = 0
+        """The size of the cache of flushed records (`Layer.beneath`)."""
         self.full = ""
         """Why requests that add data are refused when there is little disk space; otherwise empty. Requests that delete
         data still work, and so do writes of the server itself. See `check_space`."""
@@ -138,68 +142,50 @@ class View:
     # reading
 
     def get(self, key: bytes) -> bytes | None:
-        """Return the value, or None."""
-        value = self._find(key)
-        if self.attempt == READING or self._pause is not None:
-            self.step(1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_step)
-        return value
-
-    def _find(self, key: bytes) -> bytes | None:  # noqa: C901
+        """Return the value, or None. This is one function, because calls would be a third of its cost."""
         forming = self.forming
-        puts = forming.puts
         if forming.unwritten and key in forming.unwritten:
             self._write_out(key)
-        if key in puts:
+        if key in forming.puts or (forming.ranges and forming.masks(key)):
             self.dependency = forming
-            return puts[key]
-        if forming.ranges and forming.masks(key):
-            self.dependency = forming
-            return None
-        if self.inflight:
-            for batch in reversed(self.inflight):
-                if key in batch.puts:
-                    self.depend(batch)
-                    return batch.puts[key]
-                if batch.ranges and batch.masks(key):
-                    self.depend(batch)
-                    return None
-        applied = self.applied
-        if key in applied.puts:
-            return applied.puts[key]
-        if applied.ranges and applied.masks(key):
-            return None
-        frozen = self.frozen
-        if frozen is not None:
-            if key in frozen.puts:
-                return frozen.puts[key]
-            if frozen.ranges and frozen.masks(key):
-                return None
-        buffer = self.buffer
-        return buffer.get(key) if buffer.key_count else self._flushed_get(key)
+            value = forming.puts.get(key)
+        elif self.inflight and (batch := self._batch_with(key)) is not None:
+            value = batch.puts.get(key)
+        else:
+            layer = self.applied
+            if self.frozen is not None and key not in layer.puts and not (layer.ranges and layer.masks(key)):
+                layer = self.frozen
+            if key in layer.puts:
+                value = layer.puts[key]
+            elif layer.ranges and layer.masks(key):
+                value = None
+            elif key in layer.beneath:
+                value = layer.beneath[key]
+            else:
+                value = self.buffer.get(key) if self.buffer.key_count else self._flushed_get(key)
+                if self.attempt != WRITING and self.cache_bytes:  # a write usually replaces what it has read
+                    layer.remember_beneath(key, value, self.cache_bytes)
+        if self.attempt == READING or self._pause is not None:
+            self.steps_left -= 1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_step
+            if self.steps_left < 0:
+                self.step(0)
+        return value
+
+    def _batch_with(self, key: bytes) -> Batch | None:
+        """Return the newest batch in flight that has written or deleted the key, and depend on this batch."""
+        for batch in reversed(self.inflight):
+            if key in batch.puts or (batch.ranges and batch.masks(key)):
+                self.depend(batch)
+                return batch
+        return None
 
     def get_often(self, key: bytes) -> bytes | None:
-        """Like `get`, but with a cache of the engine's values. Use it for records that most requests read and that
-        seldom change."""
-        forming = self.forming
-        if key in forming.puts or forming.ranges or key in forming.unwritten:
+        """Like `get`, for a record that most requests read and few change. It is cached even if a write reads it."""
+        attempt, self.attempt = self.attempt, NO_ATTEMPT
+        try:
             return self.get(key)
-        for batch in self.inflight:
-            if key in batch.puts or batch.ranges:
-                return self.get(key)
-        lowest = self.applied
-        if key in lowest.puts or lowest.ranges:
-            return self.get(key)
-        if self.frozen is not None:
-            lowest = self.frozen
-            if key in lowest.puts or lowest.ranges:
-                return self.get(key)
-        beneath = lowest.beneath
-        if key in beneath:
-            return beneath[key]
-        if len(beneath) >= THRESHOLDS.often_read_records:
-            beneath.clear()
-        value = beneath[key] = self.buffer.get(key)
-        return value
+        finally:
+            self.attempt = attempt
 
     def depend(self, batch: Batch) -> None:
         """Let the replies of the present commands wait until `batch` is committed, and with it all earlier ones."""

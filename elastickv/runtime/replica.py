@@ -39,6 +39,7 @@ from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
 from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import has_entry, lost_part
+from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.base import Hello
 
 _log = logging.getLogger(__name__)
@@ -83,6 +84,7 @@ class Replica:
         self.log.set_conf_state(applied.conf_state, applied.index)
         self.view = View(self.engine, HybridClock(self.clock))
         self.view.most_bytes = settings.max_entry_bytes
+        self.view.cache_bytes = min(settings.memtable_bytes, THRESHOLDS.read_cache_bytes)
         self.view.format_version = settings.formats.oldest
         self.machine = StateMachine(self.view, applied.index, applied.term)
         self.archives = Archives()

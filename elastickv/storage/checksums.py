@@ -27,7 +27,7 @@ def with_checksum(key: bytes, value: bytes) -> bytes:
 def checked(key: bytes, stored: bytes) -> bytes:
     """Return the value of a record, or raise Corruption."""
     value = stored[:-4]
-    if not stored.endswith(xxh3_64_digest(value, xxh3_64_intdigest(key))[:4]):
+    if stored[-4:] != xxh3_64_digest(value, xxh3_64_intdigest(key))[:4]:
         raise Corruption("the checksum of a record does not match")
     return value
 

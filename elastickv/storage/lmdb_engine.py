@@ -73,6 +73,7 @@ class LmdbEngine:
             self._applied = self._read_applied()
             self._generation = self._environment.generation
             self._records = self._begin()
+            self._records.remember_gaps()
         except BaseException:
             self._environment.close()
             raise
@@ -117,6 +118,7 @@ class LmdbEngine:
     def refresh(self) -> None:
         self._generation = self._environment.generation
         fresh = self._begin()
+        fresh.remember_gaps()
         self._records.transaction.abort()
         self._records = fresh
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from typing import Final
 
 import lmdb
 
@@ -18,6 +19,9 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import MAX_KEY_BYTES
 from elastickv.storage.lmdb_env import ReadTransaction
 from elastickv.thresholds import THRESHOLDS
+
+_GAP_OVERHEAD: Final = 120
+"""The approximate memory of a known gap, besides the bytes of its two keys."""
 
 
 class Records:
@@ -32,24 +36,46 @@ class Records:
         self._last_found = False
         self._large_neighbours: set[bytes] = set()
         """Their checksums were right. Without this, each of many misses could copy the same large value."""
+        self._gaps: dict[bytes, bytes] = {}
+        """For some sound keys, the sound key directly before them."""
+        self._gap_room = 0
+
+    def remember_gaps(self) -> None:
+        """Test the neighbours of a gap only for the first miss in it. The transaction must not write."""
+        self._gap_room = THRESHOLDS.known_gap_bytes
 
     def get(self, key: bytes) -> bytes | None:
-        if self._last_found and key:  # this call is faster for a hit, but after a miss the cursor must search again
-            stored = self._get(key)
-            if stored is not None:
-                return self._value(key, stored)
-        self._last_found = self.find(key)
-        return self._value(key, self.cursor.value()) if self._last_found else None
+        # This call is faster for a hit, but after a miss the cursor must search again.
+        stored = self._get(key) if self._last_found and key else None
+        if stored is None:
+            self._last_found = self.find(key)
+            if not self._last_found:
+                return None
+            stored = self.cursor.value()
+        return checked(key, stored) if self.bound is ALL_KEYS or key < self.bound else stored
 
     def find(self, key: bytes) -> bool:
         """Move `cursor` to a record, or make sure that there is none."""
         cursor = self.cursor
-        found = seek(cursor, key)
-        if found and cursor.key() == key:
+        if not (cursor.set_range(key) if 0 < len(key) <= MAX_KEY_BYTES else seek(cursor, key)):
+            if self.bound:
+                self._test_before(cursor, key, False)
+            return False
+        after = cursor.key()
+        if after == key:
             return True
-        if self.bound:
-            self._test_after(cursor, key, found)
-            self._test_before(cursor, key, found)
+        if not self.bound or (after in self._gaps and self._gaps[after] < key < after):
+            return False
+        self._test(cursor, after)
+        before = b""
+        if cursor.prev():
+            before = cursor.key()
+            self._test(cursor, before)
+        if after < key or (before and before >= key):
+            raise _misled()
+        if self._gap_room > 0:
+            self._gap_room -= len(before) + len(after) + _GAP_OVERHEAD
+            self._gaps[after] = before
         return False
 
     def scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
@@ -75,7 +101,10 @@ class Records:
     def scan_down(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         cursor = self.transaction.cursor()
         found = bool(end) and seek(cursor, end)
-        self._test_after(cursor, end, found)
+        if found:
+            self._test(cursor, cursor.key())
+            if cursor.key() < end:
+                raise _misled()
         if not (cursor.prev() if found else cursor.last()):
             return
         last = end or ALL_KEYS
@@ -91,29 +120,26 @@ class Records:
     def _value(self, key: bytes, stored: bytes) -> bytes:
         return checked(key, stored) if self.bound is ALL_KEYS or key < self.bound else stored
 
-    def _test_after(self, cursor: lmdb.Cursor[bytes], key: bytes, found: bool) -> None:
-        """Test the record at which `seek` has ended."""
-        if found and self._sound_key(cursor) < key:
-            raise _misled()
-
     def _test_before(self, cursor: lmdb.Cursor[bytes], key: bytes, found: bool) -> bool:
-        """Move from there to the record before, and test it. Return False if there is none."""
+        """Move from where `seek` has ended to the record before, and test it. Return False if there is none."""
         if not (cursor.prev() if found else cursor.last()):
             return False
-        if self._sound_key(cursor) >= key:
+        before = cursor.key()
+        self._test(cursor, before)
+        if before >= key:
             raise _misled()
         return True
 
-    def _sound_key(self, cursor: lmdb.Cursor[bytes]) -> bytes:
-        key, large = cursor.key(), self._large_neighbours
+    def _test(self, cursor: lmdb.Cursor[bytes], key: bytes) -> None:
+        """Test the checksum of the record at the cursor, which has this key."""
+        large = self._large_neighbours
         if (self.bound is ALL_KEYS or key < self.bound) and not (large and key in large):
             value = checked(key, cursor.value())
             if len(value) >= THRESHOLDS.large_neighbour_bytes:
                 reached("a search ends beside a large record")
-                if len(large) >= THRESHOLDS.often_read_records:
+                if len(large) >= THRESHOLDS.large_neighbours:
                     large.clear()
                 large.add(key)
-        return key
 
 
 def _misled() -> Corruption:

@@ -9,17 +9,21 @@ from hypothesis import strategies as st
 
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.layers import Layer
-from elastickv.kv.view import View
+from elastickv.kv.layers import ENTRY_OVERHEAD, Layer
+from elastickv.kv.view import NO_ATTEMPT, WRITING, View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.soak import in_soak
 
+CACHED_RECORD_BYTES = ENTRY_OVERHEAD + len(b"0000") + len(b"value")
+
 
 def new_view() -> tuple[View, DictEngine]:
     engine = DictEngine()
-    return View(engine, HybridClock(ManualClock())), engine
+    view = View(engine, HybridClock(ManualClock()))
+    view.cache_bytes = 100 * CACHED_RECORD_BYTES
+    return view, engine
 
 
 KEYS = st.binary(min_size=1, max_size=2).map(lambda raw: bytes(byte % 5 + 97 for byte in raw))
@@ -86,6 +90,7 @@ def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[
 
 @settings(max_examples=in_soak(400))
 @given(STEPS, KEYS, ENDS)
+@example([("get often", b"a"), ("put", b"a", b"1"), *FROZEN, ("get often", b"a"), ("flush",)], b"a", b"")
 @example([("put", b"c", b""), ("propose",), ("delete_range", b"d", b"b"), ("delete_range", b"b", b"")], b"a", b"")
 @example([("put", b"c", b""), ("propose",), ("delete_range", b"a", b"d"), ("delete_range", b"d", b"b")], b"a", b"")
 @example([("put", b"b", b""), *FROZEN, ("flush",), ("delete_range", b"a", b"c"), *FROZEN], b"b", b"")
@@ -98,6 +103,56 @@ def test_any_history_reads_like_a_dict(steps: list[tuple[object, ...]], start: b
     assert list(view.scan(start, end, reverse=True)) == expected[::-1]
     for key in {start, *model, *(key for key, _ in expected)}:
         assert view.get(key) == view.get_often(key) == model.get(key)
+
+
+class CountingEngine(DictEngine):
+    reads = 0
+
+    def get(self, key):
+        self.reads += 1
+        return super().get(key)
+
+
+@pytest.fixture
+def engine_reads():
+    """Returns a view of 1,000 flushed keys, and a function that reads some and tells how many the engine was asked."""
+    (view, _), engine = new_view(), CountingEngine()
+    engine.data = {b"%04d" % number: b"value" for number in range(1000)} | {b"large": bytes(1000)}
+    view.use_flushed(engine)
+
+    def read(keys, get=view.get):
+        before = engine.reads
+        for key in keys:
+            key = key if isinstance(key, bytes) else b"%04d" % key
+            assert get(key) == engine.data.get(key)
+        return engine.reads - before
+
+    return view, read
+
+
+def test_flushed_values_and_missing_keys_are_read_once(engine_reads):
+    _, read = engine_reads
+    assert read([1, b"missing", 1, b"missing"]) == 2
+    assert read([b"large", b"large"]) == 2
+
+
+def test_a_full_cache_keeps_its_records_until_it_has_refused_many_others(engine_reads):
+    view, read = engine_reads
+    assert read(range(1000)) == 1000
+    assert len(view.applied.beneath) == 100
+    assert read(range(200)) == 100
+    assert read([*range(900, 950)] * 20) < 600
+    assert read(range(900, 950)) == 0
+
+
+def test_a_write_caches_only_the_records_that_most_requests_read(engine_reads):
+    view, read = engine_reads
+    view.attempt = WRITING
+    assert read([1, 1]) == 2
+    assert read([2, 2], view.get_often) == 1
+    assert view.attempt == WRITING
+    view.attempt = NO_ATTEMPT
+    assert read([2]) == 0
 
 
 def test_a_scan_continues_correctly_when_keys_are_written_during_it() -> None:

@@ -39,3 +39,20 @@ def test_every_kind_of_read_reports_a_flipped_bit(tmp_path):
                 with pytest.raises(DamagedState):
                     list(reader.scan(b"", b"", reverse=reverse))
     assert len(reasons) == 6
+
+
+def test_the_neighbours_of_a_gap_are_tested_once_and_hide_no_new_record(tmp_path):
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(), {b"a": b"1000735019", b"m": b"", b"z": b""}, format_version=3))
+        engine.refresh()
+        assert engine.get(b"b") is None
+        engine.write(WriteBatch(Applied(), {b"c": b"new"}, format_version=3))
+        engine.refresh()
+        assert [engine.get(key) for key in (b"d", b"c", b"b")] == [None, b"new", None]
+        file = tmp_path / "data.mdb"
+        with file.open("r+b") as opened:
+            opened.write(file.read_bytes().replace(b"1000735019", b"9000735019"))
+        assert engine.get(b"bb") is None  # the gap was sound in this transaction
+        engine.refresh()
+        with pytest.raises(DamagedState):
+            engine.get(b"bb")

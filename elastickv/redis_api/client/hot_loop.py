@@ -14,6 +14,7 @@ from typing import Final
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.ports import Ticket
+from elastickv.kv.view import SHARED
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -117,6 +118,8 @@ class HotLoop(Recipient):
         route = None
         wrote = False
         left = THRESHOLDS.turn_reply_bytes
+        view = call.view
+        large_batch = view.most_bytes // SHARED
         # Successive commands with the same name and number of arguments are looked up once and counted together.
         name, length = b"", 0
         ends: list[int] = []
@@ -161,7 +164,7 @@ class HotLoop(Recipient):
                 self._blocking.serve()
                 before = clock()
             left -= len(parts[-1])
-            if after > turn_end or left < 0 or (wrote and call.view.batch_is_large):
+            if after > turn_end or left < 0 or (wrote and view.forming.size_bytes > large_batch):
                 break
         if not parts:
             return 0

@@ -96,8 +96,8 @@ def get(call: Call) -> Reply:
 @command("set", arity=-3, flags=_STORES | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
 def set_(call: Call) -> Reply:
     argv = call.argv
-    if len(argv) == 3:
-        _set(call, argv[1], argv[2])
+    if len(argv) == 3 and call.databases.listener is None:
+        call.db.set_string(argv[1], argv[2])
         return OK
     name, value = argv[1], argv[2]
     options = Options(_OF_SET, argv, 3)
