@@ -73,7 +73,7 @@ def attempt(call: Call, route: Route) -> object:
         raise
     finally:
         view.attempt = NO_ATTEMPT
-        if route.attempt == WRITING:
+        if route.attempt == WRITING and call.databases.unindexed:
             call.databases.update_indexes()
 
 
@@ -117,8 +117,11 @@ def _is_harmless(route: Route, error: Exception) -> bool:
 
 
 def _handle(call: Call, route: Route) -> object:
-    if call.session.in_exec or call.resumed is not None:
-        return _in_job(route, call)
+    """`_begin` is a function of its own, because the variables of its lambdas would be allocated for each call here."""
+    return _in_job(route, call) if call.session.in_exec or call.resumed is not None else _begin(call, route)
+
+
+def _begin(call: Call, route: Route) -> object:
     if not route.job:
         try:
             return attempt(call, route)

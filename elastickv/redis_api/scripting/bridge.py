@@ -126,7 +126,7 @@ class Bridge:
         if not argv:
             return _NO_WORDS
         reply = to_lua(self._router.perform(call, argv, self._policy), self.protocol, lua)
-        if reply == NO_ROOM:  # not `is`: compiled code copies tuples
+        if isinstance(reply, tuple) and reply == NO_ROOM:  # not `is`: compiled code copies tuples
             self.ended = self.out_of_memory = True
         return reply
 

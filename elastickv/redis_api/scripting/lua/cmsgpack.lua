@@ -140,25 +140,56 @@ local function bytes(data, at, size)
     return sub(data, at, at + size - 1), at + size
 end
 
+local DEEPEST_INPUT = 150 -- about the same limit as in Redis, where the size of C's stack determines it
+
+-- The values that consist of one byte, except nil. Arrays and maps take them from here, because a call costs more.
+local ONE_BYTE = { [0xc2] = false, [0xc3] = true }
+for first = 0, 0x7f do
+    ONE_BYTE[first] = first
+end
+for first = 0xe0, 0xff do
+    ONE_BYTE[first] = first - 256
+end
+
 local function array(data, at, size, level)
+    if level > DEEPEST_INPUT and size > 0 and at <= #data then
+        fail("Bad data format in input.")
+    end
     local result = {}
     for place = 1, size do
-        result[place], at = decode(data, at, level)
+        local first, second, third = byte(data, at, at + 2)
+        local value = ONE_BYTE[first]
+        if value ~= nil or first == 0xc0 then
+            result[place], at = value, at + 1
+        else
+            result[place], at = decode(data, at, level, first, second, third)
+        end
     end
     return result, at
 end
 
 local function map(data, at, size, level)
-    local result = {}
+    if level > DEEPEST_INPUT and size > 0 and at <= #data then
+        fail("Bad data format in input.")
+    end
+    local result, length = {}, #data
+    local first, second, third = byte(data, at), nil, nil
     for _ = 1, size do
-        local key, value = byte(data, at), nil
-        local last = key and key >= 0xa0 and key < 0xc0 and at + key - 0xa0
-        if last and last < #data then -- a short string, as most keys are
+        local key
+        local last = first and first >= 0xa0 and first < 0xc0 and at + first - 0xa0
+        if last and last < length then -- a short string, as most keys are
             key, at = sub(data, at + 1, last), last + 1
         else
-            key, at = decode(data, at, level)
+            key, at = decode(data, at, level, byte(data, at, at + 2))
         end
-        value, at = decode(data, at, level)
+        first, second, third = byte(data, at, at + 2)
+        local value = ONE_BYTE[first]
+        if value ~= nil or first == 0xc0 then
+            at, first = at + 1, second
+        else
+            value, at = decode(data, at, level, first, second, third)
+            first = byte(data, at)
+        end
         if key == nil then
             error("table index is nil", 0)
         elseif key ~= key then
@@ -169,20 +200,16 @@ local function map(data, at, size, level)
     return result, at
 end
 
-local DEEPEST_INPUT = 150 -- about the same limit as in Redis, where the size of C's stack determines it
-
 -- The size of the number that follows the first byte of a value.
 local SIZES = {
     [0xca] = 4, [0xcb] = 8, [0xcc] = 1, [0xcd] = 2, [0xce] = 4, [0xcf] = 8, [0xd0] = 1, [0xd1] = 2, [0xd2] = 4, [0xd3] = 8,
     [0xd9] = 1, [0xda] = 2, [0xdb] = 4, [0xdc] = 2, [0xdd] = 4, [0xde] = 2, [0xdf] = 4,
 }
 
-function decode(data, at, level)
-    local first = byte(data, at)
+-- `first`, `second` and `third` are the bytes from `at` on, which the caller has read in one call.
+function decode(data, at, level, first, second, third)
     if not first then
         missing()
-    elseif level > DEEPEST_INPUT then
-        fail("Bad data format in input.")
     elseif first < 0x80 then
         return first, at + 1
     elseif first < 0x90 then
@@ -211,12 +238,17 @@ function decode(data, at, level)
         missing()
     elseif first <= 0xcb then
         return float_value(data, at, size, true), at + size
-    elseif first <= 0xd3 then
+    elseif first >= 0xcf and first <= 0xd3 then
         -- As in the original, 64-bit integers are always signed.
-        return integer_value(data, at, size, true, first >= 0xcf), at + size
+        return integer_value(data, at, size, true, true), at + size
+    end
+    local unsigned = size == 1 and second or size == 2 and second * 256 + third
+        or integer_value(data, at, size, true, false)
+    if first <= 0xce then
+        return unsigned, at + size
     end
     local read = first <= 0xdb and bytes or first <= 0xdd and array or map
-    return read(data, at + size, integer_value(data, at, size, true, false), level + 1)
+    return read(data, at + size, unsigned, level + 1)
 end
 
 -- Decode up to `limit` values (0: all). With `shown`, the first result is the offset of the next value, or -1.
@@ -233,7 +265,7 @@ local function unpack_some(data, limit, offset, shown)
             fail("stack overflow (too many values)")
         end
         count = count + 1
-        results[count], at = decode(data, at, 0)
+        results[count], at = decode(data, at, 0, byte(data, at, at + 2))
     end
     if shown then
         return at > #data and -1 or at - 1, unpack(results, 1, count)
@@ -249,7 +281,7 @@ end
 function cmsgpack.unpack(...)
     local data = ...
     if type(data) == "string" and data ~= "" then
-        local value, at = decode(data, 1, 0)
+        local value, at = decode(data, 1, 0, byte(data, 1, 3))
         if at > #data then
             return value
         end

@@ -191,11 +191,11 @@ local function answer(value, client, script)
         return nil
     end
     local one = rawget(value, "err")
-    if is_text(one) then
+    if one and is_text(one) then
         return cut(one), ERROR
     end
     one = rawget(value, "ok")
-    if is_text(one) then
+    if one and is_text(one) then
         return line(cut(one)), STATUS
     end
     resp3 = client == 3
