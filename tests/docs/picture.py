@@ -1,0 +1,72 @@
+"""Takes the README's picture of the console: `python -m tests.docs.picture`. It needs about a minute.
+
+The cluster has three nodes in three zones, a verified backup, an archive, and a light load on two APIs.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+import time
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.docs.pages import PROJECT
+from tests.kit.browser import browser_tab
+from tests.kit.clients.dynamo_client import client as dynamodb
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.tools import program
+
+LOAD_SECONDS = 60
+
+
+def use(node: Node) -> None:
+    tables = dynamodb(f"http://{node.dynamo_address}")
+    tables.create_table(
+        TableName="notes",
+        BillingMode="PAY_PER_REQUEST",
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+    )
+    end, number = time.monotonic() + LOAD_SECONDS, 0
+    with node.redis() as client:
+        while time.monotonic() < end:
+            number += 1
+            for visit in range(3):
+                client.hset(f"session:{number}", f"visit:{visit}", "x" * 200)
+                for _ in range(3):
+                    client.hgetall(f"session:{number}")
+            tables.put_item(TableName="notes", Item={"id": {"S": str(number)}})
+            for _ in range(2):
+                tables.get_item(TableName="notes", Key={"id": {"S": str(number)}})
+            time.sleep(0.2)
+
+
+def main(directory: Path) -> None:
+    cluster = LocalCluster(directory, nodes=3, base="127.0.77.11", steady=True)
+    for node, zone in zip(cluster.nodes, "abc", strict=True):
+        node.own_flags = [f"--zone={zone}"]
+    with cluster, browser_tab(program("chromium")) as tab:
+        cluster.wait_until_ready()
+        node = cluster.nodes[0]
+
+        def command(subcommand: str, name: str) -> list[str | Path]:
+            access = ["--address", node.address, "--raftDataDir", node.data_dir]
+            return [sys.executable, "-m", "elastickv", subcommand, directory / name, *access]
+
+        with subprocess.Popen(command("archive", "archive")) as archiver:
+            try:
+                subprocess.run(command("backup", "backup"), check=True)
+                subprocess.run(command("verify", "backup"), check=True)
+                tab.set_viewport_size({"width": 1280, "height": 720})
+                tab.goto(f"http://{node.metrics_address}/")
+                use(node)
+                tab.get_by_text("Nothing needs attention").wait_for()
+                tab.screenshot(path=PROJECT / "docs/images/console.png", full_page=True)
+            finally:
+                archiver.terminate()
+
+
+if __name__ == "__main__":
+    with TemporaryDirectory() as temporary:
+        main(Path(temporary))
