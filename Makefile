@@ -22,7 +22,7 @@ MINUTES_OF_SOAK ?= 30
 KILLS ?= 30
 TRANSFERS ?= 20
 # How many rounds `make bench` measures. SHORT=1 measures one short round, to see whether everything works.
-ROUNDS ?= 3
+ROUNDS ?= 5
 SHORT ?=
 # Modules in tests/bench that `make bench-details` runs.
 BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dynamodb_server
@@ -227,8 +227,12 @@ soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES
 	@ELASTICKV_ARCHIVE_SEEDS=10 pytest -q -m slow tests/backups
 
 .PHONY: bench
-bench: $(READY) ## compare clusters with Valkey, dynalite and etcd for docs/performance.md; ROUNDS=3, SHORT=1
+bench: $(READY) ## compare clusters with Valkey, dynalite and etcd for docs/performance.md; ROUNDS=5, SHORT=1
 	@$(PYTHON) -m tests.bench.comparison --rounds $(ROUNDS) $(if $(SHORT),--short)
+
+.PHONY: bench-releases
+bench-releases: $(READY) ## compare the instructions and CPU time of typical requests with every release; run it before a release
+	@$(PYTHON) -m tests.bench.releases
 
 .PHONY: bench-details
 bench-details: $(READY) ## measure the CPU time per request in parts of a node; BENCHMARKS="bench_resp bench_writes"
