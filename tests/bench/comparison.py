@@ -135,7 +135,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description=__doc__, epilog=f"rows:\n{names}", formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, help="duration of each measurement, instead of that of its row")
     parser.add_argument("--short", action="store_true", help="one short round, to see whether everything works")
     parser.add_argument("--only", nargs="+", default=[], metavar="ROW", help="names of rows, or some of their parts")

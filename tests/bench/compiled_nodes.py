@@ -26,18 +26,23 @@ def nodes_of(build: Path) -> tuple[list[str], dict[str, str]]:
     return [python, "-P", "-m", "elastickv"], {"PYTHONPATH": f"{build.resolve()}:{sysconfig.get_path('purelib')}"}
 
 
+def compile_in_place(source: Path) -> None:
+    """Compile the hot modules of the project in this directory."""
+    executable, environment = nodes_of(source)
+    print(f"Compiling the hot modules in {source}, which takes several minutes if they have changed.", flush=True)
+    command = [executable[0], "setup.py", "--quiet", "build_ext", "--inplace"]
+    done = subprocess.run(
+        command, cwd=source, env={**os.environ, **environment, "USE_MYPYC": "1"}, capture_output=True, text=True
+    )
+    if done.returncode:
+        raise RuntimeError(f"the modules in {source} cannot be compiled:\n{done.stderr[-2000:]}")
+
+
 def compile_nodes() -> tuple[list[str], dict[str, str]]:
-    """Compile the hot modules into BUILD. Return the command and the environment of the nodes."""
-    executable, environment = nodes_of(BUILD)
+    """Compile the hot modules of the working tree into BUILD. Return the command and the environment of the nodes."""
     shutil.rmtree(BUILD / "elastickv", ignore_errors=True)
     shutil.copytree(REPOSITORY / "elastickv", BUILD / "elastickv", ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("setup.py", "pyproject.toml", "README.md", "LICENSE"):
         shutil.copy2(REPOSITORY / name, BUILD / name)
-    print("Compiling the hot modules, which takes several minutes if they have changed.", flush=True)
-    command = [executable[0], "setup.py", "--quiet", "build_ext", "--inplace"]
-    done = subprocess.run(
-        command, cwd=BUILD, env={**os.environ, **environment, "USE_MYPYC": "1"}, capture_output=True, text=True
-    )
-    if done.returncode:
-        print(done.stderr[-1000:])
-    return executable, environment
+    compile_in_place(BUILD)
+    return nodes_of(BUILD)

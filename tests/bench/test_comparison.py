@@ -73,6 +73,10 @@ def test_a_row_has_both_servers_and_says_where_the_client_is_the_limit():
     assert report.limit(results, row) == "both"
 
 
+def test_a_figure_has_the_range_of_its_rounds():
+    assert report.with_range([0.64, 0.254, 0.31]) == "0.31 (0.25 to 0.64)"
+
+
 def test_a_complete_run_has_the_figure_of_each_goal():
     assert [figure for _, figure in report.goals(complete())[1:]] == ["0.250", "3.00"] * 2 + ["4.00"] * 2 + ["1.00"] * 2
 
@@ -100,7 +104,7 @@ def test_a_run_replaces_the_tables_and_the_chart_and_nothing_else(tmp_path):
     report.write_pages(complete(), tmp_path)
     for name, line in (
         (report.PAGE, "| SET `-P 16` | 50 | 3 | 20 | 12,300 | 2.0 | 9.0 | 40 | 0.25 | 3.0 | 4.0 | |"),
-        (report.README, "| Jobs of BullMQ | 5 | 20 | 0.25 | 3.0 | 4.0 |"),
+        (report.README, "| Jobs of BullMQ | 5 | 12,000 | 49,000 | 0.25 | 4.0 |"),
     ):
         old, new = ((project / name).read_text(encoding="utf-8") for project in (REPOSITORY, tmp_path))
         assert new.split(report.BEGIN)[0] == old.split(report.BEGIN)[0]

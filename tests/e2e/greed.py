@@ -27,8 +27,8 @@ from redis.retry import Retry
 from elastickv.pb import rawkv_pb2
 from tests.e2e import dynamodb
 from tests.kit.clients.greedy import GREEDY, MB, prepare
+from tests.kit.clusters.cgroups import limited_memory
 from tests.kit.clusters.local_cluster import LocalCluster, Node
-from tests.kit.clusters.memory_cgroup import limited
 from tests.kit.ports import fresh_network
 from tests.kit.processes import own_memory_mb
 
@@ -89,7 +89,7 @@ class Greed:
 @contextmanager
 def greed(cluster: LocalCluster, pause: float = 0.1) -> Iterator[Greed]:
     """Start the cluster with its limits, and ordinary clients of each node, which pause between their turns."""
-    with limited(cluster, MEMORY_BYTES), ThreadPoolExecutor(4) as pool:
+    with limited_memory(cluster, MEMORY_BYTES), ThreadPoolExecutor(4) as pool:
         cluster.start()
         cluster.wait_until_ready()
         prepare(cluster.wait_for_leader())

@@ -9,7 +9,7 @@ import pytest
 
 from elastickv.pb import rawkv_pb2
 from tests.e2e.greed import greed
-from tests.kit.clusters.memory_cgroup import NoCgroup
+from tests.kit.clusters.cgroups import NoCgroup
 
 KINDS = (
     ("queue_in_multi", "get_in_multi", "mget", "subscribers_that_do_not_read"),

@@ -6,6 +6,7 @@ import math
 import re
 from collections.abc import Sequence
 from pathlib import Path
+from statistics import median
 
 from tests.bench.comparing import loads
 from tests.bench.comparing.chart import chart
@@ -23,6 +24,7 @@ from tests.bench.comparing.rows import (
 
 PAGE, README, CHART = "docs/performance.md", "README.md", "docs/images/performance.svg"
 BEGIN, END = "<!-- results: begin, written by `make bench` -->\n", "<!-- results: end -->\n"
+ALL_ROWS = "All loads, with their latencies:"
 APART = "With a distance between three nodes:"
 BUSY_PERCENT = 10
 """If other programs use more of the CPU, the results mislead."""
@@ -128,17 +130,31 @@ def without_reference(table: Table) -> Table:
     return [line[:first] + line[first + len(_DIGITS) :] for line in table]
 
 
+def with_range(values: Sequence[float], digits: int = 2) -> str:
+    """Return the median of the rounds, with the least and the greatest value."""
+    if not values:
+        return ""
+    middle, least, most = (number(value, digits) for value in (median(values), min(values), max(values)))
+    return middle if least == most else f"{middle} ({least} to {most})"
+
+
 def goals(results: Results) -> Table:
-    found = [[text, number(results.ratio(figure, ours, other), 3)] for text, figure, ours, other in GOALS]
+    found = [[text, with_range(results.ratios(figure, ours, other), 3)] for text, figure, ours, other in GOALS]
     return [["", "ratio"], *(line for line in found if line[1])]
 
 
 def headlines(results: Results) -> Table:
-    table = [[f"times one {VALKEY} that syncs each write", "nodes", "seconds", "rate", "p99", "CPU time of the leader"]]
+    table = [
+        [
+            *("medians of the rounds, with their ranges", "nodes", "per second"),
+            *(f"one {VALKEY} that syncs each write", "ratio of rates", "ratio of CPU time, leader to Valkey"),
+        ]
+    ]
     for text, row in HEADLINES:
-        ratios = [number(results.ratio(figure, row.name, row.reference_series)) for figure in (rate, p99, cpu)]
-        note = " (the client is the limit)" if limit(results, row) else ""
-        table.append([text, str(row.nodes), f"{results.seconds or row.seconds:g}", ratios[0] + note, *ratios[1:]])
+        rates = [with_range(results.values(rate, series)) for series in (row.name, row.reference_series)]
+        ratios = [with_range(results.ratios(figure, row.name, row.reference_series)) for figure in (rate, cpu)]
+        note = "; the client is the limit" if limit(results, row) else ""
+        table.append([text, str(row.nodes), *rates, ratios[0] + note, ratios[1]])
     return table
 
 
@@ -154,17 +170,21 @@ def markdown(table: Table) -> str:
 
 
 def write_pages(results: Results, project: Path) -> None:
-    """Write the tables, the chart and the ratios of the README."""
+    """Write the tables, the chart and the figures of the README."""
     bars = [
         (row.name.replace(", leader", ""), ratio, bool(limit(results, row)))
         for row in NEAR_ROWS
         if row.reference == VALKEY and (ratio := results.ratio(rate, row.name, row.reference_series))
     ]
     (project / CHART).write_text(chart(f"Rate beside {VALKEY} with appendfsync always", bars), encoding="utf-8")
+    summary = markdown(headlines(results))
     tables = without_reference(figures(results, NEAR_ROWS)), round_trips(results, DISTANT_ROWS)
     for name, text in (
-        (PAGE, "\n\n".join([describe_run(results), markdown(tables[0]), APART, markdown(tables[1])])),
-        (README, markdown(headlines(results))),
+        (
+            PAGE,
+            "\n\n".join([describe_run(results), summary, ALL_ROWS, markdown(tables[0]), APART, markdown(tables[1])]),
+        ),
+        (README, summary),
     ):
         page = (project / name).read_text(encoding="utf-8")
         changed = f"{page[: page.index(BEGIN)]}{BEGIN}\n{text}\n\n{page[page.index(END) :]}"

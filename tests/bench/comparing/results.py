@@ -44,15 +44,21 @@ class Results:
     """By series and round."""
     failures: list[str] = field(default_factory=list)
 
+    def values(self, figure: Figure, series: str) -> list[float]:
+        return [value for sample in self.samples.get(series, {}).values() if (value := figure(sample)) is not None]
+
     def median(self, figure: Figure, series: str) -> float | None:
-        found = [value for sample in self.samples.get(series, {}).values() if (value := figure(sample)) is not None]
+        found = self.values(figure, series)
         return median(found) if found else None
 
-    def ratio(self, figure: Figure, series: str, other: str) -> float | None:
-        """The median of the ratios of the rounds, because the speed of the machine changes between them."""
+    def ratios(self, figure: Figure, series: str, other: str) -> list[float]:
+        """One for each round, because the speed of the machine changes between them."""
         ours, theirs = self.samples.get(series, {}), self.samples.get(other, {})
         pairs = [(figure(ours[number]), figure(theirs[number])) for number in ours.keys() & theirs.keys()]
-        found = [one / another for one, another in pairs if one and another]
+        return [one / another for one, another in pairs if one and another]
+
+    def ratio(self, figure: Figure, series: str, other: str) -> float | None:
+        found = self.ratios(figure, series, other)
         return median(found) if found else None
 
     def save(self, path: Path) -> None:

@@ -10,7 +10,7 @@ import numpy as np
 from tests.bench.search.corpus import DIMENSIONS, DOCUMENTS, embeddings
 from tests.bench.search.measuring import Client, compare, leader_client, new_cluster, running, stopwatch
 from tests.bench.search.postgres import running_pgvector
-from tests.kit.clusters.memory_cgroup import limited
+from tests.kit.clusters.cgroups import limited_memory
 from tests.kit.processes import own_memory_mb
 
 K = 10
@@ -109,7 +109,7 @@ def memory(copies=10):
     """The million consists of the real embeddings, and of nine sums of each with half of another one."""
     matrix, queries = embeddings()
     queries, rng, products = queries[:50], np.random.default_rng(1), []
-    with tempfile.TemporaryDirectory() as directory, limited(cluster := new_cluster(directory, 1), 1 << 30):
+    with tempfile.TemporaryDirectory() as directory, limited_memory(cluster := new_cluster(directory, 1), 1 << 30):
         cluster.start()
         client, began = leader_client(cluster), time.perf_counter()
         create(client, "hnsw", "HNSW")
