@@ -23,7 +23,7 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
 from tests.kit.sim.search.clusters import KINDS
 
-QUICK = (2, 17, 5, 33, 11, 15)
+QUICK = (2, 17, 23, 42, 21)
 """The first two have a failing operation and a damaged state."""
 SEEDS = range(400)
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
@@ -85,7 +85,7 @@ def inject(seed):
     return declare
 
 
-@inject(2)
+@inject(3)
 def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
     original, changes = indexes.index_key, count(1)
 
@@ -96,7 +96,7 @@ def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
     monkeypatch.setattr(indexes, "index_key", index_key)
 
 
-@inject(5)
+@inject(1)
 def a_merge_forgets_what_was_deleted_meanwhile(monkeypatch):
     original = building.Merging._switch
 
@@ -119,7 +119,7 @@ def a_follower_searches_without_asking_the_leader(monkeypatch):
     monkeypatch.setattr(GroupStore, "read_locally", read_locally)
 
 
-@inject(5)
+@inject(15)
 def an_incomplete_segment_is_never_dropped(monkeypatch):
     async def nothing(*_):
         return False

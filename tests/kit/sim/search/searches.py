@@ -31,9 +31,14 @@ SLICES = {(0, 2): 1, (0, 16): 2, (8000, 4): 6, (30_000, 4): 10, (4_000_000, 64):
 _OF_DOCUMENTS = ("many_elements", "bytes_per_step", "inline_bytes", "document_", "sorted_at_once")
 
 
-def _cheaper(thresholds: dict[str, int], rng: Random) -> dict[str, int]:
+def _cheaper(thresholds: dict[str, int], seed: int, rng: Random) -> dict[str, int]:
     """Most thresholds of other parts get their defaults. Replies are large, and tiny pieces of them take long."""
-    kept = {name: value for name, value in thresholds.items() if name.startswith(_OF_DOCUMENTS) or rng.random() < 0.15}
+    kept = {
+        name: value
+        for name, value in thresholds.items()
+        # With a generator for each name, a new threshold does not change the requests of every seed.
+        if name.startswith(_OF_DOCUMENTS) or Random(f"kept {name}/{seed}").random() < 0.15
+    }
     [(slice_ns, steps)] = rng.choices(list(SLICES), list(SLICES.values()))
     return kept | {"slice_ns": slice_ns, "steps_between_pauses": steps}
 
@@ -51,7 +56,8 @@ class Searches:
             databases=DATABASES,
         )
         if cluster.only_search:
-            cluster.thresholds, cluster.entry_bytes = _cheaper(cluster.thresholds, rng), rng.choice(ENTRY_BYTES)
+            cluster.thresholds = _cheaper(cluster.thresholds, cluster.seed, rng)
+            cluster.entry_bytes = rng.choice(ENTRY_BYTES)
         if rng.random() < 0.9:
             others = {name: value for name, value in cluster.thresholds.items() if name not in NAMES}
             cluster.thresholds = others | small_thresholds(rng)
