@@ -196,7 +196,7 @@ class Connection(asyncio.Protocol):
         commands = self.input.parse(data)
         if fast and commands:
             # The usual case: the hot loop runs all commands now.
-            done = self._hot_loop.run(commands)
+            done = self._hot_loop.run(commands, 0, self.input.unfinished + size)
             if done != len(commands):
                 session = self.session
                 session.arrived_at = session.last_active_at

@@ -14,7 +14,7 @@ from typing import Final
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.ports import Ticket
-from elastickv.kv.view import SHARED
+from elastickv.kv.view import NO_ATTEMPT, SHARED
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -23,7 +23,7 @@ from elastickv.redis_api.codecs.replies import encode, encoders
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Recipient
-from elastickv.redis_api.execution.dispatch import attempt, failure
+from elastickv.redis_api.execution.dispatch import attempt, check_indexed, failure, is_large, note_interruption
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.monitor import feed
 from elastickv.redis_api.execution.route import Route
@@ -96,9 +96,9 @@ class HotLoop(Recipient):
         self._conclude([part], [argv], before, before + spent, route.write)
         return True
 
-    def run(self, commands: list[Words], arrived_at: int = 0) -> int:  # noqa: C901
+    def run(self, commands: list[Words], arrived_at: int = 0, input_bytes: int = 0) -> int:  # noqa: C901
         """Run commands from the start of the list, and return how many were run. `arrived_at` is given when they had to
-        wait after their arrival.
+        wait after their arrival, and `input_bytes` when they were just parsed from so many bytes.
 
         It stops at the first command that is not ordinary, or when the turn is over. The loop avoids attribute look-ups
         and calls, because they are a large part of the cost of a command.
@@ -120,6 +120,11 @@ class HotLoop(Recipient):
         left = THRESHOLDS.turn_reply_bytes
         view = call.view
         large_batch = view.most_bytes // SHARED
+        databases = call.databases
+        # Such commands need few of the steps of `attempt`: none is large, and none has announced an event when it is
+        # interrupted.
+        are_small = input_bytes > 0 and not is_large(view, input_bytes) and databases.listener is None
+        most_steps = THRESHOLDS.many_elements
         # Successive commands with the same name and number of arguments are looked up once and counted together.
         name, length = b"", 0
         ends: list[int] = []
@@ -143,9 +148,25 @@ class HotLoop(Recipient):
                 wrote = wrote or found.write
                 current = found
                 name = argv[0]
+                is_simple = are_small and length <= THRESHOLDS.many_arguments and not found.pushes
+                edits_indexed = found.edits_documents and bool(databases.indexing.prefixes)
             call.argv = argv
             try:
-                reply = 1 if current.pushes and self._hand_over() else attempt(call, current)
+                if is_simple:
+                    if edits_indexed:
+                        check_indexed(call, current)
+                    view.attempt, view.steps_left = current.attempt, most_steps
+                    try:
+                        reply = current.handler(call)
+                    except TooLong as interruption:
+                        note_interruption(call, argv, interruption)
+                        raise
+                    finally:
+                        view.attempt = NO_ATTEMPT
+                        if databases.unindexed:
+                            databases.update_indexes()
+                else:
+                    reply = 1 if current.pushes and self._hand_over() else attempt(call, current)
                 if type(reply) is bytes:
                     parts.append(b"$%d\r\n%b\r\n" % (len(reply), reply))
                 else:

@@ -13,7 +13,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted, NotReady, TooLong
-from elastickv.kv.view import NO_ATTEMPT, SHARED, WRITING
+from elastickv.kv.view import NO_ATTEMPT, SHARED, WRITING, View
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import (
@@ -48,39 +48,51 @@ _TOO_LONG_QUEUE: Final = RedisError(b"ERR the transaction has too many arguments
 _MANY_VALUES: Final[int] = Flag.MANY_VALUES.value
 
 
+def is_large(view: View, size: int) -> bool:
+    """Return whether a write whose arguments have this size must be a job."""
+    return size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // SHARED
+
+
 def attempt(call: Call, route: Route) -> object:
-    """Run the handler of a request at once. Raises TooLong, without an effect, if the request must be a job."""
-    if not route.attempt:
+    """Run the handler of a request at once. Raises TooLong, without an effect, if the request must be a job.
+
+    `HotLoop.run` has a copy of this for small commands, because the call would be a seventh of their cost."""
+    mode = route.attempt
+    if not mode:
         return route.handler(call)
     view, argv = call.view, call.argv
     if len(argv) > THRESHOLDS.many_arguments or argv is call.too_long:
         raise TooLong
-    if route.attempt == WRITING:
-        size = length_of(argv)
-        if size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // SHARED:
+    if mode == WRITING:
+        if is_large(view, length_of(argv)):
             raise TooLong
         if route.edits_documents and call.databases.indexing.prefixes:
-            _check_indexed(call, route, size)
+            check_indexed(call, route)
     outgoing = call.session.state.outgoing
     announced = len(outgoing)
-    view.attempt, view.steps_left = route.attempt, THRESHOLDS.many_elements
+    view.attempt, view.steps_left = mode, THRESHOLDS.many_elements
     try:
         return route.handler(call)
     except TooLong as interruption:
-        reached("a command is interrupted, and starts again as a job")
-        call.too_long = None if isinstance(interruption, NotReady) else argv
+        note_interruption(call, argv, interruption)
         del outgoing[announced:]
         raise
     finally:
         view.attempt = NO_ATTEMPT
-        if route.attempt == WRITING and call.databases.unindexed:
+        if mode == WRITING and call.databases.unindexed:
             call.databases.update_indexes()
 
 
-def _check_indexed(call: Call, route: Route, size: int) -> None:
+def note_interruption(call: Call, argv: list[bytes], interruption: TooLong) -> None:
+    """Spare the command a second attempt."""
+    reached("a command is interrupted, and starts again as a job")
+    call.too_long = None if isinstance(interruption, NotReady) else argv
+
+
+def check_indexed(call: Call, route: Route) -> None:
     """Raise TooLong if the rows of a write may be large. The first test spares the other keys nearly all the cost."""
     if route.has_other_keys or call.db.may_be_indexed(call.argv[1], 0):
-        call.databases.indexing.before_write(call.db, route.command.keys_of(call.argv), size)
+        call.databases.indexing.before_write(call.db, route.command.keys_of(call.argv), length_of(call.argv))
 
 
 def _in_job(route: Route, call: Call) -> object:

@@ -158,8 +158,8 @@ class Eviction:
         if self._at_random or self.accesses is None:
             self._rng.shuffle(candidates)
         else:
-            # Of equal ranks, the candidate that has waited longest is evicted first. If the key decided, some keys would
-            # always be evicted before their second use.
+            # Of equal ranks, the candidate that has waited longest is evicted first. If the key decided, some keys
+            # would always be evicted before their second use.
             ranked = sorted(zip(self.accesses.ranks(candidates), candidates, strict=True), key=itemgetter(0))
             candidates = [record for _, record in ranked]
         freed = 0
