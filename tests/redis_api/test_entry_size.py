@@ -11,6 +11,7 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK, QUEUED
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 
 MOST = 100_000
 REFUSED = b"are allowed (--raftMaxEntryBytes); nothing was done\r\n"
@@ -183,3 +184,23 @@ def test_arguments_that_are_not_stored_may_be_larger(
     client: DirectClient, start: tuple[str, ...], reply: bytes
 ) -> None:
     assert client.ask(*start, b"x" * 200_000) == reply
+
+
+@pytest.mark.parametrize("name", [b"RPUSH", b"SADD", b"HSET"])
+async def test_a_large_write_is_refused_however_small_the_last_piece_of_its_input(client: DirectClient, name) -> None:
+    """The hot loop skips its checks of sizes for small input."""
+    request = encode_command([name, b"k", *(b"%d" % number * 40_000 for number in range(6))])
+    assert client.receive(request[:-4]) == b""
+    assert refused(client.receive(request[-4:]) or await client.later())
+    assert client.ask("EXISTS", "k") == b":0\r\n"
+
+
+async def test_an_interrupted_read_in_a_pipeline_announces_each_miss_once() -> None:
+    async with RedisNode() as node:
+        client, subscriber = DirectClient(node), DirectClient(node)
+        assert client.send("CONFIG SET notify-keyspace-events Em") == OK
+        subscriber.ask("SUBSCRIBE", "__keyevent@0__:keymiss")
+        THRESHOLDS.many_elements = 2
+        assert (client.send("MGET a b c d e") or await client.later()).count(b"$-1") == 5
+        await until_idle()
+        assert subscriber.wire.take().count(b"message") == 5
