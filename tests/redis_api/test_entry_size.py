@@ -186,10 +186,9 @@ def test_arguments_that_are_not_stored_may_be_larger(
     assert client.ask(*start, b"x" * 200_000) == reply
 
 
-@pytest.mark.parametrize("name", [b"RPUSH", b"SADD", b"HSET"])
-async def test_a_large_write_is_refused_however_small_the_last_piece_of_its_input(client: DirectClient, name) -> None:
-    """The hot loop skips its checks of sizes for small input."""
-    request = encode_command([name, b"k", *(b"%d" % number * 40_000 for number in range(6))])
+async def test_a_large_write_is_refused_however_small_the_last_piece_of_its_input(client: DirectClient) -> None:
+    """The hot loop skips its checks of sizes for small input. This request only exceeds the limit when it is stored."""
+    request = encode_command([b"ZADD", b"k", *(word for n in range(500) for word in (b"1", b"%0160d" % n))])
     assert client.receive(request[:-4]) == b""
     assert refused(client.receive(request[-4:]) or await client.later())
     assert client.ask("EXISTS", "k") == b":0\r\n"
