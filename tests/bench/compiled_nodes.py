@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import shutil
 import subprocess
 import sys
 import sysconfig
+from collections.abc import Iterable
 from pathlib import Path
 
 from tests.kit.clusters.local_cluster import REPOSITORY
@@ -26,6 +28,18 @@ def nodes_of(build: Path) -> tuple[list[str], dict[str, str]]:
     return [python, "-P", "-m", "elastickv"], {"PYTHONPATH": f"{build.resolve()}:{sysconfig.get_path('purelib')}"}
 
 
+def source_files(project: Path) -> list[Path]:
+    """Return the files that decide what the nodes of a project do."""
+    package = [file for file in (project / "elastickv").rglob("*") if file.suffix in (".py", ".lua")]
+    return [*sorted(package), *project.glob("setup.py"), project / "pyproject.toml"]
+
+
+def digest_of(files: Iterable[Path]) -> str:
+    """Return a hash of the files, and of the Python and the packages with which they run."""
+    contents = [file.read_bytes() for file in (*files, REPOSITORY / "requirements.lock")]
+    return hashlib.sha256(b"\0".join([sys.version.encode(), *contents])).hexdigest()
+
+
 def compile_in_place(source: Path) -> None:
     """Compile the hot modules of the project in this directory."""
     executable, environment = nodes_of(source)
@@ -40,9 +54,14 @@ def compile_in_place(source: Path) -> None:
 
 def compile_nodes() -> tuple[list[str], dict[str, str]]:
     """Compile the hot modules of the working tree into BUILD. Return the command and the environment of the nodes."""
+    complete, sources = BUILD / ".complete", digest_of(source_files(REPOSITORY))
+    if complete.exists() and complete.read_text() == sources:
+        return nodes_of(BUILD)
+    complete.unlink(missing_ok=True)
     shutil.rmtree(BUILD / "elastickv", ignore_errors=True)
     shutil.copytree(REPOSITORY / "elastickv", BUILD / "elastickv", ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("setup.py", "pyproject.toml", "README.md", "LICENSE"):
         shutil.copy2(REPOSITORY / name, BUILD / name)
     compile_in_place(BUILD)
+    complete.write_text(sources)
     return nodes_of(BUILD)

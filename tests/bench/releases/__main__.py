@@ -1,14 +1,17 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import sys
 from collections.abc import Sequence
 from contextlib import ExitStack
+from pathlib import Path
 
 from tests.bench import releases
+from tests.bench.compiled_nodes import digest_of, source_files
 from tests.bench.releases import report
-from tests.bench.releases.builds import Build, builds_of
+from tests.bench.releases.builds import RELEASES, Build, builds_of
 from tests.bench.releases.cases import CASES, Case
 from tests.bench.releases.rounds import running
 from tests.formats.released import COMMITS
@@ -22,11 +25,19 @@ def _address(number: int) -> str:
 
 
 def count_instructions(builds: Sequence[Build], cases: Sequence[Case]) -> report.Costs:
+    """The counts of a build are kept until its code or that of this measurement changes."""
     costs = {}
     for build in builds:
-        print(f"Counting the instructions of {build.name}.", file=sys.stderr, flush=True)
-        with running(build, _address(0), counts_instructions=True) as subject:
-            costs[build.name] = [subject.round(cases, COUNTED_KEYS)]
+        method = [Path(__file__).with_name(name) for name in ("cases.py", "clients.py", "rounds.py")]
+        inputs = [digest_of([*source_files(build.source), *method]), COUNTED_KEYS, [case.name for case in cases]]
+        file = RELEASES / f"counts-{build.source.name}.json"
+        kept = json.loads(file.read_text()) if file.exists() else {}
+        if kept.get("inputs") != inputs:
+            print(f"Counting the instructions of {build.name}.", file=sys.stderr, flush=True)
+            with running(build, _address(0), counts_instructions=True) as subject:
+                kept = {"inputs": inputs, "counts": list(subject.round(cases, COUNTED_KEYS).items())}
+            file.write_text(json.dumps(kept))
+        costs[build.name] = [{tuple(row): count for row, count in kept["counts"]}]
     return costs
 
 
