@@ -32,7 +32,7 @@ ARCHIVE ?=
 COMPILE ?= $(if $(LOCAL),,1)
 # Scenarios that `make molecule` runs. If none is chosen, it also runs `make interruptions` and `make local-clusters`.
 # The longest come first, because AT_ONCE of them run at the same time. They wait much, for alerts and timeouts.
-SCENARIO ?= disaster day2 backups failover-5 zones endpoint refusals failover-4 first-day default
+SCENARIO ?= disaster day2 backups clusters failover-5 zones endpoint refusals failover-4 first-day default
 AT_ONCE ?= 2
 # Chooses the moments of `make interruptions`.
 SEED ?= 1

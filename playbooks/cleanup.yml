@@ -26,3 +26,15 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_endpoint
         tasks_from: remove
+
+# With --limit, the rest of the cluster remains, and must still be monitored.
+- name: End the monitoring of a cluster whose data is removed
+  hosts: "{{ 'elastickv_monitoring' if groups['elastickv_monitoring'] | default([]) else 'elastickv:!all' }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Remove the targets of Prometheus
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_monitoring
+        tasks_from: remove
+      when: hostvars[groups['elastickv'] | first].elastickv_cleanup_data | default(false) | bool and ansible_limit is not defined

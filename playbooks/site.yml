@@ -89,6 +89,14 @@
       when: elastickv_backup_repository | default('') | length > 0 and not _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
       tags: [backup, containers]
 
+    - name: Spread the leaders of the clusters over the machines
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_node
+        tasks_from: spread
+        apply: {tags: [node, containers]}
+      when: _elastickv_shares_machines
+      tags: [node, containers]
+
     - name: Verify the cluster
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_verify

@@ -37,6 +37,12 @@
         or __elastickv_started | union(_elastickv_status.answering) | intersect(__elastickv_voter_ids) | length >= _elastickv_quorum | int
       run_once: true
 
+    - name: Spread the leaders of the clusters over the machines
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_node
+        tasks_from: spread
+      when: _elastickv_shares_machines
+
 - name: Show the status
   ansible.builtin.import_playbook: status.yml
 

@@ -63,7 +63,8 @@ def complete(
     way: Way, playbooks: Playbooks, node: str = "", replaced: Sequence[str] | None = None, **values: str
 ) -> Alternative:
     """Return a way of the catalog as a terminal shows it. See `notice`."""
-    command = way.command.format(node="{node}", host="{host}", **values)  # `Playbooks` checks and quotes these two
+    # `Playbooks` checks and quotes the node and the host.
+    command = way.command.format(node="{node}", host="{host}", prefix=playbooks.prefix, **values)
     if command == REPLACE:
         command = playbooks.replace([node] if replaced is None else replaced)
     elif command.startswith(PLAYBOOK):
@@ -85,7 +86,7 @@ NEEDS: Final = {
     r"elastickv\.cluster\.site": (_ONE_CLUSTER, _NO_LOSS),  # it starts the missing nodes first
     r"elastickv\.cluster\.(backup|undo)": (_ONE_CLUSTER, _LEADER),
     r"elastickv\.cluster\.recover": (_NO_MAJORITY,),
-    r"finalize|correct-time|archive --forget|systemctl start elastickv-backup-": (_LEADER,),
+    r"finalize|correct-time|archive --forget|systemctl start elastickv[\w-]*-backup-": (_LEADER,),
 }
 """What a command needs, by its beginning after the program. The first pattern that matches counts."""
 

@@ -657,11 +657,11 @@ _WARNINGS: Final = {
         (
             Way(
                 "Read the log on the machine that ran the task, and remove the cause.",
-                "journalctl -u elastickv-backup-{task} --since -2d",
+                "journalctl -u {prefix}-backup-{task} --since -2d",
             ),
             Way(
                 "Then start the task again on that machine, or wait for its timer.",
-                "systemctl start elastickv-backup-{task}",
+                "systemctl start {prefix}-backup-{task}",
             ),
         ),
         more="See [the runbook](runbooks.md#elastickvbackupfailed).",

@@ -81,7 +81,7 @@ def notices(
             found.append(warning(Code.LAGGING, text, report["id"]))
     if upgrade := upgrade_of(reports):
         found.append(notice(WARNING, upgrade, playbooks))
-    found += _archive(answers, now, playbooks) + _failed_backups(answers, now)
+    found += _archive(answers, now, playbooks) + _failed_backups(answers, now, playbooks)
     found += _backup(answers, now, playbooks)
     return [two_clusters(problem, reports, playbooks) for problem in split] + workable(found, reports, playbooks)
 
@@ -224,12 +224,13 @@ def _archive(answers: Sequence[Report], now: float, playbooks: Playbooks) -> lis
     return [warning(Code.ARCHIVE_BEHIND, text, "", playbooks, container=playbooks.container or "elastickv")]
 
 
-def _failed_backups(answers: Sequence[Report], now: float) -> list[Notice]:
+def _failed_backups(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:
     newest = max(answers, key=lambda report: report["applied_index"], default=None)
     return [
         warning(
             Code.BACKUP_FAILED,
             f"the last attempt to {task} a backup failed {age_text(now - failure['time'])} ago: {failure['reason']}",
+            playbooks=playbooks,
             task=task,
         )
         for task, failure in (newest.get("backup_failures", {}) if newest else {}).items()

@@ -28,6 +28,13 @@ class Playbooks:
     """The command that continues a restore or a recovery that has not finished."""
     undone: Mapping[str, float] = field(default_factory=dict)
     """When undo.yml has last brought back each selection, such as "table=orders", in Unix time."""
+    cluster_name: str = ""
+    """The value of elastickv_cluster_name."""
+
+    @property
+    def prefix(self) -> str:
+        """The beginning of the names of this cluster's systemd units."""
+        return f"elastickv-{self.cluster_name}" if self.cluster_name else "elastickv"
 
     def tool(self, arguments: str) -> str:
         """Return the command for a subcommand of elastickv on this machine."""
@@ -74,5 +81,7 @@ def read_playbooks(data_dir: Path | None) -> Playbooks:
             unfinished = str(more.get("unfinished", ""))
             undone = given if isinstance(given := more.get("undone"), dict) else {}
             times = {selection: at for selection, at in undone.items() if isinstance(at, int | float)}
-            return Playbooks(program, names, container, unfinished if unfinished.isprintable() else "", times)
+            name = str(more.get("cluster_name", ""))
+            name = name if re.fullmatch(r"[\w-]+", name, re.ASCII) else ""
+            return Playbooks(program, names, container, unfinished if unfinished.isprintable() else "", times, name)
     return PLAIN

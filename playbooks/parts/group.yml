@@ -11,3 +11,19 @@
           Nothing was changed. The inventory has no host in the group elastickv (its groups are {{ groups | join(', ') }}); check the path
           after -i. If your group has another name, rename it, or make it a child of elastickv, in an INI file with [elastickv:children]
       run_once: true
+
+# The name becomes a part of paths, so it is checked before any role reads its defaults.
+- name: Check the name of the cluster
+  hosts: elastickv
+  gather_facts: false
+  any_errors_fatal: true
+  tags: [always]
+  tasks:
+    - name: Check that all nodes have the same valid cluster name
+      vars:
+        __elastickv_name_problem: "{{ groups['elastickv'] | elastickv.cluster.elastickv_cluster_name_problem(hostvars) }}"
+      ansible.builtin.assert:
+        that: __elastickv_name_problem | length == 0
+        fail_msg: "Nothing was changed. {{ __elastickv_name_problem }}"
+        quiet: true
+      run_once: true

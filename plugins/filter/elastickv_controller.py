@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
@@ -20,6 +21,7 @@ _OPTIONS = {
     "vault_password_files": "--vault-password-file",
     "vault_ids": "--vault-id",
 }
+_CLUSTER_NAME = re.compile(r"""\belastickv_cluster_name["']?(?:=|\s*:\s*)(?:["']\s*)?([\w-]*)""")
 
 
 @pass_context
@@ -42,6 +44,9 @@ def ansible_command(inventories: Sequence[str]) -> str:
     # Files of variables may have the secrets. Other values of -e are meant for one run, or must not be shown.
     files = [one[1:] for one in context.CLIARGS.get("extra_vars") or () if one.startswith("@")]
     words += [word for file in files for word in ("-e", f"@{os.path.abspath(os.path.expanduser(file))}")]
+    # Without the name, the command would change another cluster.
+    names = _CLUSTER_NAME.findall(" ".join(context.CLIARGS.get("extra_vars") or ()))
+    words += ["-e", f"elastickv_cluster_name={names[-1]}"] if names else []
     words += [switch for name, switch in {**_SWITCHES, "become": "--become"}.items() if context.CLIARGS.get(name)]
     for name, option in _OPTIONS.items():
         value = context.CLIARGS.get(name) or ()

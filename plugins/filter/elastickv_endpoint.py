@@ -8,6 +8,7 @@ import ipaddress
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_cluster_name import inventory_suffix
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_tls import running_tls_mode
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import TRUE, bracketed, names, topology
 
@@ -28,7 +29,6 @@ DEFAULTS = {
     "check_seconds": 1,
     "interface": "",
     "router_id": 0,
-    "service": "elastickv-endpoint",
 }
 """Copies of the role's defaults, without the prefix, for hosts that are not part of the play. A test compares them."""
 
@@ -39,6 +39,11 @@ PORTS = [(api, target) for api in APIS for target in ("leader", "ready")]
 def setting(own: Mapping[str, Any], name: str) -> Any:
     value = own.get(f"{GROUP}_{name}")
     return DEFAULTS[name] if value is None or str(value).strip() == "" else value
+
+
+def service(host: str, groups: Groups, hostvars: HostVars) -> str:
+    given = str(hostvars[host].get(f"{GROUP}_service") or "").strip()
+    return given or f"elastickv{inventory_suffix(groups, hostvars)}-endpoint"
 
 
 def machine_address(host: str, hostvars: HostVars) -> str:
@@ -93,7 +98,7 @@ def endpoint(
     inventory = topology(groups["elastickv"], hostvars)
     is_local = ipaddress.ip_address(listen).is_loopback
     return {
-        "service": str(setting(own, "service")),
+        "service": service(host, groups, hostvars),
         "listen": listen,
         "names": client_names(host, hostvars),
         "ports": ports(own),

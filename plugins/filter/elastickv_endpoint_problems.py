@@ -70,8 +70,9 @@ def _values(host: str, hostvars: HostVars) -> Iterator[str]:
     for name in client_names(host, hostvars)[:-1]:
         if not is_ip(name) and not re.fullmatch(r"[\w-]+(\.[\w-]+)*", name, re.ASCII):
             yield f'{GROUP}_names has "{name}"; write DNS names such as db.example.com, without a port'
-    if not re.fullmatch(r"elastickv-[\w-]{1,40}", str(setting(own, "service")), re.ASCII):
-        yield f'{GROUP}_service is "{setting(own, "service")}"; write a name such as elastickv-shop, with this prefix'
+    service = str(own.get(f"{GROUP}_service") or "").strip()
+    if service and not re.fullmatch(r"elastickv-[\w-]{1,40}", service, re.ASCII):
+        yield f'{GROUP}_service is "{service}"; write a name such as elastickv-shop, with this prefix'
     if not 0.5 <= float(setting(own, "check_seconds")) <= 60:
         yield f"{GROUP}_check_seconds is {setting(own, 'check_seconds')}; use a number from 0.5 to 60"
     if not 0 <= float(setting(own, "router_id")) <= 255:

@@ -5,8 +5,8 @@ DOCUMENTATION:
   author: The Elastickv authors
   short_description: Return the nodes in the format of C(file_sd_configs)
   description:
-    - Return the nodes in the format of C(file_sd_configs).
-  positional: _input, hostvars, cluster
+    - Return the nodes in the format of C(file_sd_configs). The label C(job) replaces the name of their job.
+  positional: _input, hostvars, cluster, job
   options:
     _input:
       description: The input, C(hosts), is a list of strings.
@@ -20,6 +20,10 @@ DOCUMENTATION:
       description: A string.
       type: str
       required: true
+    job:
+      description: A string.
+      type: str
+      default: ''
 EXAMPLES: |
   result: >-
     {{ hosts | elastickv.cluster.elastickv_monitoring_targets(hostvars, cluster) }}

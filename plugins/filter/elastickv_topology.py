@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_cluster_name import VARIABLE, suffix
+
 DEFAULTS = {"elastickv_raft_port": 50051, "elastickv_redis_port": 6379, "elastickv_dynamo_port": 8000}
 """Copies of the defaults in roles/elastickv/defaults, for hosts that are not part of the play. A test compares them."""
 
@@ -24,6 +26,7 @@ def topology(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[Node]:
         own = hostvars[host]
         address = str(own.get("elastickv_address") or own.get("ansible_host") or host)
         port = {name: own.get(name, default) for name, default in DEFAULTS.items()}
+        named = f"elastickv{suffix(own.get(VARIABLE))}"
         nodes.append(
             {
                 "host": host,
@@ -33,9 +36,9 @@ def topology(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[Node]:
                 "redis": f"{bracketed(address)}:{port['elastickv_redis_port']}",
                 "dynamo": f"{bracketed(address)}:{port['elastickv_dynamo_port']}",
                 "machine": str(own.get("elastickv_machine") or host),
-                "container": str(own.get("elastickv_container_name") or "elastickv"),
-                "data_path": str(own.get("elastickv_data_path") or "/var/lib/elastickv"),
-                "config_path": str(own.get("elastickv_config_path") or "/etc/elastickv"),
+                "container": str(own.get("elastickv_container_name") or named),
+                "data_path": str(own.get("elastickv_data_path") or f"/var/lib/{named}"),
+                "config_path": str(own.get("elastickv_config_path") or f"/etc/{named}"),
                 "tls_name": str(mapping(own, "elastickv_extra_flags").get("tlsNodeName") or "elastickv-node"),
                 **placement(own),
             }

@@ -16,6 +16,7 @@ from typing import Any
 
 import yaml
 from ansible.module_utils.common.validation import check_type_float, check_type_int
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_cluster_name import VARIABLE, cluster_name
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import (
     SET_BY_ROLE,
     SETTINGS,
@@ -80,7 +81,14 @@ def known_options(roles: str) -> list[str]:
 def variable_problems(variables: Any, used: Iterable[str], old_names: Iterable[str]) -> list[str]:
     """Return the mistakes in the variables of the present host. `used` are the names of those that are set."""
     specs = {name: {} for name in old_names} | specs_of()
-    return value_problems(variables, variables["inventory_hostname"], used, specs)
+    host = variables["inventory_hostname"]
+    found = value_problems(variables, host, used, specs)
+    # The roles look up the containers of other hosts in the inventory, which lacks the variables of a play.
+    if (name := cluster_name(variables.get(VARIABLE))) and name != cluster_name(
+        variables["hostvars"][host].get(VARIABLE)
+    ):
+        found.append(f"{host}: {VARIABLE} is set in a play or a role; set it in the inventory, for the group elastickv")
+    return found
 
 
 def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str, Any]) -> list[str]:

@@ -8,6 +8,7 @@ import hashlib
 import json
 import os
 import socket
+from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote
 
@@ -15,7 +16,7 @@ from urllib.parse import quote
 SOCKET = os.environ.get("DOCKER_HOST", "").partition("unix://")[2] or "/var/run/docker.sock"
 
 
-def get(path: str) -> bytes | None:
+def get(path: str, query: str = "") -> bytes | None:
     """Return the engine's answer; empty when the object does not exist, and None when there is no engine."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as engine:
         engine.settimeout(60)
@@ -23,7 +24,7 @@ def get(path: str) -> bytes | None:
             engine.connect(SOCKET)
         except OSError:
             return None
-        engine.sendall(f"GET {quote(path, safe='/:@')} HTTP/1.0\r\n\r\n".encode())
+        engine.sendall(f"GET {quote(path, safe='/:@')}{query and '?'}{query} HTTP/1.0\r\n\r\n".encode())
         head, _, body = engine.makefile("rb").read().partition(b"\r\n\r\n")
     status = head.split()[1:2]
     if status not in ([b"200"], [b"404"]):
@@ -31,11 +32,18 @@ def get(path: str) -> bytes | None:
     return body if status == [b"200"] else b""
 
 
+def inspect(name: str) -> dict[str, Any]:
+    """Return all that the engine knows about a container; empty when there is none."""
+    return dict(json.loads(get(f"/containers/{name}/json") or "{}"))
+
+
 def container(name: str) -> dict[str, Any]:
     """Return the state of a container; empty when there is none."""
-    found = json.loads(get(f"/containers/{name}/json") or "{}")
-    if not found:
-        return {}
+    found = inspect(name)
+    return state_of(found) if found else {}
+
+
+def state_of(found: Mapping[str, Any]) -> dict[str, Any]:
     state = found["State"]
     return {
         # Docker also calls a container running that ends again and again, for example because of an invalid flag.
@@ -45,6 +53,7 @@ def container(name: str) -> dict[str, Any]:
         "arguments": found["Args"],
         "volumes": found["HostConfig"].get("Binds") or [],
         "image": found["Image"],
+        "cluster_name": (found["Config"].get("Labels") or {}).get("org.elastickv.cluster", ""),
     }
 
 

@@ -13,6 +13,7 @@ import re
 import socket
 import tempfile
 import time
+from glob import glob
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -51,6 +52,7 @@ RETURN = r"""
 directory: {description: "Has the configuration, C(ca.crt) and C(status).", type: str, returned: if there is one}
 """
 
+ETC = "/etc"
 UNITS = "/etc/systemd/system"
 MODES = {"status": "0755", "client.pem": "0600"}
 OPTIONAL_FILES = ("ca.crt", "client.pem", "keepalived.conf")
@@ -127,6 +129,34 @@ def check_ports(endpoint: dict[str, Any], present: str) -> None:
                         f"another program listens at {haproxy.socket_address(listen, port['number'])}; stop it, or set "
                         f"elastickv_endpoint_{port['api']}_{port['target']}_port to a free port, or to 0 for none"
                     ) from None
+
+
+def check_other_endpoints(endpoint: dict[str, Any], directory: str) -> None:
+    """The endpoint of another cluster on this machine may be stopped now, so its files are read."""
+    for other in sorted({os.path.dirname(path) for path in glob(f"{ETC}/elastickv-*/haproxy.cfg")} - {directory}):
+        name, vrrp = os.path.basename(other), paths.read(f"{other}/keepalived.conf") or ""
+        if endpoint["virtual_ip"] in re.findall(r"virtual_ipaddress {\s+(\S+)", vrrp):
+            raise Refused(
+                f"{endpoint['virtual_ip']} is the virtual IP address of {name}; give each cluster its own "
+                "elastickv_endpoint_virtual_ip"
+            )
+        same_router = f"interface {endpoint['interface']}\n    virtual_router_id {endpoint['router_id']}\n"
+        if endpoint["virtual_ip"] and same_router in vrrp:
+            raise Refused(
+                f"{name} has the VRRP router ID {endpoint['router_id']}, too; set another elastickv_endpoint_router_id"
+            )
+        binds = re.findall(r"^ +bind \[?(\S+?)\]?:(\d+)(?: |$)", paths.read(f"{other}/haproxy.cfg") or "", re.MULTILINE)
+        taken = {
+            int(number)
+            for listen, number in binds
+            if listen == endpoint["listen"] or {listen, endpoint["listen"]} & {"0.0.0.0", "::"}
+        }
+        for port in endpoint["ports"]:
+            if port["number"] in taken:
+                raise Refused(
+                    f"port {port['number']} belongs to {name}, the endpoint of another cluster; set "
+                    f"elastickv_endpoint_{port['api']}_{port['target']}_port to a free port, or to 0 for none"
+                )
 
 
 def files_of(module: AnsibleModule, endpoint: dict[str, Any], directory: str) -> dict[str, str]:
@@ -243,6 +273,7 @@ def configure(module: AnsibleModule, given: dict[str, Any], directory: str) -> d
         return {"changed": True}
     endpoint = with_addresses(module, given)
     check_trust(module, endpoint)
+    check_other_endpoints(endpoint, directory)
     runs = state_of(module, f"{service}.service")["ActiveState"] == "active"
     check_ports(endpoint, (paths.read(f"{directory}/haproxy.cfg") or "") if runs else "")
     validate(module, endpoint)
@@ -277,7 +308,7 @@ def main() -> None:
     service = endpoint["service"]
     if not re.fullmatch(r"elastickv-[\w-]+", service):
         module.fail_json(msg=f'Nothing was changed: the name of the service, "{service}", must begin with elastickv-')
-    directory = f"/etc/{service}"
+    directory = f"{ETC}/{service}"
     if state == "absent":
         removed = [remove_service(module, unit) for unit in reversed(services.units(service))]
         module.exit_json(changed=paths.remove(module, directory) or any(removed))

@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import os
+import re
+import shlex
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
@@ -22,9 +24,13 @@ options:
     type: path
     required: true
   rules:
-    description: The rules, which replace the table C(inet elastickv). If this is empty, everything is removed.
+    description: The rules, which replace the table. If this is empty, everything is removed.
     type: str
     default: ""
+  table:
+    description: Name of the table in the family C(inet). The service is C(<table>-firewall.service).
+    type: str
+    default: elastickv
 author: The Elastickv authors
 """
 
@@ -40,9 +46,7 @@ previous: {description: The former rules; empty when there were none., type: str
 """
 
 NFT = "/usr/sbin/nft"
-TABLE = ["table", "inet", "elastickv"]
-LIST = [NFT, "--stateless", "list", *TABLE]
-SERVICE = "elastickv-firewall.service"
+LIST = [NFT, "--stateless", "list", "table", "inet"]
 UNITS = "/etc/systemd/system"
 
 UNIT = """\
@@ -78,8 +82,10 @@ ExecStopPost=-{load}
 
 def set_services(module: AnsibleModule, load: str) -> bool:
     """Let systemd run the command `load`, or remove the units if it is empty."""
-    unit, addition = f"{UNITS}/{SERVICE}", f"{UNITS}/nftables.service.d/elastickv.conf"
-    link = f"{UNITS}/docker.service.requires/{SERVICE}"
+    table = module.params["table"]
+    service = f"{table}-firewall.service"
+    unit, addition = f"{UNITS}/{service}", f"{UNITS}/nftables.service.d/{table}.conf"
+    link = f"{UNITS}/docker.service.requires/{service}"
     if load:
         changes = [
             paths.make_directory(module, os.path.dirname(addition)),
@@ -91,27 +97,35 @@ def set_services(module: AnsibleModule, load: str) -> bool:
         changes = [paths.remove(module, path) for path in (link, addition, unit)]
     # Without `load`, an interrupted run may have removed the files, and systemd would still let Docker need the unit.
     if (any(changes) or not load) and not module.check_mode:
-        module.run_command(["systemctl", *(["reenable", SERVICE] if load else ["daemon-reload"])], check_rc=True)
+        module.run_command(["systemctl", *(["reenable", service] if load else ["daemon-reload"])], check_rc=True)
     return any(changes)
 
 
 def active_rules(module: AnsibleModule) -> str:
-    return str(module.run_command(LIST)[1]) if os.path.exists(NFT) else ""
+    return str(module.run_command([*LIST, module.params["table"]])[1]) if os.path.exists(NFT) else ""
 
 
 def would_be_active(module: AnsibleModule, rules: str) -> str | None:
     """Return the rules as nft lists them, by loading them in an empty network namespace; None if that fails."""
-    script = f"{NFT} --file - && {' '.join(LIST)}"
+    script = f"{NFT} --file - && {shlex.join([*LIST, module.params['table']])}"
     code, output, _ = module.run_command(["unshare", "--net", "sh", "-c", script], data=rules)
     return None if code else str(output)
 
 
 def main() -> None:
     module = AnsibleModule(
-        argument_spec={"path": {"type": "path", "required": True}, "rules": {"type": "str", "default": ""}},
+        argument_spec={
+            "path": {"type": "path", "required": True},
+            "rules": {"type": "str", "default": ""},
+            "table": {"type": "str", "default": "elastickv"},
+        },
         supports_check_mode=True,
     )
-    path, rules = module.params["path"], module.params["rules"]
+    path, rules, table = module.params["path"], module.params["rules"], module.params["table"]
+    if not re.fullmatch(r"elastickv(-[\w-]+)?", table):
+        module.fail_json(
+            msg=f'Nothing was changed: the table is "{table}"; use elastickv, or a name like elastickv-shop'
+        )
     previous = paths.read(path) or ""
     active = active_rules(module)
     # Loading the same rules again would reset their counters.
@@ -121,7 +135,7 @@ def main() -> None:
         if rules:
             module.run_command([NFT, "--file", "-"], data=rules, check_rc=True)
         else:
-            module.run_command([NFT, "delete", *TABLE], check_rc=True)
+            module.run_command([NFT, "delete", "table", "inet", table], check_rc=True)
         loaded = active_rules(module) != active
     changes = [loaded]
     if rules:

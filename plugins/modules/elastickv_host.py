@@ -16,9 +16,15 @@ import shutil
 import socket
 import tempfile
 import time
+from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import (
+    enclosing_data_directory,
+    flag,
+    neighbors,
+)
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
 
 DOCUMENTATION = r"""
@@ -57,6 +63,14 @@ options:
   image: {description: Name of the node's image., type: str}
   names: {description: Addresses of the nodes. The module resolves those that are names., type: list, elements: str}
   files: {description: "Paths of small files to read, by any name.", type: dict, default: {}}
+  paths: {description: "Directories that only this node may use, by any name.", type: dict, default: {}}
+  own_containers:
+    description: Names of all containers of the node's cluster. With them, the module also returns RV(neighbors).
+    type: list
+    elements: str
+  cluster_name:
+    description: Fail if the container, the data or the marker belong to a cluster with another name. It may be empty.
+    type: str
   optional: {description: "If the host cannot be reached, only set RV(reachable) and RV(why).", type: bool}
 author: The Elastickv authors
 """
@@ -78,7 +92,20 @@ finished: {description: The old name of RV(ended). ansible-core 2.21 reserves it
 controller_clock: {description: The controller's clock before and after the module., type: list, returned: success}
 reachable: {description: Whether the host has answered., type: bool, returned: always}
 why: {description: Why the host cannot be reached., type: str, returned: with O(optional)}
-container: {description: "running, status, health, arguments, volumes, image; or empty.", type: dict, returned: always}
+container:
+  description: running, status, health, arguments, volumes, image and cluster_name; or empty.
+  type: dict
+  returned: always
+neighbors:
+  description:
+    - The nodes of other clusters on the machine, also stopped ones, each with container, cluster_name, running, id,
+      addresses, metrics_by_default, paths, memory_bytes, firewall and lock.
+  type: list
+  returned: always
+paths:
+  description: By name, the real path, and the data directory of another node that it is inside, if there is one.
+  type: dict
+  returned: always
 archiver: {description: Whether there is a container that archives the node's cluster., type: bool, returned: always}
 image: {description: "id, content, architecture and digests; or empty.", type: dict, returned: always}
 resolved: {description: "The addresses of each name, the preferred one first.", type: dict, returned: always}
@@ -203,11 +230,7 @@ def overlaps(local: str, address: str) -> bool:
 
 def is_own(command: list[str], node_id: str) -> bool:
     """Report whether this is the command line of the node, by its --raftId."""
-    for position, word in enumerate(command):
-        name, equals, value = word.lstrip("-").partition("=")
-        if word.startswith("-") and name == "raftId":
-            return (value if equals else "".join(command[position + 1 : position + 2])) == node_id
-    return False
+    return flag(command, "raftId") == node_id
 
 
 def split(endpoint: str) -> tuple[str, int]:
@@ -297,7 +320,7 @@ def debian_release() -> int:
     return int(found[1]) if found else 99  # testing and unstable have no number
 
 
-def engine_state(container: str | None, image: str | None) -> dict[str, object]:
+def engine_state(container: str | None, image: str | None) -> dict[str, Any]:
     answering, modules = docker.get("/_ping") is not None, importlib.util.find_spec("requests") is not None
     systemd = os.path.isdir("/run/systemd/system")
     options, started = (
@@ -317,6 +340,27 @@ def engine_state(container: str | None, image: str | None) -> dict[str, object]:
     }
 
 
+def path_state(path: str, data_path: str) -> dict[str, str]:
+    real = os.path.realpath(path)
+    inside = enclosing_data_directory(real)
+    return {"real": real, "inside": "" if inside == os.path.realpath(data_path) else inside}
+
+
+def of_another_cluster(p: dict[str, Any], container: dict[str, Any]) -> list[str]:
+    """Name what the inventory shares with a cluster that has another name. That cluster may have no containers now."""
+    notes = {
+        f"elastickv_data_path {p['data_path']}": read_marker(os.path.join(p["data_path"], "playbooks.json")),
+        f"elastickv_config_path {os.path.dirname(p['marker'])}": read_marker(p["marker"]),
+        f"elastickv_container_name {p['container']}": container,
+    }
+    owners = {what: note.get("cluster_name", "") for what, note in notes.items() if note and "unreadable" not in note}
+    return [
+        f"{what} belongs to the cluster {owner or 'without a name'}"
+        for what, owner in owners.items()
+        if owner != p["cluster_name"]
+    ]
+
+
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
@@ -330,6 +374,9 @@ def main() -> None:
             "image": {"type": "str"},
             "names": {"type": "list", "elements": "str"},
             "files": {"type": "dict", "default": {}},
+            "paths": {"type": "dict", "default": {}},
+            "own_containers": {"type": "list", "elements": "str"},
+            "cluster_name": {"type": "str"},
             "optional": {"type": "bool"},
         },
         supports_check_mode=True,
@@ -338,17 +385,27 @@ def main() -> None:
     p = module.params
     try:
         engine = engine_state(p["container"], p["image"])
+        others = neighbors(p["own_containers"]) if p["own_containers"] else []
     except OSError as error:
         module.fail_json(msg=f"The state of the Docker engine cannot be read: {error}")
+    if p["cluster_name"] is not None and (shared := of_another_cluster(p, engine["container"])):
+        module.fail_json(
+            msg=f"Nothing was changed. This inventory is for the cluster {p['cluster_name'] or 'without a name'}, but "
+            f"{', and '.join(shared)}. Correct elastickv_cluster_name, or give this cluster its own container and paths"
+        )
+    hosts = [address.rpartition(":")[0].strip("[]") for other in others for address in other["addresses"].values()]
+    names = dict.fromkeys([*(p["names"] or ()), *filter(None, hosts)])
     result = dict(
         engine,
+        neighbors=others,
+        paths={name: path_state(path, p["data_path"]) for name, path in p["paths"].items()},
         data=data_state(p["data_path"]),
         marker=read_marker(p["marker"]),
         ports={name: port_state(endpoint, p["id"]) for name, endpoint in p["endpoints"].items()},
         peers={name: peer_state(endpoint) for name, endpoint in p["peers"].items()},
         disk=disk_state(p["data_path"], p["measure_disk"]),
         memory_bytes=os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"),
-        resolved={name: resolve(name) for name in p["names"] or () if not re.fullmatch(r"[0-9.]+|.*:.*", name)},
+        resolved={name: resolve(name) for name in names if not re.fullmatch(r"[0-9.]+|.*:.*", name)},
         files={name: read(path) if os.access(path, os.R_OK) else None for name, path in p["files"].items()},
         architecture=ARCHITECTURES.get(os.uname().machine, os.uname().machine),
         debian=debian_release(),

@@ -90,3 +90,12 @@ def test_there_is_no_command_for_a_name_that_ansible_would_interpret(name: str) 
 def test_a_subcommand_is_offered_for_the_container_of_the_node(tmp_path, container, program):
     (tmp_path / "playbooks.json").write_text(json.dumps({"command": "x", "hosts": {}, "container": container}))
     assert read_playbooks(tmp_path).tool("finalize") == f"{program} finalize"
+
+
+@pytest.mark.parametrize(("name", "unit"), [("shop", "elastickv-shop"), ("", "elastickv"), ("a;b", "elastickv")])
+def test_the_offered_units_are_those_of_the_cluster_with_this_name(tmp_path, name, unit):
+    (tmp_path / "playbooks.json").write_text(json.dumps({"command": "x", "hosts": {}, "cluster_name": name}))
+    failed = {"backup_failures": {"create": {"time": 1, "reason": "no space"}}, "applied_index": 10}
+    [found] = notices(three(n2=report("n2", **failed)), [], 2, read_playbooks(tmp_path))
+    assert found.command == f"journalctl -u {unit}-backup-create --since -2d"
+    assert [way.command for way in found.alternatives] == [f"systemctl start {unit}-backup-create"]

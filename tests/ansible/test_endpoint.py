@@ -31,6 +31,7 @@ def ids(endpoint, key="id"):
 def test_the_filter_has_the_defaults_of_the_role():
     defaults = role_docs.load(PROJECT / "roles/elastickv_endpoint/defaults/main.yml")
     public = {name.removeprefix("elastickv_endpoint_"): value for name, value in defaults.items() if name[0] != "_"}
+    del public["service"]  # it follows from the name of the cluster: test_cluster_name.py
     assert public == endpoints.DEFAULTS
 
 

@@ -20,7 +20,7 @@ def test_each_secret_that_is_copied_from_the_example_gets_a_warning(path):
     assert not any("change-" in text for text in warnings)
 
 
-@pytest.mark.parametrize("name", ["production", "hardened", "zones", "five_nodes", "four_nodes"])
+@pytest.mark.parametrize("name", ["production", "hardened", "zones", "five_nodes", "four_nodes", "second_cluster"])
 def test_nodes_survive_a_restart_of_docker(name):
     variables = variables_of(INVENTORIES / name / "group_vars/elastickv/main.yml")
     assert variables["elastickv_docker_engine_options"]["live-restore"]

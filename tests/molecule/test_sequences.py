@@ -33,7 +33,10 @@ def expected(scenario: Path) -> list[str]:
 
 
 def test_all_scenarios_are_found() -> None:
-    assert " ".join(NAMES) == "backups day2 default disaster endpoint failover-4 failover-5 first-day refusals zones"
+    assert (
+        " ".join(NAMES)
+        == "backups clusters day2 default disaster endpoint failover-4 failover-5 first-day refusals zones"
+    )
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=NAMES)

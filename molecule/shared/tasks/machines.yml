@@ -4,7 +4,8 @@
 - name: Build the images if their inputs have changed
   ansible.builtin.command:
     argv: >-
-      {{ [ansible_playbook_python, molecule_project ~ '/molecule/node/make.py'] + (['--upgrades'] if molecule_scenario == 'day2' else [])
+      {{ [ansible_playbook_python, molecule_project ~ '/molecule/node/make.py']
+      + (['--upgrades'] if molecule_scenario in ['clusters', 'day2'] else [])
       + groups['all'] | map('extract', hostvars, 'molecule_debian') | unique | list }}
   changed_when: true
 

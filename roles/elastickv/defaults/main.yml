@@ -1,4 +1,5 @@
 ---
+elastickv_cluster_name: ""
 elastickv_id: "{{ inventory_hostname }}"
 elastickv_address: "{{ ansible_host | default(inventory_hostname) }}"
 elastickv_raft_port: 50051
@@ -10,9 +11,9 @@ elastickv_machine: "{{ inventory_hostname }}"
 elastickv_zone: ""
 elastickv_leader_zones: []
 elastickv_learner: false
-elastickv_container_name: elastickv
-elastickv_data_path: /var/lib/elastickv
-elastickv_config_path: /etc/elastickv
+elastickv_container_name: elastickv{{ _elastickv_suffix }}
+elastickv_data_path: /var/lib/elastickv{{ _elastickv_suffix }}
+elastickv_config_path: /etc/elastickv{{ _elastickv_suffix }}
 elastickv_image: localhost/elastickv:0.3.0
 elastickv_redis_password: ""
 elastickv_redis_previous_passwords: []
@@ -21,7 +22,7 @@ elastickv_grpc_tokens: {}
 elastickv_json_and_search: null
 elastickv_tls: false
 elastickv_tls_required: true
-elastickv_tls_authority: "{{ inventory_dir }}/authority"
+elastickv_tls_authority: "{{ inventory_dir }}/authority{{ _elastickv_suffix }}"
 elastickv_user_id: 10001
 elastickv_gate_seconds: 90
 elastickv_gate_stable_seconds: 2

@@ -5,6 +5,12 @@ argument_specs:
     short_description: Settings that several roles share
     description: All other roles depend on this one. It only checks the settings.
     options:
+      elastickv_cluster_name:
+        type: raw
+        default: ""
+        description: >-
+          Name of the cluster, for several clusters on the same machines (docs/several-clusters.md). With V(shop), the container is
+          C(elastickv-shop), and the paths, units, firewall table and endpoint have this name, too. It cannot be changed later.
       elastickv_id:
         type: str
         description: ID of the node. The data can only be used with this ID. The default is the host's name in the inventory.
@@ -53,16 +59,17 @@ argument_specs:
           demotes it.
       elastickv_container_name:
         type: str
-        default: elastickv
-        description: Name of the container.
+        description: Name of the container. The default is C(elastickv), or C(elastickv-NAME) in a cluster with a name.
       elastickv_data_path:
         type: path
-        default: /var/lib/elastickv
-        description: Data directory on the host. In the container it is always /var/lib/elastickv.
+        description: >-
+          Data directory on the host. The default is C(/var/lib/elastickv), or C(/var/lib/elastickv-NAME) in a cluster with a name. In
+          the container it is always /var/lib/elastickv.
       elastickv_config_path:
         type: path
-        default: /etc/elastickv
-        description: Directory for the node's secrets, the firewall rules and the marker, a file with the cluster's ID.
+        description: >-
+          Directory for the node's secrets and the marker, a file with the cluster's ID. The default is C(/etc/elastickv), or
+          C(/etc/elastickv-NAME) in a cluster with a name.
       elastickv_image:
         type: str
         default: localhost/elastickv:0.3.0
@@ -110,8 +117,9 @@ argument_specs:
       elastickv_tls_authority:
         type: path
         description: >-
-          Directory on the controller with the certificate of the authority (C(ca.crt)) and its key (C(ca.key)). An
-          authority is created if there is none. By default, it is next to the inventory. Protect the key like a password.
+          Directory on the controller with the certificate of the CA (C(ca.crt)) and its key (C(ca.key)). A CA is created if
+          there is none. The default is C(authority) beside the inventory, or C(authority-NAME) for a cluster with a name.
+          Protect the key like a password.
       elastickv_user_id:
         type: int
         default: 10001

@@ -8,7 +8,7 @@
     image: "{{ elastickv_image }}"
     names: "{{ _elastickv_nodes | map(attribute='address') | list + _elastickv_endpoint_addresses }}"
     files:
-      archive: "{{ elastickv_image_staging_path | default('/var/tmp/elastickv-image') }}.sha256"
+      archive: "{{ elastickv_image_staging_path | default('/var/tmp/elastickv' ~ _elastickv_suffix ~ '-image') }}.sha256"
       authorities: "{{ _elastickv_tls_path }}/ca.crt"
       certificate: "{{ _elastickv_tls_path }}/node.crt"
       # It may have the password of a proxy.
@@ -17,7 +17,12 @@
       former_members: "{{ _elastickv_former_members_file }}"
       playbooks: "{{ elastickv_data_path }}/playbooks.json"
       restore: "{{ _elastickv_restore_record_file }}"
-      timer: /etc/systemd/system/elastickv-backup-create.timer
+      timer: /etc/systemd/system/elastickv{{ _elastickv_suffix }}-backup-create.timer
+    paths:
+      elastickv_data_path: "{{ elastickv_data_path }}"
+      elastickv_config_path: "{{ elastickv_config_path }}"
+    own_containers: "{{ [] if _elastickv_processes else _elastickv_nodes | map(attribute='container') | list + [elastickv_container_name] }}"
+    cluster_name: "{{ _elastickv_name if _elastickv_exclusive else omit }}"
     endpoints: "{{ dict(_elastickv_node.items() | selectattr(0, 'in', ['raft', 'redis', 'dynamo'])) if _elastickv_probe else {} }}"
     peers: "{{ dict(_elastickv_addresses.items() | rejectattr(0, 'in', _elastickv_excluded + [elastickv_id])) if _elastickv_probe else {} }}"
     measure_disk: "{{ _elastickv_probe and not ansible_check_mode }}"

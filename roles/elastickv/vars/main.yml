@@ -1,4 +1,7 @@
 ---
+_elastickv_name: "{{ elastickv_cluster_name | elastickv.cluster.elastickv_cluster_name }}"
+# The names of all that a cluster has on a machine contain this, such as "-shop". It is empty for a cluster without a name.
+_elastickv_suffix: "{{ elastickv_cluster_name | elastickv.cluster.elastickv_suffix }}"
 # All values are derived from the inventory. Its first voter creates the cluster. main.yml stores the nodes, because this is slow.
 _elastickv_nodes: "{{ groups['elastickv'] | elastickv.cluster.elastickv_topology(hostvars) }}"
 _elastickv_node: "{{ _elastickv_nodes | selectattr('host', 'equalto', inventory_hostname) | first }}"
@@ -15,6 +18,9 @@ _elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | fir
 # The results of gather.yml for all hosts of the play.
 _elastickv_facts: >-
   {{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars) | map(attribute='_elastickv_host', default={}))) }}
+# The containers of other clusters that run on this host's machine, and whether any machine has nodes of other clusters.
+_elastickv_neighbors: "{{ _elastickv_host.neighbors | default([]) | selectattr('running') | map(attribute='container') | list }}"
+_elastickv_shares_machines: "{{ _elastickv_facts.values() | map(attribute='neighbors', default=[]) | select | list | length > 0 }}"
 
 # Docker kills a stopping node after this time. The node ends earlier, unless it must still write much data to the disk.
 _elastickv_stop_seconds: "{{ 60 | elastickv.cluster.elastickv_stop_seconds }}"
@@ -22,7 +28,7 @@ _elastickv_owner: "{{ '' if _elastickv_processes else elastickv_user_id }}"
 _elastickv_marker: "{{ elastickv_config_path }}/cluster.json"
 _elastickv_former_members_file: "{{ elastickv_config_path }}/former-members"
 _elastickv_restore_record_file: "{{ elastickv_config_path }}/restore.json"
-_elastickv_firewall_file: /etc/elastickv/firewall.nft
+_elastickv_firewall_file: /etc/elastickv{{ _elastickv_suffix }}/firewall.nft
 _elastickv_tls_path: "{{ elastickv_config_path }}/tls"
 _elastickv_tls_mode: "{{ 'off' if not elastickv_tls | bool else 'require' if elastickv_tls_required | bool else 'prefer' }}"
 _elastickv_authority: "{{ elastickv_tls_authority | elastickv.cluster.elastickv_local_path }}"
@@ -33,7 +39,7 @@ _elastickv_ansible: >-
 
 # Runs a program with the settings that the role elastickv_backup has written for restic. So no password is on a command line.
 _elastickv_with_restic: [systemd-run, --quiet, --wait, --pipe, --collect, "--property=EnvironmentFile={{ _elastickv_restic_file }}"]
-_elastickv_backup_program: /usr/local/sbin/elastickv-backup
+_elastickv_backup_program: /usr/local/sbin/elastickv{{ _elastickv_suffix }}-backup
 _elastickv_restic: "{{ _elastickv_with_restic + ['/usr/bin/env', 'restic'] }}"
 
 # Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.

@@ -55,8 +55,9 @@ argument_specs:
           replaces the good one of the same day.
       elastickv_backup_scratch_path:
         type: path
-        default: /var/tmp/elastickv-verify
-        description: Directory for the restored data during the verification. It needs space for all data.
+        description: >-
+          Directory for the restored data during the verification. It needs space for all data. The default is
+          C(/var/tmp/elastickv-verify), or C(/var/tmp/elastickv-NAME-verify) in a cluster with a name.
       elastickv_backup_archive_path:
         type: str
         default: ""

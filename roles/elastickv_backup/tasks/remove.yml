@@ -6,7 +6,7 @@
 
 - name: Stop the timers
   ansible.builtin.systemd_service:
-    name: "elastickv-backup-{{ item }}.timer"
+    name: "{{ _elastickv_backup_units | basename }}-{{ item }}.timer"
     enabled: false
     state: stopped
   loop: [create, verify]

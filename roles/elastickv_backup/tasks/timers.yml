@@ -61,7 +61,7 @@
 
 - name: Start the timers
   ansible.builtin.systemd_service:
-    name: "elastickv-backup-{{ item }}.timer"
+    name: "{{ _elastickv_backup_units | basename }}-{{ item }}.timer"
     enabled: true
     state: started
     daemon_reload: "{{ item == 'create' }}"

@@ -1,5 +1,5 @@
 ---
-_elastickv_backup_units: /etc/systemd/system/elastickv-backup
+_elastickv_backup_units: /etc/systemd/system/elastickv{{ _elastickv_suffix }}-backup
 _elastickv_backup_settings: "{{ inventory_hostname | elastickv.cluster.elastickv_restic_settings }}"
 _elastickv_backup_options: >-
   {{ ['--container=' ~ elastickv_container_name, '--address=' ~ _elastickv_node.raft, '--scratch=' ~ elastickv_backup_scratch_path]

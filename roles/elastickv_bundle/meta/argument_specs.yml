@@ -8,7 +8,9 @@ argument_specs:
     options:
       elastickv_bundle_path:
         type: path
-        description: Directory on the controller for the archives. The default is build/bundles in the current directory.
+        description: >-
+          Directory on the controller for the archives. The default is C(build/bundles) in the current directory, or
+          C(build/bundles-NAME) for a cluster with a name.
       elastickv_bundle_hours:
         type: int
         default: 24

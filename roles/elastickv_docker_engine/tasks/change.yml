@@ -17,8 +17,10 @@
 - name: Start and enable the engine with systemd
   ansible.builtin.systemd_service:
     name: docker
-    # A restart would stop a running node, so the role elastickv_node restarts such engines one at a time.
-    state: "{{ 'restarted' if _elastickv_docker_engine_outdated and not _elastickv_host.container.running | default(false) else 'started' }}"
+    # A restart would stop the running nodes, also those of other clusters, so the role elastickv_node restarts such engines one at a time.
+    state: >-
+      {{ 'restarted' if _elastickv_docker_engine_outdated and not (_elastickv_host.container.running | default(false) or _elastickv_neighbors)
+      else 'started' }}
     enabled: true
   when:
     - _elastickv_keeps_machine and _elastickv_host.systemd

@@ -36,4 +36,6 @@ argument_specs:
           does not ask Prometheus.
       elastickv_drill_report_path:
         type: path
-        description: Directory on the controller for the reports. The default is build/drills in the current directory.
+        description: >-
+          Directory on the controller for the reports. The default is C(build/drills) in the current directory, or
+          C(build/drills-NAME) for a cluster with a name.

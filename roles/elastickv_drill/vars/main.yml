@@ -22,5 +22,5 @@ _elastickv_drill_rules: >-
 _elastickv_drill_alert_known: "{{ _elastickv_drill_rules | length > 0 }}"
 _elastickv_drill_alert_fires: >-
   {{ _elastickv_drill_rules | map(attribute='alerts') | flatten | selectattr('state', 'equalto', 'firing')
-  | selectattr('labels.cluster', 'equalto', hostvars[_elastickv_drill_watcher].elastickv_monitoring_cluster | default('elastickv'))
+  | selectattr('labels.cluster', 'equalto', hostvars[_elastickv_drill_watcher].elastickv_monitoring_cluster | default(_elastickv_name or 'elastickv'))
   | length > 0 }}

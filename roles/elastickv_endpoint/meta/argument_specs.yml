@@ -64,10 +64,9 @@ argument_specs:
         description: VRRP router ID, from 1 to 255, which must be unique in the network. With 0, it is the last byte of the virtual IP address.
       elastickv_endpoint_service:
         type: str
-        default: elastickv-endpoint
         description: >-
-          Name of the systemd service, and of its directory in /etc. It begins with C(elastickv-). For the endpoints of two clusters on
-          one machine, use different names and ports.
+          Name of the systemd service, and of its directory in /etc. It begins with C(elastickv-). The default is
+          C(elastickv-endpoint), or C(elastickv-NAME-endpoint) for a cluster with a name.
   update:
     short_description: Tell the installed endpoints what is about to change
     description: Runs in a play of the nodes, and also for the endpoints that C(--limit) excludes.

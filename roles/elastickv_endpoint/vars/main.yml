@@ -9,7 +9,8 @@ _elastickv_endpoint_node: "{{ hostvars[groups['elastickv'] | first] }}"
 _elastickv_endpoint_first: "{{ groups['elastickv_endpoint'] | first | elastickv.cluster.elastickv_endpoint(groups, hostvars) }}"
 _elastickv_endpoint_uses_tls: "{{ _elastickv_endpoint_first.tls or _elastickv_endpoint_first.tls_checks }}"
 _elastickv_endpoint_authority: >-
-  {{ _elastickv_endpoint_node.elastickv_tls_authority | default(_elastickv_endpoint_node.inventory_dir ~ '/authority')
+  {{ _elastickv_endpoint_node.elastickv_tls_authority
+  | default(_elastickv_endpoint_node.inventory_dir ~ '/authority' ~ groups | elastickv.cluster.elastickv_inventory_suffix(hostvars))
   | elastickv.cluster.elastickv_local_path }}
 _elastickv_endpoint_authority_files: >-
   {{ ([_elastickv_endpoint_authority] + _elastickv_endpoint_node.elastickv_certificates_trusted | default([])

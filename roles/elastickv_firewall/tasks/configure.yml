@@ -24,6 +24,7 @@
         __elastickv_firewall_unknown: "{{ _elastickv_host.resolved.items() | rejectattr(1) | map('first') | intersect(_elastickv_firewall_names) }}"
       elastickv.cluster.elastickv_firewall:
         path: "{{ _elastickv_firewall_file }}"
+        table: "{{ _elastickv_firewall_table }}"
         rules: >-
           {{ undef(hint='these names do not resolve: ' ~ __elastickv_firewall_unknown | join(', ')) if __elastickv_firewall_unknown
           else lookup('ansible.builtin.template', 'firewall.nft.j2') }}
@@ -43,6 +44,7 @@
     - name: Load the previous rules
       elastickv.cluster.elastickv_firewall:
         path: "{{ _elastickv_firewall_file }}"
+        table: "{{ _elastickv_firewall_table }}"
         rules: "{{ __elastickv_firewall_rules.previous }}"
       when: __elastickv_firewall_rules.previous is defined
 

@@ -1,4 +1,5 @@
 ---
+_elastickv_firewall_table: elastickv{{ _elastickv_suffix }}
 # Only IP addresses: after a reboot, the rules are loaded before the network is available to resolve names.
 _elastickv_firewall_names: "{{ _elastickv_nodes | map(attribute='address') | select('in', _elastickv_host.resolved) | list }}"
 _elastickv_firewall_members: >-

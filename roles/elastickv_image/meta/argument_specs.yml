@@ -24,8 +24,9 @@ argument_specs:
         description: SHA-256 of the archive. By default it is read from the file SHA256SUMS in the same directory.
       elastickv_image_staging_path:
         type: path
-        default: /var/tmp/elastickv-image
-        description: Path for temporary copies of the archive on the machines.
+        description: >-
+          Path for temporary copies of the archive on the machines. The default is C(/var/tmp/elastickv-image), or
+          C(/var/tmp/elastickv-NAME-image) in a cluster with a name.
   preflight:
     short_description: Check that the image can be delivered
     options: {}

@@ -28,7 +28,7 @@
 - name: Copy the image to the machines that do not have it
   when: ansible_connection != 'local' and _elastickv_host.image.content | default('') != __elastickv_image_here.image.content | default('')
   vars:
-    __elastickv_image_file: "{{ _elastickv_image_project }}/build/image.tar"
+    __elastickv_image_file: "{{ _elastickv_image_project }}/build/image{{ _elastickv_suffix }}.tar"
   block:
     - name: Write the image to a file on the controller
       community.docker.docker_image_export:

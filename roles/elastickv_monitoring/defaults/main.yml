@@ -1,6 +1,6 @@
 ---
 elastickv_monitoring_install: true
-elastickv_monitoring_cluster: elastickv
+elastickv_monitoring_cluster: "{{ _elastickv_monitoring_suffix[1:] or 'elastickv' }}"
 elastickv_monitoring_receiver: {}
 elastickv_monitoring_address: 127.0.0.1:9090
 elastickv_monitoring_alertmanager_address: 127.0.0.1:9093

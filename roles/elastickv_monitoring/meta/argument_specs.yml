@@ -16,8 +16,9 @@ argument_specs:
         description: Install and configure Prometheus and Alertmanager.
       elastickv_monitoring_cluster:
         type: str
-        default: elastickv
-        description: The value of the label C(cluster) in all metrics and alerts. It must differ if Prometheus monitors several clusters.
+        description: >-
+          The value of the label C(cluster) in all metrics and alerts. It must differ if Prometheus monitors several clusters. The default
+          is C(elastickv_cluster_name), or C(elastickv) for a cluster without a name.
       elastickv_monitoring_receiver:
         type: dict
         default: {}
@@ -48,3 +49,6 @@ argument_specs:
         type: str
         default: prometheus
         description: Group that may read the secrets. The user of Prometheus must be in it.
+  remove:
+    short_description: Remove the targets of the cluster, so that it raises no more alerts
+    options: {}

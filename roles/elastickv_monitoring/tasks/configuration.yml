@@ -1,4 +1,20 @@
 ---
+- name: Read the present configuration, which may have other clusters
+  ansible.builtin.slurp:
+    src: "{{ elastickv_monitoring_path }}/{{ item }}"
+  loop: [prometheus.yml, alertmanager.yml]
+  register: __elastickv_monitoring_read
+  failed_when: false  # in check mode, the packages may not be installed yet
+  no_log: true
+
+- name: Find the clusters that still have targets
+  ansible.builtin.find:
+    paths: "{{ elastickv_monitoring_path }}"
+    patterns: targets.json
+    recurse: true
+    depth: 2
+  register: __elastickv_monitoring_targets
+
 - name: Write the configuration of Prometheus
   ansible.builtin.copy:
     content: "{{ _elastickv_monitoring_prometheus | to_nice_yaml(indent=2, sort_keys=false) }}"

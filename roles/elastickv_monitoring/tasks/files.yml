@@ -27,10 +27,12 @@
     dest: "{{ elastickv_monitoring_path }}/rules/elastickv.yml"
     mode: "0644"
 
+# Each cluster has a job of its own, with its own token. The alerts and the dashboard expect the label job="elastickv" for all.
 - name: Write the targets
   ansible.builtin.copy:
     content: >-
-      {{ _elastickv_monitoring_nodes | elastickv.cluster.elastickv_monitoring_targets(hostvars, elastickv_monitoring_cluster) | to_nice_json }}
+      {{ _elastickv_monitoring_nodes | elastickv.cluster.elastickv_monitoring_targets(hostvars, elastickv_monitoring_cluster,
+      'elastickv' if _elastickv_monitoring_suffix else '') | to_nice_json }}
     dest: "{{ _elastickv_monitoring_files }}/targets.json"
     mode: "0644"
 

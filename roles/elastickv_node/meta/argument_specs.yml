@@ -31,11 +31,16 @@ argument_specs:
     description:
       - Before each machine, the role waits until the cluster is healthy and transfers the leadership to another node. Afterwards
         it starts the node, if necessary, and waits until it has caught up.
+      - The role does the same for the nodes of other clusters on the machine, and at the end spreads all leaders over the machines.
     options:
       elastickv_maintain_tasks:
         type: path
         required: true
         description: File with the tasks, for example updates of packages and M(ansible.builtin.reboot).
+  spread:
+    short_description: Transfer the leadership to the machine on which the fewest other clusters have their leaders
+    description: It needs the result of the entry point C(gather) of the role elastickv.
+    options: {}
   preflight:
     short_description: Determine the state of all nodes, and fail if it is not safe to start nodes
     options: {}

@@ -1,5 +1,9 @@
 ---
 - name: Create, start or update the container
+  vars:
+    __elastickv_node_settings: >-
+      memory={{ _elastickv_node_memory }} nofile={{ elastickv_node_nofile }} stop={{ _elastickv_stop_seconds }}
+      environment={{ elastickv_node_environment | sort | join(',') }} log={{ elastickv_node_log_options | sort | join(',') }}
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}"
     image: "{{ elastickv_image }}"
@@ -22,10 +26,9 @@
     ulimits: "{{ ['nofile:' ~ elastickv_node_nofile ~ ':' ~ elastickv_node_nofile] if elastickv_node_nofile | int else omit }}"
     memory: "{{ _elastickv_node_memory if _elastickv_node_memory | int else omit }}"
     # The module overlooks removed settings, and Docker refuses most changes of the memory in place. A changed label replaces the container.
-    labels:
-      org.elastickv.settings: >-
-        memory={{ _elastickv_node_memory }} nofile={{ elastickv_node_nofile }} stop={{ _elastickv_stop_seconds }}
-        environment={{ elastickv_node_environment | sort | join(',') }} log={{ elastickv_node_log_options | sort | join(',') }}
+    labels: >-
+      {{ {'org.elastickv.settings': __elastickv_node_settings}
+      | combine({'org.elastickv.cluster': _elastickv_name | string} if _elastickv_name else {}) }}
   # The differences would show the environment, which may have secrets.
   diff: "{{ ansible_diff_mode and not elastickv_node_environment }}"
   register: __elastickv_node_container

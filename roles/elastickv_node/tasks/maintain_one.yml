@@ -8,3 +8,7 @@
   always:
     - name: Start the container if it was stopped
       ansible.builtin.include_tasks: resume.yml
+
+    - name: Bring back the other clusters on the machine
+      ansible.builtin.include_tasks: neighbors_return.yml
+      when: __elastickv_node_affects_neighbors

@@ -1,7 +1,9 @@
 ---
 - name: Write the marker with the cluster's ID
   vars:
-    __elastickv_node_ids: {cluster_id: "{{ _elastickv_node_cluster_id }}", node_id: "{{ elastickv_id | string }}"}
+    # With the name in both files, the playbooks of other clusters leave these directories alone.
+    __elastickv_node_name: "{{ {'cluster_name': _elastickv_name | string} if _elastickv_name else {} }}"
+    __elastickv_node_ids: "{{ {'cluster_id': _elastickv_node_cluster_id | string, 'node_id': elastickv_id | string} | combine(__elastickv_node_name) }}"
     # With this note, the command that replaces a node can be repeated, although the node has data again.
     __elastickv_node_marker: >-
       {{ __elastickv_node_ids | combine({'replaced': 'yes'} if inventory_hostname in elastickv_replace | elastickv.cluster.elastickv_names else {}) }}
@@ -12,7 +14,8 @@
     # With this, `elastickv status` and the console offer commands that work as they are.
     __elastickv_node_playbooks: >-
       {{ {'command': _elastickv_ansible, 'container': elastickv_container_name,
-      'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')} | combine(__elastickv_node_restore) | to_json | string }}
+      'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')}
+      | combine(__elastickv_node_name, __elastickv_node_restore) | to_json | string }}
   elastickv.cluster.elastickv_files:
     files:
       - {path: "{{ _elastickv_marker }}", content: "{{ __elastickv_node_marker | to_nice_json(indent=2) }}\n"}

@@ -8,6 +8,7 @@
 - name: Determine whether the node must be changed
   ansible.builtin.set_fact:
     _elastickv_node_differs: "{{ __elastickv_node_container.actions | default([]) | length > 0 or _elastickv_node_restarts_engine }}"
+    _elastickv_node_restarts_docker: "{{ _elastickv_node_restarts_engine }}"
 
 - name: Change one node after the other
   ansible.builtin.include_tasks: turns.yml

@@ -16,6 +16,10 @@
     msg: "Changing {{ __elastickv_node_turn.host }} ({{ __elastickv_node_done + 1 }} of {{ _elastickv_node_turns | length }})"
   run_once: true
 
+- name: Prepare the other clusters on the machine
+  ansible.builtin.include_tasks: neighbors_leave.yml
+  when: __elastickv_node_affects_neighbors
+
 - name: Transfer the leadership to another node
   elastickv.cluster.elastickv_leader:
     program: "{{ _elastickv_asked.program }}"

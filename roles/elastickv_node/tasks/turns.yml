@@ -18,6 +18,11 @@
 
 - name: Change one node
   ansible.builtin.include_tasks: turn.yml
+  vars:
+    # The operator's tasks and a restart of Docker affect the whole machine. A new container does not.
+    __elastickv_node_affects_neighbors: >-
+      {{ _elastickv_shares_machines
+      and (__elastickv_node_work == 'maintain_one.yml' or hostvars[__elastickv_node_turn.host]._elastickv_node_restarts_docker) }}
   loop: "{{ _elastickv_node_turns }}"
   loop_control:
     loop_var: __elastickv_node_turn

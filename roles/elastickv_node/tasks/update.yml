@@ -5,5 +5,9 @@
     tasks_from: restart
   when: _elastickv_node_restarts_engine
 
+- name: Bring back the other clusters on the machine
+  ansible.builtin.include_tasks: neighbors_return.yml
+  when: __elastickv_node_affects_neighbors
+
 - name: Replace the container
   ansible.builtin.import_tasks: container.yml

@@ -44,7 +44,9 @@ argument_specs:
         description: Mean pause of a client between two requests, in milliseconds. With a longer pause, the load is lower, and interruptions appear longer.
       elastickv_proof_report_path:
         type: path
-        description: Directory on the controller for the reports. The default is build/proofs in the current directory.
+        description: >-
+          Directory on the controller for the reports. The default is C(build/proofs) in the current directory, or
+          C(build/proofs-NAME) for a cluster with a name.
       elastickv_proof_program:
         type: str
         description: Path of the program elastickv on the controller. The default is in the directory of Ansible's Python.

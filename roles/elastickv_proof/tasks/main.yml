@@ -11,7 +11,7 @@
     msg: >-
       {{ ['Clients now read and write ' ~ ('through ' ~ _elastickv_proof_endpoint if elastickv_proof_endpoint | bool else 'on all nodes')
       ~ '; their report will be ' ~ _elastickv_proof_report ~ '/report.html']
-      + ([] if _elastickv_proof_local else ['If this playbook fails, end them on ' ~ _elastickv_proof_on ~ ': docker stop elastickv-proof']) }}
+      + ([] if _elastickv_proof_local else ['If this playbook fails, end them on ' ~ _elastickv_proof_on ~ ': docker stop ' ~ _elastickv_proof_container]) }}
   run_once: true
 
 - name: Let the clients run before the first change

@@ -48,7 +48,7 @@
 
 - name: End the clients that a failed playbook has left in a container
   community.docker.docker_container:
-    name: elastickv-proof
+    name: "{{ _elastickv_proof_container }}"
     state: absent
   delegate_to: "{{ _elastickv_proof_container_host }}"
   run_once: true

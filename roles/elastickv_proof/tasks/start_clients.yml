@@ -20,7 +20,7 @@
     - name: Start the clients
       vars:
         # Before they end, the clients check their history and delete their keys.
-        __elastickv_proof_docker_options: [--name, elastickv-proof, --stop-timeout, "120"]
+        __elastickv_proof_docker_options: [--name, "{{ _elastickv_proof_container }}", --stop-timeout, "120"]
       ansible.builtin.command:
         argv: >-
           {{ _elastickv_proof_drill + ['run'] + _elastickv_proof_flags.items() | map('join', '=') | list

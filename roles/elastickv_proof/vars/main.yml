@@ -3,10 +3,11 @@
 # report on the controller.
 _elastickv_proof_local: "{{ _elastickv_proof_on == 'localhost' }}"
 _elastickv_proof_node: "{{ _elastickv_nodes | selectattr('host', 'equalto', _elastickv_proof_on) | list }}"
+_elastickv_proof_container: elastickv{{ _elastickv_suffix }}-proof
 _elastickv_proof_container_host: "{{ elastickv_proof_host or _elastickv_asked.host }}"
 # The directory on that host, and the same directory as the program sees it.
 _elastickv_proof_directory: >-
-  {{ _elastickv_proof_report if _elastickv_proof_local else '/var/tmp/elastickv-proof-' ~ (_elastickv_proof_report | basename) }}
+  {{ _elastickv_proof_report if _elastickv_proof_local else '/var/tmp/' ~ _elastickv_proof_container ~ '-' ~ (_elastickv_proof_report | basename) }}
 _elastickv_proof_out: "{{ _elastickv_proof_directory if _elastickv_proof_local else '/report' }}"
 # The clients use TLS if the nodes refuse others. While a cluster changes to TLS, they do not.
 _elastickv_proof_tls: "{{ _elastickv_tls_mode == 'require' }}"

@@ -1,0 +1,5 @@
+---
+elastickv_endpoint_redis_leader_port: 6479
+elastickv_endpoint_redis_ready_port: 6480
+elastickv_endpoint_dynamo_leader_port: 8100
+elastickv_endpoint_dynamo_ready_port: 8101

@@ -1,0 +1,208 @@
+#!/usr/bin/python
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""See DOCUMENTATION."""
+
+from __future__ import annotations
+
+import json
+import time
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import flag
+
+DOCUMENTATION = r"""
+module: elastickv_clusters
+short_description: Look after the nodes of several clusters on one machine
+description:
+  - Asks each cluster through the container of its node, so it needs neither the inventory nor the secrets of a cluster.
+  - Containers that do not run are left out, and are never started unless they are in O(left).
+options:
+  step:
+    description:
+      - V(look) describes the nodes. It leaves out those that cannot be asked, and changes nothing.
+      - V(leave) prepares the machine for an outage. It waits until each cluster has a quorum without the machine, and
+        otherwise fails before it changes anything. Then it transfers the leaderships to other machines.
+      - V(return) starts the containers in O(left), and waits until their nodes have caught up.
+    type: str
+    choices: [look, leave, return]
+    default: look
+  containers: {description: Names of the nodes' containers., type: list, elements: str, default: []}
+  left: {description: "For V(return), the RV(nodes) of V(leave).", type: list, elements: dict, default: []}
+  wait: {description: How many seconds to wait for each cluster., type: float, default: 90}
+author: The Elastickv authors
+"""
+
+EXAMPLES = r"""
+- name: Check that two clusters can do without this machine, and move their leaders away
+  elastickv.cluster.elastickv_clusters:
+    step: leave
+    containers: [elastickv-shop, elastickv-jobs]
+  register: before
+
+- name: Reboot
+  ansible.builtin.reboot:
+
+- name: Wait until both nodes have caught up
+  elastickv.cluster.elastickv_clusters:
+    step: return
+    left: "{{ before.nodes }}"
+"""
+
+RETURN = r"""
+nodes:
+  description:
+    - For each node its container, id and cluster_id, the addresses of all members, whether it leads, whether it
+      may_lead, and the IDs of the members that were broken.
+  type: list
+  elements: dict
+  returned: after V(look) and V(leave)
+"""
+
+
+class Failed(Exception):
+    """The message names the container and the cause."""
+
+
+def program(module: AnsibleModule, container: str, *words: str) -> dict[str, Any]:
+    """Run a subcommand in the container, where it knows the address and the certificate of the node."""
+    _, output, error = module.run_command(["docker", "exec", container, "/app", *words, "--json"])
+    try:
+        return dict(json.loads(output))
+    except ValueError:
+        raise Failed(f"`elastickv {words[0]}` has failed in the container {container}: {error.strip()}") from None
+
+
+def describe(container: str, node_id: str, status: dict[str, Any]) -> dict[str, Any]:
+    reports = {report["id"]: report for report in status["nodes"]}
+    broken = [one for one, report in reports.items() if not report["reachable"] or report.get("problem")]
+    fit = [one for one in voters(status) if one in status["intact"] and one not in broken]
+
+    def rank(one: str) -> int:
+        """The cluster itself would take the leadership back from a zone that it prefers less."""
+        zones = reports[one].get("leader_zones") or []
+        return zones.index(reports[one]["zone"]) if reports[one].get("zone") in zones else len(zones)
+
+    return {
+        "container": container,
+        "id": node_id,
+        "cluster_id": status["cluster_id"],
+        "addresses": {member["id"]: member["address"] for member in status["members"]},
+        "leads": status["leader"] == node_id,
+        "may_lead": node_id in fit and rank(node_id) == min(map(rank, fit)),
+        "broken": broken,
+    }
+
+
+def voters(status: dict[str, Any]) -> list[str]:
+    return [member["id"] for member in status["members"] if member["suffrage"] == "voter"]
+
+
+def running_nodes(containers: list[str]) -> dict[str, str]:
+    """Return the node ID of each container that runs."""
+    states = {name: docker.container(name) for name in containers}
+    return {name: flag(state["arguments"], "raftId") or "" for name, state in states.items() if state.get("running")}
+
+
+def look(module: AnsibleModule) -> dict[str, Any]:
+    found = []
+    for container, node_id in running_nodes(module.params["containers"]).items():
+        try:
+            status = program(module, container, "status")
+        except Failed as error:
+            module.warn(str(error))
+            continue
+        if status.get("cluster_id"):  # not in a release of format 0, or in a cluster that is being created
+            found.append(describe(container, node_id, status))
+    return {"changed": False, "nodes": found}
+
+
+def obstacle(container: str, status: dict[str, Any], here: set[str]) -> str:
+    """Say why a cluster cannot do without the nodes with these IDs; empty if it can."""
+    if "intact" not in status:
+        return f"the release in the container {container} is too old to say whether its cluster has a quorum"
+    left = [one for one in voters(status) if one in status["intact"] and one not in here]
+    # As in the turns of the inventory's own cluster: one or two voters never tolerate the loss of a node.
+    if len(left) >= status["quorum"] or len(voters(status)) <= 2 or not here.intersection(voters(status)):
+        return ""
+    return (
+        f"the cluster of the container {container} needs this machine. Without {', '.join(sorted(here))} only "
+        f"{len(left)} of its {len(voters(status))} voters would answer, and {status['quorum']} are needed; with "
+        "that cluster's inventory, start or replace its missing nodes, or stop the whole cluster"
+    )
+
+
+def leave(module: AnsibleModule) -> dict[str, Any]:
+    ids = running_nodes(module.params["containers"])
+    end = time.monotonic() + module.params["wait"]
+    while True:
+        statuses = {container: program(module, container, "status") for container in ids}
+        obstacles = []
+        for container, status in statuses.items():
+            here = {ids[other] for other in ids if statuses[other].get("cluster_id") == status.get("cluster_id")}
+            obstacles += filter(None, [obstacle(container, status, here)])
+        if not obstacles:
+            break
+        if time.monotonic() > end:
+            raise Failed(". ".join(obstacles))
+        time.sleep(2)
+    found = [describe(container, ids[container], status) for container, status in statuses.items()]
+    leaders = [one for one in found if one["leads"] and statuses[one["container"]]["can_lose"]]
+    for leader in () if module.check_mode else leaders:
+        program(module, leader["container"], "leader", "--from", leader["id"])
+    return {"changed": bool(leaders), "nodes": found}
+
+
+def catch_up(module: AnsibleModule, node: dict[str, Any]) -> None:
+    """Members that were broken before the machine left need not be healthy now."""
+    end, absent = time.monotonic() + module.params["wait"], f"--absent={','.join(node['broken'])}"
+    while True:
+        wait = f"--wait={max(end - time.monotonic(), 5):.0f}s"
+        try:
+            problems = program(module, node["container"], "status", wait, absent)["problems"]
+        except Failed as error:  # the node may not listen yet
+            problems = [str(error)]
+        if not problems:
+            return
+        if time.monotonic() > end:
+            raise Failed(f"the cluster of the container {node['container']} is not healthy: {'; '.join(problems)}")
+        time.sleep(1)
+
+
+def come_back(module: AnsibleModule) -> dict[str, Any]:
+    left = module.params["left"]
+    containers = [node["container"] for node in left]
+    stopped = sorted(set(containers) - set(running_nodes(containers)))
+    if not module.check_mode:
+        if stopped:
+            module.run_command(["docker", "start", *stopped], check_rc=True)
+        for node in left:
+            catch_up(module, node)
+    return {"changed": bool(stopped)}
+
+
+STEPS = {"look": look, "leave": leave, "return": come_back}
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            "step": {"type": "str", "choices": list(STEPS), "default": "look"},
+            "containers": {"type": "list", "elements": "str", "default": []},
+            "left": {"type": "list", "elements": "dict", "default": []},
+            "wait": {"type": "float", "default": 90},
+        },
+        supports_check_mode=True,
+    )
+    try:
+        result = STEPS[module.params["step"]](module)
+    except (Failed, OSError) as error:
+        start = "The machine was not changed: " if module.params["step"] == "leave" else ""
+        module.fail_json(msg=f"{start}{error}")
+    module.exit_json(**result)
+
+
+if __name__ == "__main__":
+    main()

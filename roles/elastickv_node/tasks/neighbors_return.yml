@@ -1,0 +1,6 @@
+---
+- name: Start the nodes of the other clusters if they were stopped, and wait until they have caught up
+  elastickv.cluster.elastickv_clusters:
+    step: return
+    left: "{{ __elastickv_node_neighbors.nodes }}"
+    wait: "{{ elastickv_gate_seconds }}"
