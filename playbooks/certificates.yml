@@ -1,5 +1,5 @@
 ---
-# Renews the certificates of the nodes if they expire soon, and applies changes of the authority (docs/tls.md). No node restarts.
+# Renews the certificates of the nodes if they expire soon, and applies changes of the CA (docs/tls.md). No node restarts.
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
   vars: {elastickv_proof_title: Change of certificates}
@@ -24,7 +24,7 @@
       when: groups['elastickv_endpoint'] | default([]) | length > 0
       run_once: true
 
-    - name: Give the installed endpoints a certificate of the present authority
+    - name: Give the installed endpoints a certificate from the current CA
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_endpoint
         tasks_from: update

@@ -25,7 +25,7 @@
         tasks_from: rotate
       when: not __elastickv_backups or _elastickv_secrets.files | length > 0
 
-    - name: Apply those of the backups and the archive
+    - name: Apply the password and the access keys of the backups and the archive
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_backup
         tasks_from: rotate

@@ -16,7 +16,7 @@
     - role: elastickv.cluster.elastickv_preflight
       tags: [preflight, always]
   tasks:
-    - name: Check that a new cluster takes over no backups
+    - name: Check that a new cluster does not use the backups of another cluster
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_backup
         tasks_from: guard
@@ -81,7 +81,7 @@
         tasks_from: settings
       tags: [node, processes]
 
-    - name: Keep the timers for backups and the archive working
+    - name: Update the backup timers and the archiver
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_backup
         tasks_from: update

@@ -9,7 +9,7 @@ class ModuleDocFragment:
     DOCUMENTATION = r"""
 options:
   ca_certs:
-    description: Certificates of the trusted authorities (PEM), to connect with TLS.
+    description: Certificates of the trusted CAs (PEM), to connect with TLS.
     type: path
   client_cert_file:
     description: Certificate of the client (PEM), if the nodes demand one.

@@ -11,7 +11,7 @@ from typing import Any
 Node = Mapping[str, Any]
 
 TLS_FILES = {"cert": "node.crt", "key": "node.key", "ca": "ca.crt"}
-"""The certificate of the node, its key, and the trusted authorities. A container has them in /run/tls."""
+"""The certificate of the node, its key, and the trusted CAs. A container has them in /run/tls."""
 
 TLS_MODES = ("off", "allow", "prefer", "require")
 """The values of --tls. Nodes with neighbouring modes can connect to each other (docs/decisions/0090)."""

@@ -9,7 +9,7 @@
   run_once: true
 
 # Ansible ends a value of -e at a space, and puts the rest into _raw_params. A restore and an undo read the time of day from there.
-- name: Check that no value of -e has lost a part
+- name: Check that no value of -e was cut off at a space
   ansible.builtin.fail:
     msg: >-
       Nothing was changed. A value of -e contains a space, and Ansible has cut it off there; put it in two kinds of quotes:

@@ -8,7 +8,7 @@
     mode: "0700"
   when: elastickv_backup_archive_path | length > 0 and not _elastickv_backup_archive_in_bucket
 
-- name: Look at the container that archives
+- name: Inspect the container of the archiver
   community.docker.docker_container_info:
     name: "{{ elastickv_container_name }}-archive"
   register: __elastickv_backup_archiver
@@ -18,7 +18,7 @@
   when: _elastickv_backup_archive_in_bucket
 
 # Otherwise, its reports would count for the next one. The container shows that this is still to be done, so it goes last.
-- name: End the archive that the inventory no longer names
+- name: Stop archiving to a location that is no longer in the inventory
   vars:
     __elastickv_backup_running: "{{ __elastickv_backup_archiver.container }}"
   when:
@@ -26,7 +26,7 @@
     - elastickv_backup_archive_path | trim not in __elastickv_backup_running.Config.Cmd | select('ne', '/archive')
     - elastickv_backup_archive_path ~ ':/archive:rw' not in __elastickv_backup_running.HostConfig.Binds
   block:
-    - name: Stop the container that archives
+    - name: Stop the archiver
       community.docker.docker_container:
         name: "{{ elastickv_container_name }}-archive"
         state: stopped
@@ -37,7 +37,7 @@
       changed_when: true
 
 # The container that has the lock archives the changes. The others wait until it fails.
-- name: Start or remove the container that archives every change
+- name: Start or remove the archiver
   vars:
     __elastickv_backup_tls: "{{ _elastickv_tls_mode != 'off' }}"
     __elastickv_backup_place: >-

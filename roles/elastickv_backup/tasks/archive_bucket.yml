@@ -28,7 +28,7 @@
       register: __elastickv_backup_bucket
       changed_when: false
 
-    - name: Say what the bucket lacks
+    - name: Warn about missing settings of the bucket
       vars:
         # The image of an earlier release has no warnings.
         __elastickv_backup_warnings: "{{ (__elastickv_backup_bucket.stdout | from_json).warnings | default([]) }}"

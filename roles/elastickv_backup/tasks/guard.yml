@@ -11,7 +11,7 @@
   ansible.builtin.include_tasks: survey.yml
   when: _elastickv_decision.bootstrap
 
-- name: Refuse to create a cluster that would take them over
+- name: Refuse to create a cluster that would take over the backups of another cluster
   vars:
     _elastickv_problems: "{{ _elastickv_backup_in_archive | elastickv.cluster.elastickv_backup_obstacles(_elastickv_backup_in_repository) }}"
     _elastickv_outcome: No cluster was created, and the backups were only read

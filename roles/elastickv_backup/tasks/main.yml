@@ -12,7 +12,7 @@
 
 - name: Refuse the cluster of a rehearsal
   ansible.builtin.fail:
-    msg: Nothing was changed. This cluster comes from a rehearsal, and must not take charge of the repository or the archive of the live one
+    msg: Nothing was changed. This cluster comes from a rehearsal, and must not write to the backup repository or the archive of the production cluster
   run_once: true
   when: _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
 
@@ -23,9 +23,9 @@
     __elastickv_backup_may_remove: true
     _elastickv_gathered: true
 
-- name: Say what takes long
+- name: Announce the first backup
   ansible.builtin.debug:
-    msg: The timers are set up. Unless the cluster has a verified backup, one is now made and restored, which can take many minutes.
+    msg: The timers are set up. If the cluster has no verified backup yet, a backup is now made and test-restored, which can take many minutes.
   run_once: true
   when: not ansible_check_mode
 
@@ -37,7 +37,7 @@
   run_once: true
   when: not ansible_check_mode
 
-- name: Say what was done
+- name: Show the result of the first backup
   ansible.builtin.debug:
     msg: "Backups: {{ __elastickv_backup_first.stdout | replace('elastickv-backup: ', '') }}"
   run_once: true

@@ -7,13 +7,13 @@
 - name: Apply the password and the access keys of the backups
   when: not _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
   block:
-    - name: Adapt the timers and the archive
+    - name: Update the backup timers and the archiver
       ansible.builtin.include_tasks: update.yml
       vars:
         __elastickv_backup_changes_secrets: true
         _elastickv_gathered: true
 
-    - name: Say that the backups use them
+    - name: Report that the backups use the new password and access keys
       ansible.builtin.debug:
         msg: >-
           The backups{{ ' and the archive' if elastickv_backup_archive_path else '' }} use the password and the access keys of the inventory on

@@ -1,6 +1,6 @@
 ---
 # Sets _elastickv_backup_in_archive and _elastickv_backup_in_repository on all hosts. Only the first host looks, and needs no Docker.
-- name: Install what the first host needs to look into the archive and the repository
+- name: Install the packages with which the first host reads the archive and the backup repository
   vars:
     _elastickv_packages: >-
       {{ (['python3-botocore'] if _elastickv_backup_surveyed_archive | elastickv.cluster.elastickv_in_bucket and not _elastickv_host.botocore else [])
@@ -10,7 +10,7 @@
     tasks_from: packages
   when: inventory_hostname == ansible_play_hosts | first and _elastickv_packages | length > 0
 
-- name: Look into the archive
+- name: List the clusters in the archive
   elastickv.cluster.elastickv_archive_info:
     location: "{{ _elastickv_backup_surveyed_archive }}"
     environment: "{{ elastickv_backup_environment }}"
@@ -21,7 +21,7 @@
     and (not ansible_check_mode or _elastickv_host.botocore or not _elastickv_backup_surveyed_archive | elastickv.cluster.elastickv_in_bucket)
   run_once: true
 
-- name: Look into the repository
+- name: List the clusters in the backup repository
   elastickv.cluster.elastickv_restic:
     step: list
     settings: "{{ _elastickv_backup_settings }}"

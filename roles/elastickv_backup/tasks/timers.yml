@@ -2,7 +2,7 @@
 - name: Install restic
   ansible.builtin.import_tasks: install.yml
 
-- name: Try the settings on every machine, before any machine loses those that work
+- name: Test the new backup settings on every machine before they replace the old settings
   any_errors_fatal: true
   vars:
     __elastickv_backup_hosts: "{{ _elastickv_nodes | map(attribute='host') | list }}"

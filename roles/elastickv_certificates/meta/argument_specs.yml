@@ -6,20 +6,20 @@ argument_specs:
       - >-
         Creates a private key on each host, which never leaves it, and issues the certificate on the controller. Running
         nodes use a new certificate at once, without a restart.
-      - To use an authority of your own, put its certificate and its key into O(elastickv_tls_authority).
+      - To use a CA of your own, put its certificate and its key into O(elastickv_tls_authority).
     options:
       elastickv_certificates_trusted:
         type: list
         elements: path
         default: []
         description: >-
-          Directories like O(elastickv_tls_authority) of other authorities that nodes trust while one replaces another
+          Directories like O(elastickv_tls_authority) of other CAs that nodes trust while one replaces another
           (docs/tls.md).
       elastickv_certificates_replace_authority:
         type: bool
         default: false
         description: >-
-          For one run, if the authority of the nodes is lost: use the one in O(elastickv_tls_authority) at once, and create it if it is
+          For one run, if the CA of the nodes is lost: use the CA in O(elastickv_tls_authority) at once, and create it if it is
           missing. Clients cannot connect until they trust it.
       elastickv_certificates_names:
         type: list

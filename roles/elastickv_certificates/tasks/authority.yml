@@ -1,24 +1,24 @@
 ---
-- name: Create the authority
+- name: Create the CA
   delegate_to: localhost
   become: false
   vars: {ansible_become: false}
   run_once: true
   block:
-    - name: Create its directory
+    - name: Create the directory of the CA
       ansible.builtin.file:
         path: "{{ __elastickv_certificates_authority }}"
         state: directory
         mode: "0700"
 
-    - name: Create its key
+    - name: Create the key of the CA
       community.crypto.openssl_privatekey:
         path: "{{ __elastickv_certificates_authority }}/ca.key"
         type: ECC
         curve: secp256r1
         mode: "0600"
 
-    - name: Describe its certificate
+    - name: Create the request for the certificate of the CA
       community.crypto.openssl_csr_pipe:
         privatekey_path: "{{ __elastickv_certificates_authority }}/ca.key"
         common_name: "Elastickv {{ __elastickv_certificates_authority | basename }}"
@@ -29,7 +29,7 @@
         key_usage_critical: true
       register: __elastickv_certificates_request
 
-    - name: Create its certificate
+    - name: Create the certificate of the CA
       community.crypto.x509_certificate:
         path: "{{ __elastickv_certificates_authority }}/ca.crt"
         provider: selfsigned

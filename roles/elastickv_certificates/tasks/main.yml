@@ -5,21 +5,21 @@
     tasks_from: gather
   when: not _elastickv_gathered
 
-- name: Check that the controller has the authority of the nodes
+- name: Check that the controller has the CA of the nodes
   vars:
     __elastickv_certificates_holders: "{{ _elastickv_facts.items() | selectattr('1.files.authorities') | map('first') | list }}"
   ansible.builtin.fail:
     msg: >-
-      No certificate was changed. There are certificates on {{ __elastickv_certificates_holders | join(', ') }}, but the controller lacks their
-      authority: there is no {{ _elastickv_authority }}/ca.crt. Put this directory back, or set elastickv_tls_authority to its place.
-      If it is lost for ever, add -e elastickv_certificates_replace_authority=true to this command; clients then need the new ca.crt
+      No certificate was changed. There are certificates on {{ __elastickv_certificates_holders | join(', ') }}, but the controller lacks the CA
+      that has issued them: there is no {{ _elastickv_authority }}/ca.crt. Put this directory back, or set elastickv_tls_authority to its path.
+      If the CA is lost for ever, add -e elastickv_certificates_replace_authority=true to this command; clients then need the new ca.crt
       (docs/tls.md)
   when:
     - __elastickv_certificates_holders | length > 0 and _elastickv_certificates_files | first is not exists
     - not elastickv_certificates_replace_authority | bool
   run_once: true
 
-- name: Create missing authorities on the controller
+- name: Create missing CAs on the controller
   ansible.builtin.include_tasks: authority.yml
   loop: "{{ _elastickv_certificates_files | reject('exists') | map('dirname') | list }}"
   loop_control:
@@ -37,8 +37,9 @@
       and _elastickv_certificates_authorities.split(__elastickv_certificates_end) | first in __elastickv_certificates_trusted)
     quiet: true
     fail_msg: >-
-      No certificate was changed, because the nodes would not trust each other. Change the authority in three steps: add the new one to
-      elastickv_certificates_trusted; exchange the two; remove the old one (docs/tls.md). If the old one is lost, add
+      No certificate was changed, because the nodes would not trust each other. Replace the CA in three steps (docs/tls.md): add the new
+      CA to elastickv_certificates_trusted; exchange the values of that variable and elastickv_tls_authority; remove the old CA from
+      elastickv_certificates_trusted. If the old CA is lost, add
       -e elastickv_certificates_replace_authority=true to this command instead. After each of the three steps:
       {{ _elastickv_ansible }} elastickv.cluster.certificates
   when: not elastickv_certificates_replace_authority | bool
@@ -85,7 +86,7 @@
       > '%Y%m%d%H%M%SZ' | strftime(now().timestamp() + elastickv_certificates_renew_days | int * 86400, utc=true) }}
   community.crypto.x509_certificate_pipe:
     provider: ownca
-    # If the names and the authority are still the same, the module returns the present certificate.
+    # If the names and the CA are still the same, the module returns the present certificate.
     content: "{{ _elastickv_host.files.certificate if __elastickv_certificates_lasts else omit }}"
     csr_content: "{{ __elastickv_certificates_request.csr }}"
     ownca_path: "{{ _elastickv_authority }}/ca.crt"
@@ -97,7 +98,7 @@
   delegate_to: localhost
   become: false
 
-- name: Write the certificate and the trusted authorities
+- name: Write the certificate and the trusted CAs
   elastickv.cluster.elastickv_files:
     files:
       - {path: "{{ _elastickv_tls_path }}/ca.crt", content: "{{ _elastickv_certificates_authorities }}", owner: "{{ _elastickv_owner }}", mode: "0400"}

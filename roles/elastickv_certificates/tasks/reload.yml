@@ -9,7 +9,7 @@
     - __elastickv_certificates_served.cert is not defined
     - __elastickv_certificates_served.msg is not search('Connection (refused|reset)')
 
-# In every run, because a node does not show which authorities it trusts.
+# In every run, because a node does not show which CAs it trusts.
 - name: Let the node read its files again
   ansible.builtin.command:
     # After `docker kill`, even with this signal, Docker would not start the container again when the host has been restarted.

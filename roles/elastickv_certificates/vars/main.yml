@@ -1,5 +1,5 @@
 ---
-# The authority that issues the certificates comes first.
+# The CA that issues the certificates comes first.
 _elastickv_certificates_directories: >-
   {{ [_elastickv_authority] + elastickv_certificates_trusted | elastickv.cluster.elastickv_names | map('elastickv.cluster.elastickv_local_path') | list }}
 _elastickv_certificates_files: "{{ _elastickv_certificates_directories | map('regex_replace', '$', '/ca.crt') | list }}"

@@ -1,5 +1,5 @@
 ---
-- name: Remove the container, and with the data also the one that archives it
+- name: Remove the container of the node, and that of the archiver if the data is removed
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}{{ item }}"
     state: absent

@@ -1,5 +1,5 @@
 ---
-# The authority is on the controller, so the key is created there, too.
+# The CA is on the controller, so the key is created there, too.
 - name: Create the key
   community.crypto.openssl_privatekey:
     path: "{{ _elastickv_endpoint_authority }}/endpoint.key"

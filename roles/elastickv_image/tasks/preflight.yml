@@ -10,7 +10,7 @@
     __elastickv_image_problems: "{{ _elastickv_facts | elastickv.cluster.elastickv_image_problems }}"
   run_once: true
 
-- name: Report them
+- name: Report the problems with the image
   vars:
     _elastickv_problems: "{{ __elastickv_image_problems }}"
     _elastickv_outcome: No image and no container was changed; solve the problems above first

@@ -27,7 +27,7 @@
     tasks_from: begin
   when: inventory_hostname in _elastickv_members_hosts
 
-- name: Add one node after the other, and let a voter vote as soon as it has received the data
+- name: Add one node after the other, and promote each new voter when it has received the data
   elastickv.cluster.elastickv_member:
     program: "{{ _elastickv_asked.program }}"
     nodes: "{{ _elastickv_addresses }}"

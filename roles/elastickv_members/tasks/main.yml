@@ -11,17 +11,17 @@
   changed_when: true
   when: ansible_check_mode and inventory_hostname in _elastickv_members_hosts
 
-- name: Show whose vote would change
+- name: Show which nodes would be promoted or demoted
   ansible.builtin.debug:
     msg: "{{ inventory_hostname }}: would become a {{ 'learner' if _elastickv_node.learner else 'voter' }}"
   changed_when: true
   when: ansible_check_mode and inventory_hostname in _elastickv_decision.promote + _elastickv_decision.demote
 
-- name: Take back the machines of a former cluster
+- name: Prepare machines that still have the data of a former cluster
   ansible.builtin.include_tasks: take_back.yml
   when: not ansible_check_mode and inventory_hostname in _elastickv_decision.take_back
 
-- name: Let the new machines know whether the cluster is a rehearsed copy, and whose place it has taken
+- name: Copy the record of the last restore to the new machines
   vars:
     __elastickv_members_record: "{{ _elastickv_facts | elastickv.cluster.elastickv_inherited_record(_elastickv_decision.cluster_id) }}"
   elastickv.cluster.elastickv_files:

@@ -18,7 +18,7 @@
     state: absent
   when: _elastickv_node in _elastickv_members_replaced
 
-- name: Keep what is left of its data
+- name: Move the remaining data of the node aside
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_data_directory
     tasks_from: set_aside

@@ -6,7 +6,7 @@
     state: absent
     stop_timeout: "{{ _elastickv_stop_seconds }}"
 
-- name: Keep its data
+- name: Move the data of the former cluster aside
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_data_directory
     tasks_from: set_aside

@@ -1,5 +1,5 @@
 ---
-- name: Let the node read the secrets again, and check that it accepts them, and not the former ones
+- name: Reload the secrets, and check that the node accepts the new secrets and refuses the old secrets
   vars:
     __elastickv_node_former: "{{ __elastickv_node_written.before | elastickv.cluster.elastickv_former_secrets(_elastickv_secrets.files) }}"
   elastickv.cluster.elastickv_access:

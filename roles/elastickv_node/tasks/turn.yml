@@ -11,7 +11,7 @@
   when: __elastickv_node_problem | length > 0 and _elastickv_status.members | selectattr('suffrage', 'equalto', 'voter') | list | length > 2
   run_once: true
 
-- name: Show whose turn it is
+- name: Show which node is changed next
   ansible.builtin.debug:
     msg: "Changing {{ __elastickv_node_turn.host }} ({{ __elastickv_node_done + 1 }} of {{ _elastickv_node_turns | length }})"
   run_once: true

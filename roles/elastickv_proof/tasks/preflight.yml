@@ -35,7 +35,7 @@
   run_once: true
   when: __elastickv_proof_controller.rc != 0
 
-- name: Check that the clients can run on one of them
+- name: Check that the clients can run on the controller or in a container
   ansible.builtin.assert:
     that: __elastickv_proof_container.rc | default(1) == 0
     quiet: true

@@ -6,7 +6,7 @@
   vars:
     _elastickv_node_tls: "{{ _elastickv_tls_mode }}"
 
-- name: Wait until it serves the data
+- name: Wait until the node serves the restored data
   elastickv.cluster.elastickv_info:
     container: "{{ elastickv_container_name }}"
     nodes: "{{ {elastickv_id: _elastickv_node.raft} }}"
@@ -14,7 +14,7 @@
     stable: 0
   register: __elastickv_restore_started
 
-- name: Say why it does not run
+- name: Report why the node does not start
   ansible.builtin.fail:
     msg: "The node does not start: {{ __elastickv_restore_started.why }}. Remove the cause, and run the same command again"
   when: __elastickv_restore_started.why is defined

@@ -87,7 +87,7 @@
       vars:
         _elastickv_backup_surveyed_archive: "{{ _elastickv_restore_archive }}"
 
-    - name: Show what they have
+    - name: Show the contents of the archive and the backup repository
       ansible.builtin.debug:
         msg: "{{ _elastickv_backup_in_archive | elastickv.cluster.elastickv_backup_contents(_elastickv_backup_in_repository) }}"
       run_once: true

@@ -39,7 +39,7 @@
       _elastickv_status | elastickv.cluster.elastickv_learner_ids) }}
   run_once: true
 
-- name: Show what is left
+- name: Show which data the nodes, the archive and the backups have
   ansible.builtin.debug:
     msg: "{{ _elastickv_restore_chosen.table }}"
   run_once: true

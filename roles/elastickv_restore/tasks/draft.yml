@@ -1,5 +1,5 @@
 ---
-- name: Say what takes the time
+- name: Announce that the data is being restored
   ansible.builtin.debug:
     msg: "{{ inventory_hostname }} reads the data of {{ _elastickv_restore_chosen.text }}, and writes them beside its present data"
 
@@ -23,7 +23,7 @@
         msg: "No data was changed. The data on this host belong to node {{ _elastickv_host.data.node_id }}; set elastickv_id to this for the host"
       when: _elastickv_host.data.node_id != elastickv_id | string
 
-    - name: Copy the data, because there is no other way back
+    - name: Copy the data, so that the original stays unchanged
       ansible.builtin.command:
         argv: [cp, --archive, --dereference, --reflink=auto, --target-directory, "{{ _elastickv_restore_draft }}", identity.json, log, state]
         chdir: "{{ elastickv_data_path }}"

@@ -1,5 +1,5 @@
 ---
-- name: Give this run a name of its own, so that it does not end another one
+- name: Choose a unique name for the container of this undo
   ansible.builtin.set_fact:
     _elastickv_undo_name: "{{ elastickv_container_name }}-undo-{{ now(true, '%Y%m%dT%H%M%S') }}-{{ 10000 | random }}"
 
@@ -47,7 +47,7 @@
       changed_when: false
       when: elastickv_undo_secret_file | length > 0
 
-    - name: Write what opens the archive
+    - name: Write the password and the access keys of the archive
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_backup
         tasks_from: archive_access
@@ -73,7 +73,7 @@
         msg: "{{ __elastickv_undo_result.stdout_lines | reject('match', 'working on ') | list }}"
       when: __elastickv_undo_result.stdout | length > 0
 
-    - name: Check that it has succeeded
+    - name: Check that the undo has succeeded
       ansible.builtin.fail:
         msg: "{{ __elastickv_undo_result.stderr or __elastickv_undo_result.msg }}"
       when: __elastickv_undo_result.rc != 0

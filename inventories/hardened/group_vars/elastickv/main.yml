@@ -8,13 +8,13 @@ ansible_ssh_extra_args: -o ConnectTimeout=10 -o ServerAliveInterval=5 -o ServerA
 elastickv_image_source: registry
 elastickv_image: registry.example.com/elastickv@sha256:0000000000000000000000000000000000000000000000000000000000000000
 
-# All connections use TLS, and clients need a certificate (docs/tls.md). Whoever has the key of the authority can act as a node, so
+# All connections use TLS, and clients need a certificate (docs/tls.md). Whoever has the key of the CA can act as a node, so
 # store this directory on an encrypted disk.
 elastickv_tls: true
 elastickv_extra_flags:
   tlsAuthClients: "yes"
-  # The name of this cluster in the certificates. Another cluster with the same authority cannot connect as a node and has no
-  # role, but its certificates are accepted as those of clients. To refuse them, give each cluster its own authority, as by default.
+  # The name of this cluster in the certificates. Another cluster with the same CA cannot connect as a node and has no
+  # role, but its certificates are accepted as those of clients. To refuse them, give each cluster its own CA, as by default.
   tlsNodeName: production.elastickv
   # Changes of members need the secret of the cluster or the token of an administrator, even on the machines of the members.
   grpcTrustMembers: false
