@@ -8,5 +8,5 @@ galaxy_info:
   min_ansible_version: "2.17"
   platforms:
     - name: Debian
-      versions: [bookworm]
+      versions: [bookworm, trixie]
 dependencies: [{role: elastickv.cluster.elastickv}]
