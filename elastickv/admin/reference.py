@@ -10,6 +10,7 @@ from elastickv.problems import Code
 
 _EXAMPLES: Final = {
     "node": "n2", "host": "n2", "clocks_are": "these clocks are", "them": "them", "container": "elastickv",
+    "prefix": "elastickv",
     "task": "create", "request": "SWAPDB …", **dict.fromkeys(("cluster", "others", "zones", "time", "selection"), "…"),
 }  # fmt: skip
 

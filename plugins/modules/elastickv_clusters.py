@@ -139,7 +139,7 @@ def leave(module: AnsibleModule) -> dict[str, Any]:
     end = time.monotonic() + module.params["wait"]
     while True:
         statuses = {container: program(module, container, "status") for container in ids}
-        obstacles = []
+        obstacles: list[str] = []
         for container, status in statuses.items():
             here = {ids[other] for other in ids if statuses[other].get("cluster_id") == status.get("cluster_id")}
             obstacles += filter(None, [obstacle(container, status, here)])

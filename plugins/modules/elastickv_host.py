@@ -230,7 +230,7 @@ def overlaps(local: str, address: str) -> bool:
 
 def is_own(command: list[str], node_id: str) -> bool:
     """Report whether this is the command line of the node, by its --raftId."""
-    return flag(command, "raftId") == node_id
+    return bool(flag(command, "raftId") == node_id)
 
 
 def split(endpoint: str) -> tuple[str, int]:
