@@ -16,8 +16,8 @@ from tests.bench.releases.cases import CASES, Case
 from tests.bench.releases.rounds import running
 from tests.formats.released import COMMITS
 
-COUNTED_KEYS = 1600
-"""Two pipelines of each client. A node is 50 times as slow under callgrind."""
+COUNTED_KEYS = 800
+"""One pipeline of each client. A node is 50 times as slow under callgrind."""
 
 
 def _address(number: int) -> str:

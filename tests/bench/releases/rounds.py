@@ -24,14 +24,15 @@ Row = tuple[str, str]
 """The name of a case, and the state of its keys."""
 FLUSH: Row = ("flush", "new keys")
 
-_FLAGS = ("--storageFlushInterval=1m", "--electionTimeout=20s", "--heartbeatInterval=2s", "--requestTimeout=10m")
-"""The timers of the node are slow, because their work would count the more, the busier the machine is."""
+_FLAGS = ("--storageFlushInterval=1m", "--requestTimeout=10m")
 _WITH_STEADY_STOPWATCH = """
-import itertools, runpy, time
+import gc, itertools, runpy, time
+gc.disable()
 time.perf_counter_ns = itertools.count(1, 2000).__next__
 runpy.run_module("elastickv", run_name="__main__")
 """
-"""With its real stopwatch, a node under callgrind would take each command for slow, and end its slices early."""
+"""With its real stopwatch, a node under callgrind would take each command for slow, and end its slices early. A
+garbage collection would be charged to whichever request it meets."""
 
 
 class Subject:
@@ -42,8 +43,6 @@ class Subject:
         self._cluster = cluster
         self.node: Node = cluster.nodes[0]
         self._counts_instructions = counts_instructions
-        self._idle_rate = 0.0
-        """The instructions of the node's timers in a second."""
 
     def connect(self, *, is_new: bool = False) -> None:
         self._cluster.wait_until(self.node.ready, f"a node of {self.build.name}", timeout=600, pause=0.3)
@@ -52,9 +51,7 @@ class Subject:
         self._clients = Clients(self.node)
         if self._counts_instructions:
             self._tell_callgrind("instrumentation", "on")
-            time.sleep(1)
-            self._idle_rate, began = 0.0, time.monotonic()
-            self._idle_rate = self._cost(lambda: time.sleep(2)) / (time.monotonic() - began)
+            time.sleep(3)  # some work follows the start
 
     def stop(self) -> None:
         self._clients.close()
@@ -75,9 +72,9 @@ class Subject:
         return sum(map(int, counts))
 
     def _cost(self, work: Callable[[], object]) -> float:
-        before, began = self._spent(), time.monotonic()
+        before = self._spent()
         work()
-        return self._spent() - before - self._idle_rate * (time.monotonic() - began)
+        return self._spent() - before
 
     def _last_flush(self) -> int:
         return (self.node.data_dir / "state" / "data.mdb").stat().st_mtime_ns
@@ -131,6 +128,8 @@ def running(build: Build, address: str, *, counts_instructions: bool) -> Iterato
     with tempfile.TemporaryDirectory() as root:
         if counts_instructions:
             options = ["--tool=callgrind", "--instr-atstart=no", "--vgdb=yes", f"--callgrind-out-file={root}/counts"]
+            # The work of timers is left out, because there is the more of it, the busier the machine is.
+            options += ["--toggle-collect=uv__run_timers", "--collect-atstart=yes"]
             executable = [program("valgrind"), *options, executable[0], "-P", "-c", _WITH_STEADY_STOPWATCH]
         environment["PYTHONHASHSEED"] = "1"
         flags = [*_FLAGS, "--storageMapBytes=4gb"]  # valgrind has no address space for the default
