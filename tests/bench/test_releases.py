@@ -15,7 +15,8 @@ INSTRUCTIONS = {
 
 
 def test_small_losses_of_several_releases_add_up():
-    assert report.losses(INSTRUCTIONS) == ["GET, flushed: 1.20 times the instructions of 0.1.0"]
+    assert report.losses(INSTRUCTIONS, {}) == ["GET, flushed: 1.20 times the instructions of 0.1.0; 1.10 is accepted"]
+    assert report.losses(INSTRUCTIONS, {"GET": {"flushed": 1.2}}) == []
 
 
 def test_the_cpu_time_is_compared_with_the_release_that_needs_the_fewest_instructions():

@@ -13,8 +13,10 @@ The last row is the cost of a flush for each key. Callgrind counts the instructi
 machine matters little. The CPU time is measured without callgrind, in rounds in which the builds take turns.
 
 The baseline of each row is the release that needs the fewest instructions, never the previous commit, so that small
-losses cannot add up unnoticed. The exit code is 1 if a row exceeds its baseline by more than `report.ALLOWED`.
+losses cannot add up unnoticed. The exit code is 1 if a row exceeds its baseline by more than is accepted. Work
+in the background sometimes hits a row without a pipeline; delete build/releases/counts-*.json to count again.
 
+    accepted  the known losses
     builds    the releases and the working tree, compiled and not
     cases     the requests
     clients   sends them

@@ -11,6 +11,7 @@ from pathlib import Path
 from tests.bench import releases
 from tests.bench.compiled_nodes import digest_of, source_files
 from tests.bench.releases import report
+from tests.bench.releases.accepted import ACCEPTED
 from tests.bench.releases.builds import RELEASES, Build, builds_of
 from tests.bench.releases.cases import CASES, Case
 from tests.bench.releases.rounds import running
@@ -76,9 +77,9 @@ def main() -> int:
         print(f"\nThe working tree beside {', '.join(build.name for build in builds[:-1])}, {kind}:\n")
         print("\n".join(report.table(instructions, times)), flush=True)
         if instructions:
-            losses += [f"{kind}, {loss}" for loss in report.losses(instructions)]
+            losses += [f"{kind}, {loss}" for loss in report.losses(instructions, ACCEPTED[kind])]
     if losses:
-        print(f"\nAbove {report.ALLOWED} times the best release:", *losses, sep="\n")
+        print("\nThese requests have become more expensive:", *losses, sep="\n")
     return int(bool(losses))
 
 

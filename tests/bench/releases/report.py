@@ -8,8 +8,9 @@ from statistics import median
 from tests.bench.releases.builds import WORKING_TREE
 from tests.bench.releases.rounds import Row
 
-ALLOWED = 1.15
-"""The working tree may need this many times the instructions of the best release."""
+USUAL = 1.10
+"""A row that is not in `accepted` may need this many times the instructions of the best release."""
+NOISE = 1.05
 
 Costs = Mapping[str, Sequence[Mapping[Row, float]]]
 """The rounds of each build."""
@@ -29,13 +30,14 @@ def _ratios(costs: Costs, release: str, row: Row) -> list[float]:
     return [ours[row] / theirs[row] for ours, theirs in zip(costs[WORKING_TREE], costs[release], strict=True)]
 
 
-def losses(instructions: Costs) -> list[str]:
+def losses(instructions: Costs, accepted: Mapping[str, Mapping[str, float]]) -> list[str]:
     """Describe the rows that need more instructions than allowed."""
     found = []
     for row in instructions[WORKING_TREE][0]:
         best = baseline(instructions, row)
-        if best and (ratio := median(_ratios(instructions, best, row))) > ALLOWED:
-            found.append(f"{', '.join(row)}: {ratio:.2f} times the instructions of {best}")
+        allowed = accepted.get(row[0], {}).get(row[1], USUAL)
+        if best and (ratio := median(_ratios(instructions, best, row))) > allowed * NOISE:
+            found.append(f"{', '.join(row)}: {ratio:.2f} times the instructions of {best}; {allowed:.2f} is accepted")
     return found
 
 
