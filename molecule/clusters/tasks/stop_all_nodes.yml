@@ -13,7 +13,7 @@
     argv: "{{ molecule_run + [molecule_playbooks ~ '/start.yml'] }}"
   register: molecule_locked
   changed_when: false
-  failed_when: molecule_locked.rc == 0 or 'Another playbook is changing this cluster' not in molecule_locked.stdout
+  failed_when: molecule_locked.rc == 0 or 'Another playbook is changing this cluster' not in molecule_locked.stdout ~ molecule_locked.stderr
   delegate_to: localhost
   become: false
   when: inventory_hostname == 'n2'

@@ -30,3 +30,4 @@ elastickv_docker_engine_options:
 
 # vault.yml contains the secrets.
 elastickv_redis_password: "{{ vault_elastickv_redis_password | default('') }}"
+elastickv_redis_previous_passwords: "{{ vault_elastickv_redis_previous_passwords | default([]) }}"
