@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import asyncio
 import os
 import tomllib
 from importlib import import_module
@@ -10,6 +11,9 @@ from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
 
 import pytest
+
+from elastickv.transport.packets import PacketStream
+from elastickv.transport.settings import TransportSettings
 
 ROOT = Path(__file__).resolve().parent.parent
 MODULES: list[str] = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["elastickv"][
@@ -23,6 +27,17 @@ def test_the_module_is_compiled_when_that_is_wanted(path: str) -> None:
     module = import_module(path.removesuffix(".py").replace("/", "."))
     suffixes = EXTENSION_SUFFIXES if os.environ.get("USE_MYPYC") == "1" else [".py"]
     assert str(module.__file__).endswith(tuple(suffixes))
+
+
+async def test_a_compiled_coroutine_can_be_cancelled() -> None:
+    """Without the filter in pyproject.toml, it ends with a DeprecationWarning, and tests that stop nodes hang."""
+    stream = PacketStream(TransportSettings())
+    stream.pause_writing()
+    writing = asyncio.create_task(stream.write(b"packet"))
+    await asyncio.sleep(0)
+    writing.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await writing
 
 
 def outdated_types(tree: ast.AST) -> list[int]:
