@@ -5,10 +5,11 @@ from __future__ import annotations
 import logging
 import os
 import re
+import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Final
+from typing import IO, Any, Final
 
 import botocore.session
 from botocore.config import Config
@@ -43,6 +44,13 @@ def cleaned(text: str, profile: str) -> str:
     return "\n".join(lines if has_sections or not text.strip() else [f"[{profile}]", *lines])
 
 
+def _file_in_memory() -> IO[str]:
+    """Return a file without a name. A Python for old C libraries, such as conda's, lacks `memfd_create`."""
+    if hasattr(os, "memfd_create"):
+        return open(os.memfd_create("credentials"), "w", encoding="utf-8")
+    return tempfile.TemporaryFile("w", encoding="utf-8", dir="/dev/shm")
+
+
 @contextmanager
 def _credentials_file(environment: Mapping[str, str]) -> Iterator[str]:
     """Provide the path of a cleaned copy, which is only in memory. The path is empty if there is no file."""
@@ -54,7 +62,7 @@ def _credentials_file(environment: Mapping[str, str]) -> Iterator[str]:
         text = cleaned(read_text(path), environment.get("AWS_PROFILE", "default"))
     except ValueError as error:
         raise ValueError(f"{path}: {error}") from None
-    with open(os.memfd_create("credentials"), "w", encoding="utf-8") as copy:
+    with _file_in_memory() as copy:
         copy.write(text)
         copy.flush()
         yield f"/proc/self/fd/{copy.fileno()}"
