@@ -65,6 +65,7 @@ class MeasuredStore(FakeStore):
         self.spent = 0.0
         self.created = 0
         self.reload: Callable[[], None] = lambda: None
+        self.jobs: Any = None
         self.before: list[tuple[bytes, bytes | None]] = []
 
     def settle(self) -> Ticket | None:
@@ -94,7 +95,10 @@ class MeasuredStore(FakeStore):
     def snapshot(self, look: Callable[[], None]) -> SnapshotView:
         return SnapshotView(self.view, self.engine, look)
 
-    def undo_writes(self) -> None:
+    async def undo_writes(self) -> None:
+        """A job that fills an index ends first, or it would write its progress into the restored data."""
+        await self.jobs.wait_for_turn()
+        self.settle()
         for key, value in reversed(self.before):
             if value is None:
                 self.engine.data.pop(key, None)
@@ -181,7 +185,7 @@ async def client(store: MeasuredStore, keys: list[str]) -> AsyncIterator[Client]
             node.databases.load()
             node.server.state.indexes.reload()
 
-        store.reload = reload
+        store.reload, store.jobs = reload, node.server.state.jobs
         reader, writer = await asyncio.open_connection("127.0.0.1", node.port)
         client = Client(reader, writer)
         for words in chain([TURN_ON_MODULES], *[large_keys(ELEMENTS)[key] for key in keys]):
@@ -218,7 +222,7 @@ async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredS
             times.append((seconds, name))
             if reads > ELEMENTS // 10 or objects > ELEMENTS // 2:
                 too_much.append(f"{name}: {reads} reads, {objects} objects")
-        store.undo_writes()
+        await store.undo_writes()
     meter.stop()
     assert not too_much, "\n".join(too_much)
     # What takes this long for a few thousand elements takes longer than an election timeout for a million.
