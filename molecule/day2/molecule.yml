@@ -15,5 +15,6 @@ scenario:
     - side_effect upgrade.yml
     - side_effect members.yml
     - side_effect settings.yml
+    - side_effect search.yml
     - verify
     - destroy

@@ -5,12 +5,16 @@ molecule_net: 10.213.67
 molecule_base: five_nodes
 # The changes stop or replace each of the other nodes at least once. In the upgrade, one node gets a release that does not start.
 molecule_witness: "{{ ['n3', 'n2'] | difference(molecule_down | default([])) | first }}"
+# Writes hashes with the release before, and searches them with the new one.
+molecule_catalogue: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.catalogue]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - upgrade-of-two-nodes
   - way-back
   - release-that-does-not-start
   - upgrade
+  - json-and-search
+  - index-of-old-hashes
   - five-to-four
   - four-to-five
   - leader-destroyed
