@@ -1,6 +1,6 @@
 """Gives the project another version number.
 
-    python release/version.py 0.3.0
+    python release/version.py 1.2.3
 
 The number is `__version__` in elastickv/__init__.py. Ansible cannot read it there, and the documentation has it in the
 names of files, so the files in COPIES repeat it. `make check` and `make release` fail if one of them has another one.
@@ -22,6 +22,7 @@ COPIES = [
     "galaxy.yml",
     "inventories/five_nodes/group_vars/elastickv/main.yml",
     "inventories/four_nodes/group_vars/elastickv/main.yml",
+    "inventories/second_cluster/group_vars/elastickv/main.yml",
     "inventories/zones/group_vars/elastickv/main.yml",
     "playbooks/README.md",
     "roles/elastickv/README.md",

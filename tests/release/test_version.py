@@ -30,6 +30,14 @@ def test_all_files_have_the_same_version():
     assert version.differing() == []
 
 
+def test_no_other_file_for_users_names_a_version_of_the_image_or_of_a_package():
+    files = [PROJECT / "README.md"]
+    for directory in ("docs", "inventories", "playbooks", "roles"):
+        files += [*(PROJECT / directory).rglob("*.md"), *(PROJECT / directory).rglob("*.yml")]
+    names = [file.relative_to(PROJECT).as_posix() for file in files]
+    assert [name for name in names if version.mentions(name) and name not in version.COPIES] == []
+
+
 def test_one_command_changes_the_version_everywhere(copy):
     assert change(copy, "10.20.30").returncode == 0
     assert '__version__ = "10.20.30"' in (copy / version.SOURCE).read_text()
