@@ -74,6 +74,8 @@ class LmdbEngine:
             self._generation = self._environment.generation
             self._records = self._begin()
             self._records.remember_gaps()
+            self._is_new = not self._mark(self._records.transaction)[1]
+            """Nothing was written yet, so the first write decides whether records get checksums."""
         except BaseException:
             self._environment.close()
             raise
@@ -120,11 +122,11 @@ class LmdbEngine:
         fresh = self._begin()
         fresh.remember_gaps()
         self._records.transaction.abort()
-        self._records = fresh
+        self._records, self._is_new = fresh, False
 
     @property
     def lacks_checksums(self) -> bool:
-        return self._records.bound != ALL_KEYS
+        return self._records.bound != ALL_KEYS and not self._is_new
 
     def _begin(self) -> Records:
         while True:

@@ -10,10 +10,10 @@ def test_damage_is_refused_by_recover_and_its_repair_is_reported(make_cluster):
     cluster = make_cluster(extra_flags=["--storageCompareInterval", "4s", "--storageFlushInterval", "100ms"])
     node = cluster.followers()[0]
     file = node.data_dir / "state" / "data.mdb"
-    cluster.wait_until(lambda: not node.status()["lacks_checksums"], "all records have checksums")
     with node.redis() as client:
         client.set("balance", "EUR 1000735019")
     cluster.wait_until(lambda: b"EUR 1000735019" in file.read_bytes(), "the value is flushed")
+    cluster.wait_until(lambda: not node.status()["lacks_checksums"], "all records have checksums")
     cluster_id = node.status()["cluster_id"]
     node.stop()
     file.write_bytes(file.read_bytes().replace(b"EUR 1000735019", b"EUR 9000735019"))

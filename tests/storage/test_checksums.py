@@ -26,6 +26,15 @@ def test_older_records_get_checksums_between_writes_and_restarts(tmp_path):
     assert not engine.lacks_checksums
 
 
+@pytest.mark.parametrize(("format_version", "lacks"), [(2, True), (3, False)])
+def test_a_new_state_lacks_no_checksums_until_it_has_records_without(tmp_path, format_version, lacks):
+    with closing(LmdbEngine(tmp_path)) as engine:
+        assert not engine.lacks_checksums
+        engine.write(WriteBatch(Applied(), {b"key": b"value"}, format_version=format_version))
+        engine.refresh()
+        assert engine.lacks_checksums is lacks
+
+
 def test_every_kind_of_read_reports_a_flipped_bit(tmp_path):
     with closing(LmdbEngine(tmp_path)) as engine:
         engine.write(WriteBatch(Applied(), {b"balance": b"1000735019"}, format_version=3))
