@@ -611,7 +611,7 @@ _WARNINGS: Final = {
     Code.AUTHORITY_EXPIRES: Entry(
         '`the certificate of the CA "…" in the chain of n2 …`',
         "A root or intermediate CA certificate expires soon, and earlier than the node's own certificate.",
-        (Way("Renew or replace the CA, as [docs/tls.md](tls.md#renew-certificates) describes."),),
+        (Way("Replace the CA, as [docs/tls.md](tls.md#replace-the-ca) describes."),),
     ),
     Code.LINK_FAULT: Entry(
         "`n1 cannot reach n2: …`",
@@ -821,8 +821,8 @@ _DOCTOR: Final = {
         "The node uses more than 80 % of one CPU core.",
         (
             Way(
-                "Distribute the clients over all nodes, because every node [answers "
-                "reads](clients.md#what-a-follower-answers-itself)."
+                "If the load is reads, distribute the clients over all nodes. If it is writes, use pipelines or [one "
+                "cluster for each application](several-clusters.md)."
             ),
         ),
     ),

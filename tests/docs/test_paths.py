@@ -65,7 +65,7 @@ def test_move_an_application_over(shell, tmp_path):
         assert [
             line for line in re.sub(r"1200000|1000", "2", shown).splitlines() if line not in shell.printed(copying)
         ] == []
-        assert shell.run(connect + page[4] + page[6]).startswith("PONG\nPONG\n2\n")
+        assert shell.run(connect + page[4] + page[6]).startswith("PONG\nPONG\n2\n2\n")
         assert new.lrange("jobs", 0, -1) == [b"first", b"second"]
         assert 0 < new.ttl("session") <= 3600
         assert b"second" in (tmp_path / "dump.rdb").read_bytes()
