@@ -24,6 +24,8 @@ TRANSFERS ?= 20
 # How many rounds `make bench` measures. SHORT=1 measures one short round, to see whether everything works.
 ROUNDS ?= 5
 SHORT ?=
+# Words that choose the commands of `make bench-page`. If empty, it runs all.
+ONLY ?=
 # Modules in tests/bench that `make bench-details` runs.
 BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dynamodb_server
 # Directory to which `make image` writes an archive of the image. If empty, it writes none.
@@ -229,6 +231,10 @@ soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES
 .PHONY: bench
 bench: $(READY) ## compare clusters with Valkey, dynalite and etcd for docs/performance.md; ROUNDS=5, SHORT=1
 	@$(PYTHON) -m tests.bench.comparison --rounds $(ROUNDS) $(if $(SHORT),--short)
+
+.PHONY: bench-page
+bench-page: $(READY) ## run all commands of docs/performance.md with compiled nodes, which takes hours; ONLY=bench_memory
+	@$(PYTHON) -m tests.bench.page $(ONLY)
 
 .PHONY: bench-releases
 bench-releases: $(READY) ## compare the instructions and CPU time of typical requests with every release; run it before a release
