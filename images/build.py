@@ -403,8 +403,13 @@ def make_image(tags: Sequence[str], *, python_only: bool) -> None:
         )
     for tag in tags[1:]:
         run("docker", "tag", tags[0], tag)
-    # Remove previous images, which have lost their tags. Docker keeps those that a container still uses.
-    run("docker", "image", "prune", "--force", "--filter", f"label={INPUTS_LABEL}")
+    remove_former_images()
+
+
+def remove_former_images() -> None:
+    """Remove the images that have lost their tags. Docker keeps those that a container still uses. A new image stays,
+    because the build of another checkout may be about to tag it."""
+    run("docker", "image", "prune", "--force", "--filter", f"label={INPUTS_LABEL}", "--filter", "until=10m")
 
 
 def names(*, python_only: bool) -> list[str]:
