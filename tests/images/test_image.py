@@ -271,3 +271,14 @@ def test_an_archive_contains_the_image_that_was_built(image: dict[str, Any], tmp
     assert "elastickv:latest" in loaded
     assert f"localhost/elastickv:{__version__}" in loaded
     assert inspect(IMAGE, "image")["Id"] == identity
+
+
+def test_a_build_keeps_a_new_image_that_has_no_tag_yet(image: dict[str, Any], tmp_path: Path) -> None:
+    """The build of another checkout is about to tag it."""
+    (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nLABEL test={PREFIX}\n")
+    untagged = run("docker", "build", "--quiet", str(tmp_path)).stdout.strip()
+    try:
+        run(sys.executable, "-c", "import sys; sys.path[0] = 'images'; import build; build.remove_former_images()")
+        assert "org.elastickv.inputs" in inspect(untagged, "image")["Config"]["Labels"]
+    finally:
+        run("docker", "rmi", untagged, check=False)
