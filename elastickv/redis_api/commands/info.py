@@ -132,7 +132,7 @@ def _clients(call: Call) -> Lines:
     yield (
         "blocked_clients",
         sum(
-            one.blocked is not None or one.link.waits_at_leader or (one is not call.session and one.link.is_paused)
+            one is not call.session and (one.blocked is not None or one.link.waits_at_leader or one.link.is_paused)
             for one in clients.with_remote()
         ),
     )

@@ -12,13 +12,14 @@ _NEWER_FIELDS = ("capa", "watch", "tot-net-in", "tot-net-out", "tot-cmds")
 """Redis 7.2 lacks these. They are only in CLIENT LIST, because go-redis refuses CLIENT INFO and ACL LOG with them."""
 
 
-def flags_of(session: Session) -> str:
+def flags_of(session: Session, *, executes: bool = False) -> str:
+    """A client that `executes` a command now is not blocked, although it waits for its job if the request is long."""
     mode = session.tracking
     flags = (
         ("O" if session in session.state.monitors else "")
         + ("P" if session.subscriptions else "")
         + ("x" if session.queue is not None else "")
-        + ("b" if session.blocked is not None or session.link.waits_at_leader else "")
+        + ("b" if not executes and (session.blocked is not None or session.link.waits_at_leader) else "")
         + ("t" if mode is not None else "")
         + ("R" if mode is not None and mode.broken else "")
         + ("B" if mode is not None and mode.broadcast else "")
@@ -50,7 +51,7 @@ def describe(session: Session, argv: list[bytes] | None = None, *, all_fields: b
         "name": session.name.decode("latin-1"),
         "age": stats.age_seconds,
         "idle": stats.idle_seconds,
-        "flags": flags_of(session),
+        "flags": flags_of(session, executes=argv is not None),
         "capa": "r" if session.follows_redirects else "",
         "db": session.call.db.number,
         "sub": len(names[Kind.CHANNEL]),

@@ -356,3 +356,14 @@ async def test_a_long_script_is_not_a_latency_event_and_is_counted_without_its_c
     task.cancel()
     gone.abort()
     await eventually(lambda: node.server.router.stats["eval"].calls == 2)
+
+
+async def test_a_transaction_that_was_suspended_does_not_see_its_own_client_as_blocked(node: RedisNode) -> None:
+    connection = await client(node)
+    for words in (["MULTI"], ["EVAL", counting(400_000), 1, "k"], ["CLIENT", "INFO"], ["INFO", "clients"]):
+        await connection.call(*words)
+    executed = asyncio.create_task(connection.call("EXEC", timeout=60))
+    await started(node)
+    _, own, info = await executed
+    assert b"b" not in own.partition(b" flags=")[2].split()[0]
+    assert b"\r\nblocked_clients:0\r\n" in info
