@@ -72,3 +72,25 @@ def test_a_process_that_was_paused_continues() -> None:
     os.kill(process.pid, signal.SIGCONT)
     _, errors = process.communicate("go\n", timeout=120)
     assert (process.returncode, errors) == (0, "")
+
+
+def test_the_second_watcher_does_not_read_the_environment_that_other_threads_change():
+    """The import of numpy calls putenv on a thread. If the child read that memory meanwhile, the start would fail."""
+    program = """
+import asyncio, os, pathlib
+from elastickv.process.watchdog import Watchdog
+
+async def main():
+    os.environ["FOR_CHILDREN"] = "1"
+    os.putenv("OF_ANOTHER_THREAD", "1")
+    watchdog = Watchdog(60)
+    watchdog.start()
+    while not (environment := pathlib.Path(f"/proc/{watchdog._child.pid}/environ").read_bytes()):
+        await asyncio.sleep(0.01)
+    print(b"FOR_CHILDREN" in environment, b"OF_ANOTHER_THREAD" in environment)
+    watchdog.stop()
+
+asyncio.run(main())
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60)
+    assert done.stdout == "True False\n", done.stderr

@@ -74,6 +74,7 @@ class Drills:
             os.close(writing)
             clients = await asyncio.create_subprocess_exec(
                 *self._command(directory, user, bool(password)),
+                env=os.environ.copy(),  # another thread may change the environment meanwhile
                 stdin=reading,
                 stdout=asyncio.subprocess.PIPE,
                 stderr=asyncio.subprocess.STDOUT,

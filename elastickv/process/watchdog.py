@@ -85,6 +85,9 @@ class Watchdog:
         numbers = (os.getpid(), _INTERVALS, _CHILD_FACTOR * self._interval, _SECONDS_TO_REPORT)
         self._child = subprocess.Popen(
             [sys.executable, "-I", "-S", "-c", _CHILD_PROGRAM, *map(str, numbers)],
+            # Without a copy, the start fails with "Bad address" if a thread changes the environment meanwhile,
+            # as the import of numpy does.
+            env=os.environ.copy(),
             bufsize=0,
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
