@@ -100,7 +100,8 @@ def test_a_document_above_the_size_of_an_entry_goes_in_and_out_and_comes_back(
     assert (get(client, "large") == LARGE, client.pexpiretime("large")) == (True, FUTURE)
 
     turn_off(client)
-    assert "warning: 2 keys have the type ReJSON-RL; only a server with" in run("export", tmp_path / "out.rdb")
+    printed = run("export", tmp_path / "out.rdb")
+    assert "warning: 2 keys have the type ReJSON-RL; only a server with a module" in printed
     with checked(tmp_path / "out.rdb", VALKEY.checker).open("rb") as file:
         exported = {key.name: key.payload[:-10] for key in RdbReader(file)}
     assert all(exported[name].endswith(text + b"\0") for name, text in ((b"small", SMALL), (b"large", LARGE)))
