@@ -620,13 +620,13 @@ _WARNINGS: Final = {
         more=f"The remedy depends on [the cause](#faults-of-links). See also [the runbook]({_LINKS}).",
     ),
     Code.UPGRADE_READY: Entry(
-        "`the upgrade to … can be finalised with …`",
+        "`the upgrade to … can be finalized with …`",
         "All nodes support a newer format version than the cluster uses.",
         (Way("", f"{TOOL}finalize"),),
         more="After this command, nodes [cannot go back](upgrades.md#go-back) to the previous release.",
     ),
     Code.UPGRADE_BLOCKED: Entry(
-        "`the upgrade to … cannot be finalised yet: …`",
+        "`the upgrade to … cannot be finalized yet: …`",
         "Only some nodes are known to support a newer format version.",
         more="Finish the [upgrade](upgrades.md), as the message says.",
     ),

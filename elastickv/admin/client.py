@@ -77,9 +77,9 @@ class Report(Facts, total=False):
     format_version: int
     """The format version of the cluster (docs/upgrades.md)."""
     next_format_version: int
-    """The one after the upgrade is finalised. 0 on followers, and on releases that cannot finalise it."""
+    """The one after the upgrade is finalized. 0 on followers, and on releases that cannot finalize it."""
     upgrade_obstacle: str
-    """Why the upgrade cannot be finalised yet."""
+    """Why the upgrade cannot be finalized yet."""
     redis_address: str
     dynamo_address: str
 

@@ -227,14 +227,14 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
 
 
 def upgrade_of(reports: Sequence[Report]) -> Problem:
-    """Say whether an upgrade can be finalised; empty when there is none, and when there is no leader, who decides."""
+    """Say whether an upgrade can be finalized; empty when there is none, and when there is no leader, who decides."""
     leader = leader_of(reports)
     if leader is None or leader["next_format_version"] <= leader["format_version"]:
         return NO_PROBLEM
     version, obstacle = leader["next_format_version"], leader["upgrade_obstacle"]
     if obstacle:
-        return Problem(Code.UPGRADE_BLOCKED, f"the upgrade to {version} cannot be finalised yet: {obstacle}")
-    return Problem(Code.UPGRADE_READY, f"the upgrade to {version} can be finalised with `elastickv finalize`")
+        return Problem(Code.UPGRADE_BLOCKED, f"the upgrade to {version} cannot be finalized yet: {obstacle}")
+    return Problem(Code.UPGRADE_READY, f"the upgrade to {version} can be finalized with `elastickv finalize`")
 
 
 def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, pb.DigestResponse], list[Problem]]:

@@ -190,10 +190,10 @@ class ClusterStatus:
     format_version: int = 1
     """The format version of the cluster (see `elastickv.formats`)."""
     next_format_version: int = 0
-    """The one after the upgrade is finalised; the present one when there is nothing to finalise. Only the leader knows
+    """The one after the upgrade is finalized; the present one when there is nothing to finalize. Only the leader knows
     it, and followers say 0."""
     upgrade_obstacle: str = ""
-    """Why the upgrade cannot be finalised yet; empty when it can."""
+    """Why the upgrade cannot be finalized yet; empty when it can."""
     problem: Problem = NO_PROBLEM
     """Why this node does not work normally ("amnesiac: …", "waiting for …", "disk full"); empty when it does."""
     transferring_to: str = ""

@@ -1,4 +1,4 @@
-"""`elastickv finalize`: finalises an upgrade (docs/upgrades.md)."""
+"""`elastickv finalize`: finalizes an upgrade (docs/upgrades.md)."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ def _finalize(call: Call[FinalizeSettings]) -> None:
     done = finalize_upgrade(settings.address_texts, timeout=settings.timeout, secret=secret, dry_run=settings.dry_run)
     before, version = done["previous"], done["format_version"]
     if not done["changed"]:
-        text = f"there is no upgrade to finalise: the cluster uses the format version {version}"
+        text = f"there is no upgrade to finalize: the cluster uses the format version {version}"
     elif settings.dry_run:
         text = f"the format version would change from {before} to {version}"
     else:
         text = (
-            f"the upgrade is finalised: the format version has changed from {before} to {version}, and nodes cannot go "
+            f"the upgrade is finalized: the format version has changed from {before} to {version}, and nodes cannot go "
             "back to the release before"
         )
     call.result(done, text)

@@ -22,7 +22,7 @@
         molecule_change: cluster jobs upgraded
         molecule_jobs_arguments: ["{{ molecule_playbooks }}/site.yml"]
 
-    - name: Finalise the upgrade, which all nodes must have got for this
+    - name: Finalize the upgrade, which all nodes must have got for this
       ansible.builtin.command:
         argv: [docker, exec, elastickv-jobs, /app, finalize]
       register: molecule_finalized

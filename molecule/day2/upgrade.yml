@@ -1,6 +1,6 @@
 ---
 # The cluster runs the release before this one. Upgrades two of five nodes, goes back, tries a release that does not start,
-# upgrades all nodes, and finalises the upgrade. Then turns on JSON and search, and indexes hashes of the release before.
+# upgrades all nodes, and finalizes the upgrade. Then turns on JSON and search, and indexes hashes of the release before.
 - name: Upgrade the cluster
   hosts: elastickv
   gather_facts: false
@@ -31,7 +31,7 @@
         molecule_change: n4 and n5 upgraded
         molecule_arguments: [--limit, "n4,n5", -e, elastickv_image=molecule-elastickv:built, "{{ molecule_site }}"]
 
-    - name: Check that the upgrade cannot be finalised yet
+    - name: Check that the upgrade cannot be finalized yet
       ansible.builtin.command:
         argv: "{{ molecule_app + ['finalize'] }}"
       register: molecule_refused
@@ -78,7 +78,7 @@
         quiet: true
       run_once: true
 
-    - name: Finalise the upgrade
+    - name: Finalize the upgrade
       ansible.builtin.command:
         argv: "{{ molecule_app + ['finalize'] }}"
       register: molecule_finalized

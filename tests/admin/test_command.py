@@ -177,26 +177,26 @@ def test_the_data_of_all_nodes_is_compared(
     assert "at index 14" in capsys.readouterr().out
 
 
-def test_an_upgrade_is_finalised(two_nodes: tuple[Served, Served], capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_upgrade_is_finalized(two_nodes: tuple[Served, Served], capsys: pytest.CaptureFixture[str]) -> None:
     stats, at = two_nodes[0].node.stats, f"--address={two_nodes[1].address}"
     assert cli.main(["finalize", at]) == 1
     assert capsys.readouterr().err == "elastickv: the leader n1 runs release 1.0, which is too old: upgrade it\n"
 
     stats |= {"format_version": "1", "next_format_version": "2", "upgrade_obstacle": "n2 does not answer"}
     assert cli.main(["finalize", at]) == 1
-    assert capsys.readouterr().err == "elastickv: the upgrade to 2 cannot be finalised yet: n2 does not answer\n"
+    assert capsys.readouterr().err == "elastickv: the upgrade to 2 cannot be finalized yet: n2 does not answer\n"
     assert cli.main(["status", at]) == 0
-    assert "\nformat version 1; the upgrade to 2 cannot be finalised yet: n2 does not" in capsys.readouterr().out
+    assert "\nformat version 1; the upgrade to 2 cannot be finalized yet: n2 does not" in capsys.readouterr().out
 
     stats["upgrade_obstacle"] = ""
     assert cli.main(["status", at]) == 0
     assert (
-        "\nformat version 1; the upgrade to 2 can be finalised with `elastickv finalize`\n" in capsys.readouterr().out
+        "\nformat version 1; the upgrade to 2 can be finalized with `elastickv finalize`\n" in capsys.readouterr().out
     )
     for flags, said in (
         (["--dryRun"], "the format version would change from 1 to 2"),
         (["--json"], '{\n  "changed": true,\n  "previous": 1,\n  "format_version": 2\n}'),
-        ([], "there is no upgrade to finalise: the cluster uses the format version 2"),
+        ([], "there is no upgrade to finalize: the cluster uses the format version 2"),
     ):
         assert cli.main(["finalize", at, *flags]) == 0
         assert capsys.readouterr().out == f"{said}\n"

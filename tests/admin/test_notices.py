@@ -114,9 +114,9 @@ def test_a_warning_of_several_nodes_is_shown_once() -> None:
     assert texts(n1=report("n1", **same), n3=report("n3", **same)) == [("n1, n3: the setting is wrong", "")]
 
 
-def test_an_upgrade_that_can_be_finalised() -> None:
+def test_an_upgrade_that_can_be_finalized() -> None:
     leader = report("n1", format_version=1, next_format_version=2, upgrade_obstacle="")
-    assert texts(n1=leader) == [("the upgrade to 2 can be finalised with `elastickv finalize`", "elastickv finalize")]
+    assert texts(n1=leader) == [("the upgrade to 2 can be finalized with `elastickv finalize`", "elastickv finalize")]
 
 
 def test_nodes_without_tls_cause_one_warning_with_the_first_step_to_tls() -> None:

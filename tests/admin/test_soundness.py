@@ -16,13 +16,13 @@ NOW = 1_800_000_000
 HOUR = 3600
 
 
-def cluster(*, agreed=None, finalised=1000, interval=24, digests="", repairs=(), leader="n1"):
+def cluster(*, agreed=None, finalized=1000, interval=24, digests="", repairs=(), leader="n1"):
     """Return the reports when n1 has run for long. Times are in hours before now; None is never."""
     replica = SimpleNamespace(
         clock=SimpleNamespace(monotonic=lambda: 0, wall_ms=lambda: 1000 * NOW, steady_ms=lambda: 1000 * NOW),
         view=SimpleNamespace(format_version=2, corrections=Corrections()),
         data_dir=SimpleNamespace(repairs=[(1000 * (NOW - HOUR * age), "a bad page") for age in repairs]),
-        engine=SimpleNamespace(lacks_checksums=finalised is None),
+        engine=SimpleNamespace(lacks_checksums=finalized is None),
         node=SimpleNamespace(leader=leader),
         settings=SimpleNamespace(node_id="n1"),
         peers=SimpleNamespace(voters={"n1", "n2", "n3"}),
@@ -33,8 +33,8 @@ def cluster(*, agreed=None, finalised=1000, interval=24, digests="", repairs=(),
     judge = Soundness(group, SimpleNamespace(results=results), interval * HOUR)
     (check,) = group.checks
     check()
-    if finalised is not None:
-        replica.view.format_version, replica.clock.monotonic = 3, lambda: NOW - HOUR * finalised
+    if finalized is not None:
+        replica.view.format_version, replica.clock.monotonic = 3, lambda: NOW - HOUR * finalized
         check()
     replica.clock.monotonic = lambda: NOW
     check()
@@ -52,11 +52,11 @@ def warnings(**case):
         ({"agreed": 49}, True),
         ({"agreed": 49, "interval": 0}, False),
         ({"agreed": 49, "leader": "n2"}, False),
-        ({"agreed": 500, "finalised": 5}, False),
-        ({"agreed": 500, "finalised": 7}, True),
-        ({"finalised": None}, False),
-        ({"finalised": 47}, False),
-        ({"finalised": 49}, True),
+        ({"agreed": 500, "finalized": 5}, False),
+        ({"agreed": 500, "finalized": 7}, True),
+        ({"finalized": None}, False),
+        ({"finalized": 47}, False),
+        ({"finalized": 49}, True),
     ],
 )
 def test_when_a_comparison_is_overdue(case, overdue):
@@ -81,7 +81,7 @@ def test_the_lines_of_status_and_doctor():
         "data: all members agreed 3 hours ago",
         "data: n1 was repaired 5 hours ago: a bad page",
     ]
-    assert list(soundness_lines(cluster(finalised=None, repairs=[721]), NOW)) == [
+    assert list(soundness_lines(cluster(finalized=None, repairs=[721]), NOW)) == [
         "data: no regular comparison has succeeded yet",
         "data: records still lack checksums on n1",
     ]

@@ -368,8 +368,8 @@ def test_what_a_newer_release_has_written_is_refused_and_not_called_damaged(newe
     empty = End(0, xxhash.xxh3_128_hexdigest(b""))
     archive.path(1, BACKUP).write_bytes(encode_header(header) + encode_end(header, empty))
     change = ConfChange((ConfChangeStep(ConfChangeKind.ADD_VOTER, "n1", "a:1"),), format_version=99)
-    finalised = Entry(1, 2, encode_conf_change(change), EntryKind.CONFIG)
-    archive.path(1, ENTRIES).write_bytes(encode_entries(1, 1, [finalised]))
+    finalized = Entry(1, 2, encode_conf_change(change), EntryKind.CONFIG)
+    archive.path(1, ENTRIES).write_bytes(encode_entries(1, 1, [finalized]))
     (archive.directory / "status.json").write_text('{"index": 2, "timeline": 3}')
     assert restore([str(archive.directory), "--raftDataDir", str(tmp_path / "data")], {}, print) == 1
     error = capsys.readouterr().err

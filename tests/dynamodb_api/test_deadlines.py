@@ -193,7 +193,7 @@ async def test_deletion_does_not_wait_between_steps(store: DynamoStore, version:
     assert house.expiry.expired == THRESHOLDS.housekeeping_records + 1
 
 
-async def test_format_1_has_a_slow_scan_and_gets_the_index_when_it_is_finalised(store: DynamoStore) -> None:
+async def test_format_1_has_a_slow_scan_and_gets_the_index_when_it_is_finalized(store: DynamoStore) -> None:
     store.view.format_version = 1
     switch(store)
     put(store, range(8), NOW + 1, "x" * 300_000)

@@ -256,7 +256,7 @@ def test_small_objects_are_merged_also_while_they_are_read(format_version, folde
 
 
 def test_merged_entries_are_not_listed_again_and_large_ones_are_not_copied(place, monkeypatch):
-    """The timeline begins in format 3, and the cluster is finalised."""
+    """The timeline begins in format 3, and the cluster is finalized."""
     monkeypatch.setattr(bucket_writer, "_MERGE_COUNT", 3)
     former = place.begun(format_version=3)
     append(former, *range(11, 16))

@@ -1,4 +1,4 @@
-"""A cluster is upgraded node by node to a release with a newer format version, back, forward again, and finalised."""
+"""A cluster is upgraded node by node to a release with a newer format version, back, forward again, and finalized."""
 
 from __future__ import annotations
 
@@ -103,18 +103,18 @@ def test_upgrade(make_cluster: ClusterFactory, next_release: Path, capsys: pytes
     change(n2, next_release)
     code, text = run(capsys, "finalize", "--address", n1.address)
     assert code == 1
-    assert f"the upgrade to {NEXT} cannot be finalised yet: n3 runs release " in text or "is too old" in text
+    assert f"the upgrade to {NEXT} cannot be finalized yet: n3 runs release " in text or "is too old" in text
     change(n2, REPOSITORY)
     change(n2, next_release)
     text = change(n3, next_release)
     assert (
-        f"format version {SUPPORTED.newest}; the upgrade to {NEXT} can be finalised with `elastickv finalize`" in text
+        f"format version {SUPPORTED.newest}; the upgrade to {NEXT} can be finalized with `elastickv finalize`" in text
     )
 
     code, text = run(capsys, "finalize", "--address", n1.address)
     assert (code, text) == (
         0,
-        f"the upgrade is finalised: the format version has changed from {SUPPORTED.newest} to {NEXT}, and nodes cannot "
+        f"the upgrade is finalized: the format version has changed from {SUPPORTED.newest} to {NEXT}, and nodes cannot "
         "go back to the release before\n",
     )
     text = status()

@@ -169,7 +169,7 @@ async def test_a_follower_without_its_state_restarts_votes_and_gets_the_snapshot
     await assert_n3_has_everything(three)
 
 
-async def test_a_follower_keeps_its_state_until_the_upgrade_is_finalised(
+async def test_a_follower_keeps_its_state_until_the_upgrade_is_finalized(
     three: GroupCluster, disks: dict[str, SmallDisk]
 ) -> None:
     three.formats["n1"] = FormatRange(1, 1)

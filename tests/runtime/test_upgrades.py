@@ -1,4 +1,4 @@
-"""Which releases can be in one cluster, and when an upgrade can be finalised."""
+"""Which releases can be in one cluster, and when an upgrade can be finalized."""
 
 from collections.abc import Awaitable, Callable
 from pathlib import Path
@@ -56,7 +56,7 @@ def test_the_upgrade_waits_for_every_member() -> None:
     assert next_upgrade(1, ["n1"], {"n1": old}) == Upgrade(1)
     assert next_upgrade(1, ["n1", "n2"], {"n1": old}) == Upgrade(1), "no member knows a newer version"
     assert next_upgrade(1, ["n2"], {"n2": new}) == Upgrade(2)
-    assert next_upgrade(2, ["n2", "n3"], {"n2": new}) == Upgrade(2), "it is finalised already"
+    assert next_upgrade(2, ["n2", "n3"], {"n2": new}) == Upgrade(2), "it is finalized already"
     waits = next_upgrade(1, ["n1", "n2", "n3"], {"n1": old, "n2": new})
     assert waits.version == 2
     assert waits.obstacle == (
@@ -75,7 +75,7 @@ async def _all_use(nodes: GroupCluster, version: int) -> None:
     )
 
 
-async def test_a_cluster_is_upgraded_node_by_node_and_finalised(tmp_path: Path) -> None:
+async def test_a_cluster_is_upgraded_node_by_node_and_finalized(tmp_path: Path) -> None:
     nodes = GroupCluster(tmp_path, formats=dict.fromkeys(("n1", "n2", "n3"), OLD))
     try:
         await nodes.start()

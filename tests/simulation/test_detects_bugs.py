@@ -528,7 +528,7 @@ def some_entries_are_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @inject(9, upgrades=True)
-def an_upgrade_is_finalised_while_members_run_the_old_release(monkeypatch: pytest.MonkeyPatch) -> None:
+def an_upgrade_is_finalized_while_members_run_the_old_release(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(status, "next_upgrade", lambda *facts: replace(next_upgrade(*facts), obstacle=""))
 
 

@@ -1,7 +1,7 @@
-"""Decides which releases can be in one cluster, and when an upgrade can be finalised.
+"""Decides which releases can be in one cluster, and when an upgrade can be finalized.
 
 A cluster writes the format version of its configuration, which all its nodes must know. During an upgrade the new
-release writes the version of the old one, so that each node can go back. Finalising the upgrade raises the version.
+release writes the version of the old one, so that each node can go back. Finalizing the upgrade raises the version.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ class Upgrade:
     """The next format version of a cluster."""
 
     version: int
-    """The newest version that a member knows. The present one when there is nothing to finalise."""
+    """The newest version that a member knows. The present one when there is nothing to finalize."""
     obstacle: str = ""
     """Why the cluster cannot use it yet; empty when it can."""
 

@@ -182,13 +182,13 @@ class MemberChanges(Operations):
             if upgrade.obstacle:
                 raise KvError(
                     Fault.CONFLICT,
-                    f"the upgrade to the format version {upgrade.version} cannot be finalised: {upgrade.obstacle}",
+                    f"the upgrade to the format version {upgrade.version} cannot be finalized: {upgrade.obstacle}",
                 )
             return ConfChange(format_version=upgrade.version)
 
         if change().format_version == self._replica.conf_state.format_version:
             return self._replica.conf_index
-        return await self._bounded("finalising the upgrade", self._propose(change), timeout)
+        return await self._bounded("finalizing the upgrade", self._propose(change), timeout)
 
 
 def _require(node_id: str, address: str) -> None:

@@ -100,8 +100,8 @@ class Archiver:
             try:
                 follower.settle_backup()
                 cluster = self._look()
-                was_finalised = cluster.format_version > locked.format_version and follower.backup is None
-                if cluster.id != locked.id or was_finalised:
+                was_finalized = cluster.format_version > locked.format_version and follower.backup is None
+                if cluster.id != locked.id or was_finalized:
                     return
                 self._archive(follower, cluster.sources)
             except (AdminError, KvError, OSError) as error:

@@ -1,4 +1,4 @@
-"""Restarts nodes with another release, forwards and backwards, and finalises the upgrade, during all other faults.
+"""Restarts nodes with another release, forwards and backwards, and finalizes the upgrade, during all other faults.
 Meanwhile, it compares the digests of all nodes."""
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 NEW = SUPPORTED
 SETTLED_SECONDS = 3.0
-"""The operator does not finalise an upgrade within this time after a node went back to the old release. The leader may
+"""The operator does not finalize an upgrade within this time after a node went back to the old release. The leader may
 not have noticed it, and then the node would stop."""
 
 
@@ -35,7 +35,7 @@ class Upgrades:
         """From this time on, nodes only change to the new release."""
         self._went_back_at = 0.0
         self._may_go_back = True
-        """False when the upgrade may have been finalised."""
+        """False when the upgrade may have been finalized."""
         self._digests: dict[int, Digest] = {}
 
     def begin(self) -> None:
@@ -81,10 +81,10 @@ class Upgrades:
         async def ask() -> None:
             try:
                 index = await leader.control.finalize_upgrade()
-                self._cluster.note(leader.id, "finalised", index)
+                self._cluster.note(leader.id, "finalized", index)
             except KvError as error:
-                self._cluster.note(leader.id, "not finalised", error)
-                if error.fault is Fault.CONFLICT and "cannot be finalised" in error.message:
+                self._cluster.note(leader.id, "not finalized", error)
+                if error.fault is Fault.CONFLICT and "cannot be finalized" in error.message:
                     self._may_go_back = might_go_back
 
         leader.loop.create_task(ask())

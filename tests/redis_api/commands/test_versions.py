@@ -29,7 +29,7 @@ def reported(server: DirectClient) -> list[object]:
     ]
 
 
-def test_the_versions_rise_when_the_upgrade_is_finalised() -> None:
+def test_the_versions_rise_when_the_upgrade_is_finalized() -> None:
     server = DirectClient.alone()
     server.store.view.format_version = 1
     assert reported(server) == [[b"redis_version:7.2.4"], [b"redis", b"7.2.4"], [b"7.2.4", 0x070204, b"redis"]]

@@ -1,6 +1,6 @@
 """What a client's connection needs to have the leader execute its commands, however they get there.
 
-`relay` is the usual way. `client.format_1` is that of clusters which have not been finalised.
+`relay` is the usual way. `client.format_1` is that of clusters which have not been finalized.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ elastickv_image: "molecule-elastickv:{{ 'built' if (molecule_build ~ '/upgraded'
 elastickv_image_source: archive
 elastickv_image_archive: "{{ query('ansible.builtin.fileglob', molecule_project ~ '/build/molecule/upgrades/*.tar.gz') | first }}"
 
-# Until the upgrade is finalised, site.yml only warns about this.
+# Until the upgrade is finalized, site.yml only warns about this.
 elastickv_json_and_search: true
 
 # settings.yml creates this file where an operator would edit the inventory.
