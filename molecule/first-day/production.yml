@@ -114,6 +114,7 @@
           - "'3 of 3 nodes answer' in molecule_path.stdout"
           - "'Give these URLs to applications' in molecule_path.stdout"
           - "'OK' in molecule_path.stdout_lines"
+          - "'Alertmanager has sent a notification' in molecule_path.stdout"
           - "'from the archive, as it was at' in molecule_path.stdout"
           - "'This was a rehearsal' in molecule_path.stdout"
           - molecule_path.stdout_lines | last == 'hello'

@@ -24,6 +24,8 @@ elastickv_preflight_fsync_ms: 1000
 elastickv_gate_seconds: 60
 """
 """The scenario's image has another name, and its machines share one disk and few cores."""
+RECEIVER = "http://127.0.0.1:9090/api/v1/query?query=1"
+"""Prometheus answers each POST to this URL with status 200, as a webhook does."""
 
 
 def moved(text: str, network: str) -> str:
@@ -47,8 +49,7 @@ def edit_inventory(directory: Path, network: str, bucket: str) -> None:
             r"(?<=\{\{ vault_elastickv_backup_environment )": "| combine({'AWS_EC2_METADATA_DISABLED': 'true'}) ",
         },
         "group_vars/elastickv_endpoint/main.yml": {},
-        # This is a closed port on the machine of Prometheus.
-        "group_vars/elastickv_monitoring/main.yml": {r"https://chat\.example\.com": "http://127.0.0.1:9"},
+        "group_vars/elastickv_monitoring/main.yml": {r"https://chat\.example\.com/hook": RECEIVER},
     }
     for name, replacements in edits.items():
         path = directory / "production" / name

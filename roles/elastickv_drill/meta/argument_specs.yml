@@ -32,8 +32,8 @@ argument_specs:
         default: ""
         description: >-
           An alert that the drill must raise, for example C(ElastickvNodeDown). The nodes stay stopped until Prometheus on the first host of
-          the group C(elastickv_monitoring) raises it, for at most 5 minutes, and the drill ends when it has cleared. If empty, the drill
-          does not ask Prometheus.
+          the group C(elastickv_monitoring) raises it, for at most 5 minutes, and until Alertmanager has tried to send it. The drill warns
+          if Alertmanager has sent nothing, and ends when the alert has cleared. If empty, the drill does not ask Prometheus.
       elastickv_drill_report_path:
         type: path
         description: >-

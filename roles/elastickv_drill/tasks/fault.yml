@@ -42,6 +42,9 @@
         elastickv_proof_event: "{{ elastickv_drill_alert }} raised"
         elastickv_proof_event_kind: note
 
+    - name: Wait until Alertmanager has sent the alert
+      ansible.builtin.include_tasks: notification.yml
+
 # The nodes may already answer before recover.yml records that they have been started.
 - name: Record that the repair begins
   ansible.builtin.include_role:

@@ -24,3 +24,15 @@ _elastickv_drill_alert_fires: >-
   {{ _elastickv_drill_rules | map(attribute='alerts') | flatten | selectattr('state', 'equalto', 'firing')
   | selectattr('labels.cluster', 'equalto', hostvars[_elastickv_drill_watcher].elastickv_monitoring_cluster | default(_elastickv_name or 'elastickv'))
   | length > 0 }}
+
+# What Alertmanager has sent since Prometheus raised the alert. Its metrics count the attempts for all receivers together.
+_elastickv_drill_alertmanager: "{{ hostvars[_elastickv_drill_watcher].elastickv_monitoring_alertmanager_address | default('127.0.0.1:9093') }}"
+_elastickv_drill_has_receiver: "{{ __elastickv_drill_before.content | default('') is search('(?m)^alertmanager_integrations [1-9]') }}"
+_elastickv_drill_attempt_counts: (?m)^alertmanager_notification_requests_total\S* (\S+)
+_elastickv_drill_failure_counts: (?m)^alertmanager_notification_requests_failed_total\S* (\S+)
+_elastickv_drill_attempts: >-
+  {{ __elastickv_drill_after.content | default('') | regex_findall(_elastickv_drill_attempt_counts) | map('float') | sum
+  - __elastickv_drill_before.content | regex_findall(_elastickv_drill_attempt_counts) | map('float') | sum }}
+_elastickv_drill_failures: >-
+  {{ __elastickv_drill_after.content | default('') | regex_findall(_elastickv_drill_failure_counts) | map('float') | sum
+  - __elastickv_drill_before.content | regex_findall(_elastickv_drill_failure_counts) | map('float') | sum }}

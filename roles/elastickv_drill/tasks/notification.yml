@@ -1,0 +1,44 @@
+---
+# Keeps the fault until Alertmanager has tried to send the alert. It waits 30 s (group_wait), and drops an alert that ends earlier.
+- name: Read the counters of Alertmanager
+  ansible.builtin.uri: &counters
+    url: "http://{{ _elastickv_drill_alertmanager }}/metrics"
+    use_proxy: false
+    return_content: true
+  register: __elastickv_drill_before
+  # The last task reports this.
+  failed_when: false
+  delegate_to: "{{ _elastickv_drill_watcher }}"
+  run_once: true
+
+- name: Let Alertmanager send the alert
+  when: _elastickv_drill_has_receiver
+  run_once: true
+  block:
+    - name: Wait for Alertmanager
+      ansible.builtin.wait_for:
+        timeout: 35
+      delegate_to: "{{ _elastickv_drill_watcher }}"
+
+    - name: Wait for the answer of the receiver
+      ansible.builtin.uri: *counters
+      register: __elastickv_drill_after
+      until: _elastickv_drill_attempts | int > 0
+      retries: 30
+      delay: 1
+      failed_when: false
+      delegate_to: "{{ _elastickv_drill_watcher }}"
+
+- name: Show what has become of the alert
+  ansible.builtin.debug:
+    msg: >-
+      {% if not _elastickv_drill_has_receiver %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager on
+      {{ _elastickv_drill_watcher }} {{ 'has no receiver; set elastickv_monitoring_receiver' if __elastickv_drill_before.status == 200
+      else 'does not answer at ' ~ _elastickv_drill_alertmanager }}
+      {%- elif _elastickv_drill_failures | int > 0 %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager could not
+      reach a receiver; run this on {{ _elastickv_drill_watcher }} to see why: journalctl -u prometheus-alertmanager
+      {%- elif _elastickv_drill_attempts | int > 0 %}Prometheus has raised {{ elastickv_drill_alert }}, and Alertmanager has sent a
+      notification. Check that it has reached you.
+      {%- else %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager has sent nothing. The alert may be silenced, or
+      it was sent less than five minutes ago{% endif %}
+  run_once: true
