@@ -164,7 +164,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(1, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(5, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -177,7 +177,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(1, "lose_disk", "partition", "crash")
+@inject(4, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -205,7 +205,7 @@ def the_time_is_set_back_before_expired_keys_are_deleted(monkeypatch: pytest.Mon
     monkeypatch.setattr(Housekeeping, "_expire_all", lambda *_: True)
 
 
-@inject(5, "wall_clock", redis=True)
+@inject(2, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -339,7 +339,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(4, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(0, "isolate_leader", "repeated_leader_loss", **WRITES)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -353,13 +353,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(19, "isolate_leader", "crash", **WRITES)
+@inject(75, "isolate_leader", "crash", **WRITES)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(4, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(7, "isolate_leader", "repeated_leader_loss", **WRITES)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -418,7 +418,7 @@ def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pyt
     monkeypatch.setattr(candidate, "leader_disconnected", leader_disconnected)
 
 
-@inject(19, "paused_leader", **LEASES | {"delay_seconds": 0.04})
+@inject(7, "paused_leader", **LEASES | {"delay_seconds": 0.04})
 def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     original = replication.acknowledge_round
 
@@ -460,7 +460,7 @@ def a_read_index_is_given_before_the_no_op_is_committed(monkeypatch: pytest.Monk
     monkeypatch.setattr(leader, "add_read", add_read)
 
 
-@inject(0, "member", "isolate_leader")
+@inject(1, "member", "isolate_leader")
 def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.1."""
 
@@ -471,7 +471,7 @@ def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader, "propose_config", propose_config)
 
 
-@inject(5, "member", "partition")
+@inject(1, "member", "partition")
 def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.3."""
     monkeypatch.setattr(

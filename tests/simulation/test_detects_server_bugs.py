@@ -90,7 +90,7 @@ def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     wrap_watch(monkeypatch, watch)
 
 
-@inject(98, "watch")
+@inject(14, "watch")
 def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     beside_job, touch = pauses._beside_job, Databases.touch
     monkeypatch.setattr(
@@ -118,7 +118,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(46, "large")
+@inject(73, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
@@ -172,7 +172,7 @@ def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
 
 
-@inject(14, "documents")
+@inject(84, "documents")
 def an_array_in_parts_does_not_count_the_new_elements_of_a_run(monkeypatch):
     original = StoredArray.replace
 
@@ -183,7 +183,7 @@ def an_array_in_parts_does_not_count_the_new_elements_of_a_run(monkeypatch):
     monkeypatch.setattr(StoredArray, "replace", replace)
 
 
-@inject(634, "documents")
+@inject(604, "documents")
 def a_refused_command_has_already_written_parts_of_its_document(monkeypatch):
     original = Parts.put
 

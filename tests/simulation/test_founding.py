@@ -39,10 +39,11 @@ def older_nodes_are_asked_for_promises(monkeypatch):
 
 
 BUGS = {
-    no_promises_are_needed: "a second cluster",
-    no_founder_gives_way: "no cluster is created",
-    older_nodes_are_asked_for_promises: "no cluster is created",
+    no_promises_are_needed: (0, "a second cluster"),
+    no_founder_gives_way: (0, "no cluster is created"),
+    older_nodes_are_asked_for_promises: (49, "no cluster is created"),
 }
+"""A seed that has found the bug, which is tried first, and the violation."""
 
 
 @pytest.mark.timeout(600)
@@ -51,7 +52,8 @@ BUGS = {
 def test_the_simulation_finds_the_bug(inject, monkeypatch):
     monkeypatch.setattr("tests.kit.sim.short_run.RECOVERY_SECONDS", 15.0)
     inject(monkeypatch)
-    assert BUGS[inject] in str(first_violation(map(FoundingCluster, range(500))))
+    seed, violation = BUGS[inject]
+    assert violation in str(first_violation(map(FoundingCluster, [seed, *range(500)])))
 
 
 def test_a_node_that_has_long_had_no_cluster_refuses_at_once_and_stays_idle():
