@@ -21,7 +21,7 @@ def soundness_lines(reports: Sequence[Report], now: float) -> Iterator[str]:
     if agreed := _agreed(reports):
         yield f"data: all members agreed {age_text(now - agreed)} ago"
     elif agreed is not None:
-        yield "data: no regular comparison has succeeded yet"
+        yield "data: no regular comparison has succeeded yet (normal in a new cluster)"
     if lacking := _lacking_checksums(reports):
         yield f"data: records still lack checksums on {', '.join(lacking)}"
     for report in reports:

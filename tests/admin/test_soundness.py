@@ -82,7 +82,7 @@ def test_the_lines_of_status_and_doctor():
         "data: n1 was repaired 5 hours ago: a bad page",
     ]
     assert list(soundness_lines(cluster(finalized=None, repairs=[721]), NOW)) == [
-        "data: no regular comparison has succeeded yet",
+        "data: no regular comparison has succeeded yet (normal in a new cluster)",
         "data: records still lack checksums on n1",
     ]
 

@@ -129,7 +129,8 @@ def examine(objects: Objects) -> Findings:
         }
         found.warnings.append(
             f'the bucket needs a lifecycle rule for the prefix "{objects.prefix}" with '
-            f"{' and '.join(map(_action_text, missing.items()))}, or deleted objects are kept and billed for ever"
+            f"{' and '.join(map(_action_text, missing.items()))}, or deleted objects are kept and billed for ever "
+            f"({_MANUAL})"
         )
     return found
 

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Verify the cluster with steps 5 and 6 of the guide
+    short_description: Verify the members, and read and write through the nodes
     description:
       - Waits for every gRPC listener, compares the members with the inventory, checks that all nodes have the same leader,
         and writes and reads through every node, with grpcurl and redis-cli. When a password is set, every node

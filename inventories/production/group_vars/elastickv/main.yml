@@ -4,7 +4,7 @@
 # - the SSH user in ../all/main.yml
 # - the image, the networks and the bucket below; the admin networks must contain the controller
 # - the receiver of the alerts in ../elastickv_monitoring/main.yml
-# Create vault.yml from vault.yml.example. Then run site.yml, backup.yml and monitoring.yml.
+# Create vault.yml as docs/production.md shows; vault.yml.example lists its variables. Then run site.yml, backup.yml and monitoring.yml.
 elastickv_image_source: registry
 elastickv_image: registry.example.com/elastickv@sha256:0000000000000000000000000000000000000000000000000000000000000000
 
