@@ -215,7 +215,12 @@ def _handler(
             performed(path, request, context)
             encoded = response.SerializeToString()
             if len(encoded) > SMALL_RESPONSE_BYTES:
-                hold(context, 2 * len(encoded))  # grpcio has a copy
+                try:
+                    hold(context, 2 * len(encoded))  # grpcio has a copy
+                except KvError:
+                    # Nothing counts a refused response, and sending the error takes several turns of the event loop.
+                    del response, encoded
+                    raise
             return encoded
 
     # This is not a generator, because gRPC does not close the generator when the client disconnects.
