@@ -93,7 +93,7 @@ def ft_alter(call: Call) -> Reply:
     FT.DROPINDEX index:string [DD]
     Drops a search index and, with DD, deletes its documents.
     since: 8.0.0, complexity: O(1), and O(N) for N documents with DD
-    example: FT.CREATE dropped PREFIX 1 nothing: SCHEMA text TEXT ; FT.DROPINDEX dropped DD
+    example: FT.CREATE dropped PREFIX 1 nothing: SKIPINITIALSCAN SCHEMA text TEXT ; FT.DROPINDEX dropped DD
     large: FT.DROPINDEX index DD
 """)
 @command("ft.dropindex", arity=-2, flags=Flag.WRITE, categories=("dangerous",))
