@@ -26,6 +26,7 @@
       until: _elastickv_drill_attempts | int > 0
       retries: 30
       delay: 1
+      # The last task warns if nothing was sent. The drill must go on, because it has to start the nodes again.
       failed_when: false
       delegate_to: "{{ _elastickv_drill_watcher }}"
 
