@@ -33,9 +33,10 @@
 - name: Show what has become of the alert
   ansible.builtin.debug:
     msg: >-
-      {% if not _elastickv_drill_has_receiver %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager on
-      {{ _elastickv_drill_watcher }} {{ 'has no receiver; set elastickv_monitoring_receiver' if __elastickv_drill_before.status == 200
-      else 'does not answer at ' ~ _elastickv_drill_alertmanager }}
+      {% if __elastickv_drill_before.status != 200 or __elastickv_drill_after.status | default(200) != 200 %}WARNING: Prometheus has raised
+      {{ elastickv_drill_alert }}, but Alertmanager on {{ _elastickv_drill_watcher }} does not answer at {{ _elastickv_drill_alertmanager }}
+      {%- elif not _elastickv_drill_has_receiver %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager on
+      {{ _elastickv_drill_watcher }} has no receiver; set elastickv_monitoring_receiver
       {%- elif _elastickv_drill_failures | int > 0 %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager could not
       reach a receiver; run this on {{ _elastickv_drill_watcher }} to see why: journalctl -u prometheus-alertmanager
       {%- elif _elastickv_drill_attempts | int > 0 %}Prometheus has raised {{ elastickv_drill_alert }}, and Alertmanager has sent a
