@@ -21,12 +21,15 @@ from elastickv.runtime.store import GroupStore
 from tests.kit.sim import coverage
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
-from tests.kit.sim.search.clusters import KINDS
+from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 
 QUICK = (2, 17, 23, 42, 21)
 """The first two have a failing operation and a damaged state."""
 SEEDS = range(400)
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
+IS_COMPILED = os.environ.get("USE_MYPYC") == "1"
+
+needs_source = pytest.mark.skipif(IS_COMPILED, reason="compiled code does not call replaced functions")
 
 
 def marks_of_search():
@@ -41,6 +44,7 @@ def passed(seed, kind="search"):
     return outcome
 
 
+@needs_source  # for the seeds in which an operation fails
 def test_the_seeds_pass_and_reach_all_marks_of_search():
     """If a change moves the marks to other seeds, this takes longer until QUICK has these."""
     counts, missing = Counter(), marks_of_search() | set(KINDS)
@@ -66,7 +70,11 @@ def test_a_seed_determines_its_run():
 @pytest.mark.slow
 @pytest.mark.timeout(5400)
 def test_many_seeds():
-    failures = [each for each in run_seeds(range(SLOW), processes=2, kind="search") if isinstance(each, Failure)]
+    """Compiled modules run all seeds but those in which an operation fails, because these replace functions."""
+    seeds = [
+        seed for seed in range(SLOW) if not (IS_COMPILED and isinstance(search_cluster(seed), FailingSearchCluster))
+    ]
+    failures = [each for each in run_seeds(seeds, processes=2, kind="search") if isinstance(each, Failure)]
     assert not failures, f"seeds {[each.seed for each in failures]} failed, the first:\n{failures[0]}"
 
 
@@ -134,7 +142,7 @@ def find(name, seeds):
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name):
     found = find(name, chain([BUGS[name][1]], SEEDS))
