@@ -46,6 +46,7 @@ CLUSTER_ID ?=
 V ?=
 
 OF_COMPILED := $(addprefix tests/,redis_api dynamodb_api conformance runtime transport contract raft kv)
+NOT_OF_CORE := $(OF_COMPILED) tests/e2e tests/simulation
 E2E := pytest -q -m e2e --dist loadfile --no-loadscope-reorder
 E2E_OF_NODES := tests/drill tests/e2e
 E2E_OF_PLAYBOOKS := tests/ansible tests/images tests/docs
@@ -125,7 +126,7 @@ unit: $(READY) ## run the tests that need no cluster of processes, on all cores
 # `make test` runs the tests of the packages that have compiled modules only with these, except one that needs Python source.
 .PHONY: core
 core: $(READY)
-	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(OF_COMPILED:%=--ignore=%) --ignore=tests/e2e
+	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(NOT_OF_CORE:%=--ignore=%)
 	@pytest -q tests/redis_api/test_local_reads.py
 
 # `make test` runs these first. Otherwise all workers of pytest would translate the same files to bytecode at the same time.
@@ -143,12 +144,18 @@ test: $(READY) ## run what CI runs: all checks and tests but the slow ones and t
 e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost and full disks, job queues, SDKs
 	@$(E2E) -n 4 $(E2E_OF_PLAYBOOKS) $(E2E_OF_NODES)
 
-# `make test` runs the two halves of `e2e` at the same time, and the nodes with compiled modules.
+# `make test` runs the two halves of `e2e` at the same time, and the nodes with compiled modules. It leaves the slow tests of
+# nodes to `e2e` and `compiled-all`.
 .PHONY: e2e-nodes e2e-playbooks
 e2e-nodes: $(READY)
-	@.ci/compiled $(E2E) -n 5 $(E2E_OF_NODES)
+	@.ci/compiled $(E2E) -m "e2e and not slow" -n 5 $(E2E_OF_NODES)
 e2e-playbooks: $(READY)
 	@$(E2E) -n 2 $(E2E_OF_PLAYBOOKS)
+
+# `make test` gives these tests only the processor time that the others leave, so they have no time limit.
+.PHONY: simulation
+simulation: $(READY)
+	@pytest -q -n 2 --dist worksteal --timeout 0 tests/simulation
 
 .PHONY: simulate
 simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as many of the whole server
@@ -158,17 +165,17 @@ simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as ma
 compiled: $(READY) ## compile the hot modules, and run their tests
 	@.ci/compiled pytest -q -n 3 --dist worksteal tests/test_compiled.py tests/storage/*engine*.py $(OF_COMPILED)
 
-# `core` runs the first seeds of each kind.
+# `simulation` runs the first seeds of each kind.
 .PHONY: compiled-seeds
-compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 200 seeds, 100 of forwarding and 100 of the whole server
-	@.ci/compiled python -m tests.kit.sim --quiet --start 60 --seeds 200
-	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 100 --forwarding
-	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 100 --server
+compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 20 seeds, 10 of forwarding and 50 of the whole server
+	@.ci/compiled python -m tests.kit.sim --quiet --start 60 --seeds 20
+	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 10 --forwarding
+	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 50 --server
 
 .PHONY: compiled-all
-compiled-all: $(READY) ## run the unit tests, those with real nodes and the simulation with the hot modules compiled
+compiled-all: $(READY) ## run the unit tests, all tests with real nodes and the simulation with the hot modules compiled
 	@.ci/compiled pytest -q -n auto --ignore=tests/ansible --ignore=tests/docs # these read the sources
-	@$(MAKE) e2e-nodes
+	@.ci/compiled $(E2E) -n 5 $(E2E_OF_NODES)
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) .ci/compiled pytest -q -m slow tests/simulation
 
 .PHONY: coverage

@@ -49,7 +49,7 @@ def test_the_table_of_make_test_shows_skips_and_failures(tmp_path: Path) -> None
         "import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_it(n):\n    pytest.skip('needs root')\n"
     )
     (tmp_path / "Makefile").write_text(
-        "static compiled compiled-seeds e2e-nodes e2e-playbooks:\n\ttrue\ndeployment:\n\tfalse\n"
+        "static simulation compiled compiled-seeds e2e-nodes e2e-playbooks:\n\ttrue\ndeployment:\n\tfalse\n"
         f"core:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
     )
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}

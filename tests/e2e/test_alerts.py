@@ -36,6 +36,8 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.forks import elastickv
 from tests.kit.small_disk import SmallDisk, mounted
 
+pytestmark = pytest.mark.slow
+
 REAL = bool(os.environ.get("ELASTICKV_REAL_MINUTES"))
 LONGEST = 4500 if REAL else 60
 RULES = Path(__file__).resolve().parents[2] / "monitoring" / "alerts.yml"

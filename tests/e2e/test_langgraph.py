@@ -10,6 +10,7 @@ from functools import partial
 from typing import Annotated, Any, TypedDict
 
 import boto3
+import pytest
 from botocore.config import Config
 
 from tests.e2e import dynamodb
@@ -72,6 +73,7 @@ def run(graph: Any, start: State | None) -> Any:
         return graph.invoke(start, THREAD, durability="sync")
 
 
+@pytest.mark.slow
 def test_graphs_checkpoint_while_the_leader_is_killed_and_resume_at_another_node(make_cluster: ClusterFactory) -> None:
     cluster = make_cluster(3)
     leader = cluster.wait_for_leader()

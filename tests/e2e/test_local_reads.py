@@ -172,6 +172,7 @@ def test_a_field_that_has_expired_at_the_leader_is_gone_at_a_follower(nodes: tup
         assert follower.pipeline(transaction=False).hlen("h").hget("h", "field").execute() == [1, None]
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)  # Maven may have to download the library
 def test_the_native_map_cache_of_redisson_works_through_a_follower(
     cluster: LocalCluster, nodes: tuple[redis.Redis, redis.Redis], tmp_path: Path, monkeypatch: pytest.MonkeyPatch

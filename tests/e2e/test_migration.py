@@ -133,6 +133,7 @@ def test_an_rdb_file_is_exported_and_imported(node: Node, tmp_path: Path) -> Non
         assert "the RDB file is incomplete" in run("import", file, "--replace", *address, code=1)
 
 
+@pytest.mark.slow
 def test_in_from_each_server_and_back_while_clients_write(node: Node) -> None:
     shown: list[str] = []
     for server in Server:

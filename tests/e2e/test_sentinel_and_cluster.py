@@ -110,7 +110,10 @@ def running(command: list[str], environment: dict[str, str], names: list[str], e
         process.stdout.close()
 
 
-@pytest.mark.parametrize(("secure", "kills"), [(False, 2), (True, 1)], ids=["open", "with TLS and a password"])
+@pytest.mark.parametrize(
+    ("secure", "kills"),
+    [pytest.param(False, 2, id="open", marks=pytest.mark.slow), pytest.param(True, 1, id="with TLS and a password")],
+)
 def test_clients_follow_the_leader(make_cluster, programs, authority, tmp_path, logs, secure, kills) -> None:
     cluster = make_cluster(3, started=False, extra_flags=["--redisClusterEnabled"])
     trusted, password = (str(authority.certificate), PASSWORD) if secure else ("", "")

@@ -79,6 +79,7 @@ def clients_write_at(load, nodes):
     return all(load.node_of(client) in nodes for client in load.clients)
 
 
+@pytest.mark.slow
 def test_each_zone_in_turn_loses_power_and_returns(start):
     def all_know_the_zones():
         return all(len(node.status()["member_zones"]) == len(cluster.nodes) for node in cluster.nodes)
@@ -144,6 +145,7 @@ def read_through_all_apis(node):
         assert not client.call(rawkv_pb2.RawGetRequest(key=b"missing"), rawkv_pb2.RawGetResponse).value
 
 
+@pytest.mark.slow
 def test_the_voters_move_to_another_site_and_a_learner_is_recovered(cluster):
     def make(wanted, *ids):
         for id in ids:
