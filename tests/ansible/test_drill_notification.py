@@ -37,7 +37,7 @@ CASES = [
 @pytest.mark.e2e
 def test_the_drill_says_what_has_become_of_the_alert(controller):
     show = yaml.safe_load((ROLE / "tasks" / "notification.yml").read_text())[-1]
-    common = {"elastickv_drill_alert": "NodeDown", "_elastickv_drill_watcher": "n1"}
+    common = show["vars"] | {"elastickv_drill_alert": "NodeDown", "_elastickv_drill_watcher": "n1"}
     tasks = [
         show | {"vars": common | {"__elastickv_drill_before": before, "__elastickv_drill_after": after}}
         for before, after, _ in CASES

@@ -31,16 +31,19 @@
       delegate_to: "{{ _elastickv_drill_watcher }}"
 
 - name: Show what has become of the alert
+  vars:
+    __elastickv_drill_trouble: >-
+      {{ 'on ' ~ _elastickv_drill_watcher ~ ' does not answer at ' ~ _elastickv_drill_alertmanager
+      if __elastickv_drill_before.status != 200 or __elastickv_drill_after.status | default(200) != 200
+      else 'on ' ~ _elastickv_drill_watcher ~ ' has no receiver; set elastickv_monitoring_receiver'
+      if not _elastickv_drill_has_receiver
+      else 'could not reach a receiver; run this on ' ~ _elastickv_drill_watcher ~ ' to see why: journalctl -u prometheus-alertmanager'
+      if _elastickv_drill_failures | int > 0
+      else 'has sent nothing. The alert may be silenced, or it was sent less than five minutes ago'
+      if _elastickv_drill_attempts | int <= 0
+      else '' }}
   ansible.builtin.debug:
     msg: >-
-      {% if __elastickv_drill_before.status != 200 or __elastickv_drill_after.status | default(200) != 200 %}WARNING: Prometheus has raised
-      {{ elastickv_drill_alert }}, but Alertmanager on {{ _elastickv_drill_watcher }} does not answer at {{ _elastickv_drill_alertmanager }}
-      {%- elif not _elastickv_drill_has_receiver %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager on
-      {{ _elastickv_drill_watcher }} has no receiver; set elastickv_monitoring_receiver
-      {%- elif _elastickv_drill_failures | int > 0 %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager could not
-      reach a receiver; run this on {{ _elastickv_drill_watcher }} to see why: journalctl -u prometheus-alertmanager
-      {%- elif _elastickv_drill_attempts | int > 0 %}Prometheus has raised {{ elastickv_drill_alert }}, and Alertmanager has sent a
-      notification. Check that it has reached you.
-      {%- else %}WARNING: Prometheus has raised {{ elastickv_drill_alert }}, but Alertmanager has sent nothing. The alert may be silenced, or
-      it was sent less than five minutes ago{% endif %}
+      {{ 'WARNING: Prometheus has raised ' ~ elastickv_drill_alert ~ ', but Alertmanager ' ~ __elastickv_drill_trouble if __elastickv_drill_trouble
+      else 'Prometheus has raised ' ~ elastickv_drill_alert ~ ', and Alertmanager has sent a notification. Check that it has reached you.' }}
   run_once: true
