@@ -100,3 +100,18 @@ def test_a_document_grows_beyond_one_log_entry_but_a_request_does_not(redis):
     assert b"--raftMaxEntryBytes" in redis.error("JSON.STRAPPEND", "key", "$[*]", json.dumps("y" * 7000))
     assert redis.store.engine.data == before
     assert json.loads(redis.run("JSON.GET", "key")) == ["x" * 7000] * 20
+
+
+def test_an_argument_that_is_only_read_needs_no_room_in_the_log_entry(redis):
+    """The text of this object is below the limit, but its parts are above it."""
+    members = {f"m{number}": None for number in range(4000)}
+    text = json.dumps(members, separators=(",", ":"))
+    redis.run("JSON.SET", "array", "$", f"[1,{text}]")
+    redis.run("JSON.SET", "object", "$", '{"m7":7,"other":1}')
+    redis.store.view.most_bytes = len(text) + 1000
+    assert b"--raftMaxEntryBytes" in redis.error("JSON.SET", "copy", "$", text)
+    assert redis.run("JSON.ARRINDEX", "array", ".", text) == 1
+    redis.run("JSON.MERGE", "object", "$", text)
+    assert json.loads(redis.run("JSON.GET", "object")) == {"other": 1}
+    redis.store.view.most_bytes = len(text) - 1
+    assert b"--raftMaxEntryBytes" in redis.error("JSON.ARRINDEX", "array", ".", text)

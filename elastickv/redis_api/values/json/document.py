@@ -123,9 +123,10 @@ class Document:
         self.values.parts.work(1 + len(text) // BYTES_PER_STEP)
         return split(self.values, text.removeprefix(BOM_UTF8), depth)
 
-    def replace(self, text: bytes) -> None:
+    def replace(self, text: bytes, *, must_fit: bool = True) -> None:
         """Replace the root. The present parts are purged in the background."""
         self.values, self._edited = Values(Parts(self._db.view)), None
+        self.values.parts.must_fit = must_fit
         self._top, self._text, self.changed = [self.parse(text, 0)], b"", True
 
     def set(self, location: Location, value: Any) -> None:
@@ -318,7 +319,9 @@ class Document:
 
 
 def argument(db: Database, text: bytes) -> Document:
-    """Parse an argument that is read but not stored, whatever its size. Raises RedisError."""
+    """Parse an argument that is read but not stored. Raises RedisError.
+
+    The parts need not fit into a log entry. If even the text does not, that limit still bounds their memory."""
     document = Document(db, None)
-    document.replace(text)
+    document.replace(text, must_fit=len(text) > db.view.most_bytes)
     return document

@@ -34,6 +34,8 @@ class Parts:
         self.next_id = next_id
         self.changed_bytes = 0
         """What `write` is going to add to the log entry."""
+        self.must_fit = True
+        """Whether the changes must fit into a log entry."""
         self._changes: dict[bytes, bytes | None] = {}
         self._sizes: dict[bytes, int] = {}
         """Of the records that were read or changed; -1 for those that do not exist."""
@@ -88,7 +90,8 @@ class Parts:
         self.changed_bytes += growth if key in self._changes else RECORD_BYTES + max(after, 0)
         self._changes[key], self._sizes[key] = data, after
         self._decoded.pop(key, None)
-        self.view.check_size(self.changed_bytes)
+        if self.must_fit:
+            self.view.check_size(self.changed_bytes)
         self.work(1)
 
     def numbers(self, key: bytes) -> Any:
