@@ -48,6 +48,7 @@ from elastickv.storage import log_segment
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.log_writer import LogWriter
 from elastickv.transport.base import Hello, Refusal
+from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.loop import NodeClock
 from tests.kit.sim.profile import draw
@@ -564,7 +565,7 @@ def first_failure(seeds: Iterable[int], changes: dict[str, Any]) -> tuple[int, s
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     function, seed, changes = BUGS[name]

@@ -1,6 +1,5 @@
 """Checks that the seeds for forwarding detect bugs in the relay, as `test_detects_bugs` does for Raft."""
 
-import os
 import sys
 
 import pytest
@@ -11,6 +10,7 @@ from elastickv.relay import frames
 from elastickv.relay.client import RelayClient
 from elastickv.relay.frames import Link
 from elastickv.relay.server import Incoming, RelayServer, _Receipts
+from tests.kit.compiled import needs_source
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.runner import first_violation
 
@@ -173,7 +173,7 @@ def first_failure(seeds, changes):
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name, monkeypatch):
     function, seed, changes = BUGS[name]

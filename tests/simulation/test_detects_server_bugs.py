@@ -3,7 +3,6 @@
 The seeds are the ordinary ones: nothing in them is chosen for a bug.
 """
 
-import os
 import sys
 from unittest.mock import patch
 
@@ -25,6 +24,7 @@ from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.json.arrays import StoredArray
 from elastickv.redis_api.values.json.parts import Parts
+from tests.kit.compiled import needs_source
 from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
 
@@ -205,7 +205,7 @@ def clusters(name):
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name):
     with pytest.MonkeyPatch.context() as monkeypatch:

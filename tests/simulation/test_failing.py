@@ -4,7 +4,6 @@ python -m tests.kit.sim --failing --seeds 20000               any number of seed
 python -m tests.simulation.test_failing [NAME ...]            the first seed that finds each bug now
 """
 
-import os
 import sys
 from collections import Counter
 from itertools import chain
@@ -22,15 +21,14 @@ from elastickv.runtime.group import Group
 from elastickv.runtime.group_log import GroupLog
 from elastickv.runtime.replica import Replica
 from elastickv.storage.disk_log import DiskLog
+from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.failing.cluster import FailingCluster
 from tests.kit.sim.failing.copies import KINDS
 from tests.kit.sim.failing.operations import OPERATIONS
 from tests.kit.sim.runner import first_violation, run_seed
 
-pytestmark = pytest.mark.skipif(
-    os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions"
-)
+pytestmark = needs_source
 
 BUGS = {}
 SEEDS = range(1000)

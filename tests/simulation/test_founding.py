@@ -3,12 +3,11 @@
 python -m tests.kit.sim --founding --seeds 1000        any number of seeds
 """
 
-import os
-
 import pytest
 
 from elastickv.runtime.members import bootstrap
 from elastickv.runtime.members.bootstrap import Bootstrap
+from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
@@ -47,7 +46,7 @@ BUGS = {
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 @pytest.mark.parametrize("inject", BUGS)
 def test_the_simulation_finds_the_bug(inject, monkeypatch):
     monkeypatch.setattr("tests.kit.sim.short_run.RECOVERY_SECONDS", 15.0)

@@ -3,14 +3,13 @@
 python -m tests.kit.sim --links --seeds 1000        any number of seeds
 """
 
-import os
-
 import pytest
 
 from elastickv.app.readiness import Readiness
 from elastickv.relay.server import Follower
 from elastickv.transport import dialing, links
 from elastickv.transport.links import Links
+from tests.kit.compiled import needs_source
 from tests.kit.sim.links.cluster import LinksCluster
 from tests.kit.sim.links.faults import FAULTS, HIDDEN
 from tests.kit.sim.runner import first_violation
@@ -46,7 +45,7 @@ BUGS = {
 """What is replaced, the faults that show it, and a part of the complaint."""
 
 
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name, monkeypatch):
     replacement, faults, complaint = BUGS[name]

@@ -18,6 +18,7 @@ from elastickv.redis_api.index_upkeep import IndexUpkeep
 from elastickv.redis_api.search.rows import indexes
 from elastickv.redis_api.search.segments import building
 from elastickv.runtime.store import GroupStore
+from tests.kit.compiled import IS_COMPILED, needs_source
 from tests.kit.sim import coverage
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
@@ -27,9 +28,6 @@ QUICK = (2, 17, 23, 42, 21)
 """The first two have a failing operation and a damaged state."""
 SEEDS = range(400)
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
-IS_COMPILED = os.environ.get("USE_MYPYC") == "1"
-
-needs_source = pytest.mark.skipif(IS_COMPILED, reason="compiled code does not call replaced functions")
 
 
 def marks_of_search():

@@ -1,6 +1,5 @@
 """The leadership returns to the preferred zones without flapping, and no write waits for a learner."""
 
-import os
 import random
 from dataclasses import replace
 from itertools import pairwise
@@ -9,6 +8,7 @@ import pytest
 
 from elastickv.raft.types import Kind
 from elastickv.runtime.identity.peers import Peers
+from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import draw
@@ -168,7 +168,7 @@ def test_nodes_that_prefer_each_other_do_not_pass_the_leadership_around():
     assert cluster.leaders() == ["n1"]
 
 
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@needs_source
 def test_the_simulation_finds_a_leader_that_ignores_the_preference_of_the_others(monkeypatch):
     original = Peers.check
 

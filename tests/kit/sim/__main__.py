@@ -20,6 +20,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.sim import coverage
 from tests.kit.sim.runner import Failure, build, run_seeds
 
@@ -45,6 +46,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--search", dest="kind", action="store_const", const="search", help="test search indexes")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
+    if IS_COMPILED and options.kind in ("failing", "search"):
+        parser.error(
+            f"--{options.kind} replaces functions, which compiled code does not call; run it without .ci/compiled"
+        )
     if options.show:
         return _show(options.start, options.kind)
     return _soak(options)
