@@ -3,18 +3,14 @@
 All playbooks run with -vvvv, and no secret of the cluster may appear in their output, in the process list, in the logs
 of the nodes or in `docker inspect`.
 
-The addresses, names and directories differ from those of `make cluster`, so that an existing cluster is not affected.
 The Molecule scenarios test a second run, check mode, drills, separate machines, registries and faults.
 """
 
 from __future__ import annotations
 
 import json
-import os
 import re
-import shutil
 import subprocess
-import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -33,16 +29,21 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from tests.ansible.leaks import ProcessLists, leaks
-from tests.ansible.plugins import PROJECT
+from tests.ansible.local_containers import (
+    NODES,
+    PLAYBOOK,
+    assert_nothing_is_left,
+    containers,
+    copy_inventory,
+    docker_with_image,
+    ip,
+    run,
+    says,
+)
 from tests.kit.clients.programs import redis_cli
-from tests.kit.tools import start_docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
-NETWORK = f"127.{200 + os.getpid() % 50}.10."
-NAME = f"elastickv-playbook-{os.getpid()}"
-NODES = [f"n{number}" for number in range(1, 6)]
-PLAYBOOK = str(Path(sys.executable).parent / "ansible-playbook")
 OLD = {"elastickv_redis_password": "planted-password-old", "elastickv_dynamo_credentials": {"old": "planted-key-old"}}
 NEW = {"elastickv_redis_password": "planted-password-new", "elastickv_dynamo_credentials": {"new": "planted-key-new"}}
 BOTH = {
@@ -56,39 +57,16 @@ SECRETS = ["planted-password-old", "planted-password-new", "planted-key-old", "p
 """No other test may use them: the command lines of all processes are searched, and tests run side by side."""
 
 
-def run(*command: str, timeout: float = 600, check: bool = True) -> str:
-    done = subprocess.run(
-        command,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=timeout,
-        cwd=PROJECT,
-        env={**os.environ, "NO_COLOR": "1"},
-    )
-    assert not check or done.returncode == 0, f"{' '.join(command)}\n{done.stdout[-6000:]}{done.stderr}"
-    return done.stdout + done.stderr
-
-
 class Site:
-    """A copy of inventories/local for this test, and its containers."""
+    """An inventory with TLS and secrets, whose playbooks must not show the secrets."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self.inventory = root / "inventory"
-        shutil.copytree(PROJECT / "inventories" / "local", self.inventory)
-        hosts = self.inventory / "hosts.yml"
-        hosts.write_text(hosts.read_text().replace("127.0.0.", NETWORK))
+        self.inventory = copy_inventory(root)
         settings = self.inventory / "group_vars" / "elastickv.yml"
-        mine = {
-            "elastickv_container_name": f"{NAME}-{{{{ inventory_hostname }}}}",
-            "elastickv_data_path": f"{root}/data/{{{{ inventory_hostname }}}}",
-            "elastickv_config_path": f"{root}/config/{{{{ inventory_hostname }}}}",
-            "elastickv_tls": True,
-            "elastickv_tls_authority": f"{root}/authority",
-        }
+        tls = {"elastickv_tls": True, "elastickv_tls_authority": f"{root}/authority"}
         self.authority = f"{root}/authority/ca.crt"
-        self.settings = yaml.safe_load(settings.read_text()) | mine
+        self.settings = yaml.safe_load(settings.read_text()) | tls
         self.configure(OLD)
 
     def configure(self, secrets: dict[str, Any]) -> None:
@@ -113,23 +91,11 @@ class Site:
         keys = [*self.root.glob("config/*/tls/node.key"), self.root / "authority" / "ca.key"]
         return found + [file.read_text().splitlines()[1] for file in keys if file.exists()]
 
-    def containers(self) -> dict[str, dict[str, Any]]:
-        found = json.loads(run("docker", "container", "inspect", *(f"{NAME}-{node}" for node in NODES)))
-        return dict(zip(NODES, found, strict=True))
-
-
-def ip(node: str) -> str:
-    return f"{NETWORK}{10 + int(node[1:])}"
-
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    start_docker()
-    run(sys.executable, "images/build.py", timeout=900)
-    try:
+    with docker_with_image():
         yield Site(tmp_path_factory.mktemp("site"))
-    finally:
-        run("docker", "rm", "-f", *(f"{NAME}-{node}" for node in NODES), check=False)
 
 
 def load(
@@ -176,18 +142,13 @@ def clients(site: Site, password: str, key: str, secret: str) -> Iterator[None]:
             assert errors == []
 
 
-def says(output: str, words: str) -> bool:
-    """Whether the output contains this text, regardless of line breaks."""
-    return words in re.sub(r"\s+", " ", output)
-
-
 def test_a_cluster_from_nothing_to_nothing(site: Site) -> None:
     # Create and verify the cluster.
     report = site.root / "status.json"
     output = site.play("site.yml", elastickv_report_file=str(report))
     assert says(output, "5 nodes answer, the members match the inventory")
     assert re.search(r"n\d is the leader in term \d+; 5 of 5 nodes answer; 2 more may fail", output)
-    first = site.containers()
+    first = containers()
     assert {one["State"]["Status"] for one in first.values()} == {"running"}
     for one in first.values():
         assert one["HostConfig"]["RestartPolicy"]["Name"] == "unless-stopped"
@@ -211,7 +172,7 @@ def test_a_cluster_from_nothing_to_nothing(site: Site) -> None:
     after = json.loads(report.read_text())
     for value in ("leader", "term", "cluster_id"):
         assert after[value] == before[value]
-    for node, one in site.containers().items():
+    for node, one in containers().items():
         assert (one["Id"], one["State"]["StartedAt"]) == (first[node]["Id"], first[node]["State"]["StartedAt"])
         logs = run("docker", "logs", one["Name"].lstrip("/"))
         assert leaks([*SECRETS, *site.cluster_secrets()], json.dumps(one) + logs) == []
@@ -240,7 +201,4 @@ def test_a_cluster_from_nothing_to_nothing(site: Site) -> None:
 
     # With the cluster ID, the data is removed, too.
     site.play("playbooks/cleanup.yml", elastickv_cleanup_data=True, elastickv_cleanup_cluster_id=before["cluster_id"])
-    assert run("docker", "ps", "-a", "--quiet", "--filter", f"name={NAME}").strip() == ""
-    for node in NODES:
-        assert list((site.root / "data" / node).iterdir()) == []
-        assert list((site.root / "config" / node).iterdir()) == []
+    assert_nothing_is_left(site.root)

@@ -1,0 +1,59 @@
+"""Follows the guide with the playbooks, on five containers on this machine. This is the deployment in `make test`.
+
+The Molecule scenario `default` does the same on separate machines, over SSH.
+"""
+
+import json
+import re
+
+import pytest
+
+from tests.ansible.local_containers import (
+    NODES,
+    PLAYBOOK,
+    assert_nothing_is_left,
+    containers,
+    copy_inventory,
+    docker_with_image,
+    ip,
+    run,
+    says,
+)
+from tests.kit.clients.programs import redis_cli
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+
+
+@pytest.fixture
+def play(tmp_path):
+    inventory = copy_inventory(tmp_path)
+    with docker_with_image():
+        yield lambda playbook, **variables: run(PLAYBOOK, "-i", str(inventory), playbook, "-e", json.dumps(variables))
+
+
+def starts():
+    return {node: (one["Id"], one["State"]["StartedAt"]) for node, one in containers().items()}
+
+
+def test_deploy_verify_lose_two_nodes_and_clean_up(play, tmp_path):
+    status = tmp_path / "status.json"
+    output = play("site.yml", elastickv_report_file=str(status))
+    assert says(output, "5 nodes answer, the members match the inventory")
+    assert redis_cli(ip("n1"), 6379, "SET", "health", "ok") == "OK"
+
+    # A second run changes nothing, and restarts no node.
+    first_starts = starts()
+    assert re.findall(r"\bchanged=(\d+)", play("site.yml")) == ["0"] * len(NODES)
+    assert starts() == first_starts
+
+    # The drill stops the leader and a follower while clients work, and starts both again.
+    play("playbooks/drill.yml", elastickv_drill_report_path=str(tmp_path / "drills"))
+    (report,) = (json.loads(file.read_text()) for file in tmp_path.glob("drills/*/report.json"))
+    assert (report["passed"], report["verdict"]["verdict"]) == (True, "linearizable")
+    assert len(starts().items() - first_starts.items()) == 2
+    assert [redis_cli(ip(node), 6379, "GET", "health") for node in NODES] == ["ok"] * len(NODES)
+
+    cluster_id = json.loads(status.read_text())["cluster_id"]
+    play("playbooks/stop.yml")
+    play("playbooks/cleanup.yml", elastickv_cleanup_data=True, elastickv_cleanup_cluster_id=cluster_id)
+    assert_nothing_is_left(tmp_path)
