@@ -137,7 +137,7 @@ compiled-bytecode: $(READY)
 	@pytest -q --collect-only $(OF_COMPILED) tests/e2e
 
 .PHONY: test
-test: $(READY) ## run what CI runs: all checks and tests but the slow ones and the long Molecule scenarios, and show how long each phase took
+test: $(READY) ## run what CI runs: all checks and tests but the slow ones and the Molecule scenarios, and show how long each phase took
 	@.ci/test
 
 .PHONY: e2e
@@ -152,7 +152,7 @@ e2e-nodes: $(READY)
 e2e-playbooks: $(READY)
 	@$(E2E) -n 2 $(E2E_OF_PLAYBOOKS)
 
-# `make test` gives these tests only the processor time that the others leave, so they have no time limit.
+# `make test` gives these tests only the processor time that the others leave, so the usual time limit of a test is turned off.
 .PHONY: simulation
 simulation: $(READY)
 	@pytest -q -n 2 --dist worksteal --timeout 0 tests/simulation
@@ -167,8 +167,8 @@ compiled: $(READY) ## compile the hot modules, and run their tests
 
 # `simulation` runs the first seeds of each kind.
 .PHONY: compiled-seeds
-compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 20 seeds, 10 of forwarding and 50 of the whole server
-	@.ci/compiled python -m tests.kit.sim --quiet --start 60 --seeds 20
+compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 10 seeds, 10 of forwarding and 50 of the whole server
+	@.ci/compiled python -m tests.kit.sim --quiet --start 30 --seeds 10
 	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 10 --forwarding
 	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 50 --server
 

@@ -42,20 +42,20 @@ async def test_a_reply_that_is_due_ends_the_silence() -> None:
 
 
 def test_the_table_of_make_test_shows_skips_and_failures(tmp_path: Path) -> None:
-    """In this Makefile, `core` skips two tests, and `deployment` fails in the background."""
+    """In this Makefile, `core` skips two tests, and `e2e-playbooks` fails in the background."""
     (tmp_path / ".ci").mkdir()
     shutil.copy(REPOSITORY / ".ci" / "test", tmp_path / ".ci")
     (tmp_path / "test_it.py").write_text(
         "import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_it(n):\n    pytest.skip('needs root')\n"
     )
     (tmp_path / "Makefile").write_text(
-        "static simulation compiled compiled-seeds e2e-nodes e2e-playbooks:\n\ttrue\ndeployment:\n\tfalse\n"
+        "static simulation compiled compiled-seeds e2e-nodes:\n\ttrue\ne2e-playbooks:\n\tfalse\n"
         f"core:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
     )
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}
     done = subprocess.run([tmp_path / ".ci" / "test"], env=environment, capture_output=True, text=True)
     assert re.search(r"^core .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
-    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "Failed: deployment")
+    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "Failed: e2e-playbooks")
 
 
 def test_nothing_imports_a_test_file() -> None:

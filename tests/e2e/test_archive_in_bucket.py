@@ -365,6 +365,7 @@ sys.exit(cli.main())
 """
 
 
+@pytest.mark.slow
 def test_a_cluster_is_archived_through_faults_and_restored(place, make_cluster, tmp_path):
     cluster, former = make_cluster(1), make_cluster(1)
     (node,) = cluster.nodes

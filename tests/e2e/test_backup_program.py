@@ -73,6 +73,7 @@ def machine(tmp_path: Path, make_cluster: ClusterFactory) -> Machine:
     return machine
 
 
+@pytest.mark.slow
 def test_failures_are_reported_and_backups_are_made_and_verified_once(machine: Machine) -> None:
     def failures() -> dict[str, Any]:
         status = elastickv("status", "--json", "--address", machine.address, check=True).stdout

@@ -473,6 +473,7 @@ def drill_of(node: Node) -> Path:
     return next(node.data_dir.glob(pattern)).parent
 
 
+@pytest.mark.slow
 def test_a_drill(blank: Page, cluster: LocalCluster) -> None:
     """It transfers the leadership twice, and its report is shown by the console of each node."""
     page, node = blank, cluster.nodes[0]

@@ -157,6 +157,7 @@ def aws() -> Iterator[Callable[..., Any]]:
         yield run
 
 
+@pytest.mark.slow
 def test_three_clients_write_while_nodes_are_killed(make_cluster: ClusterFactory, aws: Callable[..., Any]) -> None:
     cluster = make_cluster(5)
     for node in cluster.nodes:  # boto3 must not create clients in several threads

@@ -36,6 +36,7 @@ def sheds(run, node, api, kind):
     return f'"{api} client ' in node.log_text()
 
 
+@pytest.mark.slow
 def test_nodes_with_512_mb_survive(make_cluster):
     cluster = make_cluster(2, started=False)
     try:

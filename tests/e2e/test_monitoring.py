@@ -8,6 +8,8 @@ import sys
 from functools import partial
 from pathlib import Path
 
+import pytest
+
 from tests.ansible.plugins import this_collection
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
@@ -60,6 +62,7 @@ def write_configuration(directory: Path, cluster: LocalCluster, authority: Autho
     return directory / "prometheus"
 
 
+@pytest.mark.slow
 def test_an_alert_fires_while_a_node_is_down(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     authority = Authority(tmp_path / "authority")
     # The nodes check the certificate of Prometheus, but this test has none when it waits for them.

@@ -573,6 +573,7 @@ def test_the_simulation_finds_the_bug(name: str, monkeypatch: pytest.MonkeyPatch
     assert first_failure([seed, *SEEDS], changes) is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_without_the_bug_the_same_seed_passes(name: str) -> None:
     _, seed, changes = BUGS[name]

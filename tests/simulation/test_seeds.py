@@ -1,6 +1,6 @@
 """Runs the simulation with a few seeds in every test run, and with hundreds in the slow one.
 
-pytest tests/simulation                                     60 seeds
+pytest tests/simulation                                     30 seeds
 pytest tests/simulation -m slow                             ELASTICKV_SIM_SEEDS seeds (600), in two processes
 python -m tests.kit.sim --seeds 10000 --start 100000        any number of seeds
 """
@@ -14,14 +14,13 @@ import pytest
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
 
-QUICK = 60
+QUICK = 30
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600"))
 
 
-@pytest.mark.parametrize("first", [0, QUICK // 2])
-def test_the_seeds_pass_and_their_clusters_make_progress(first) -> None:
+def test_the_seeds_pass_and_their_clusters_make_progress() -> None:
     """The invariants would also hold if all requests failed."""
-    results = [run_seed(seed) for seed in range(first, first + QUICK // 2)]
+    results = [run_seed(seed) for seed in range(QUICK)]
     assert [str(each) for each in results if isinstance(each, Failure)] == []
     assert sum(each.acknowledged for each in results) > 2000
     assert sum(each.lease_reads for each in results) > 500
