@@ -51,6 +51,15 @@ def test_many_seeds():
     assert not failures, f"seeds {[each.seed for each in failures]} failed, the first:\n{failures[0]}"
 
 
+@pytest.mark.slow
+def test_a_node_that_pauses_after_each_byte_is_not_taken_for_one_that_hangs():
+    seed = 1002945
+    drawn = draw_thresholds(seed)
+    assert (drawn["piece_bytes"], drawn["socket_buffer_bytes"]) == (1, 1)
+    outcome = run_seed(seed, "server")
+    assert isinstance(outcome, Result), str(outcome)
+
+
 def test_a_run_names_what_it_has_not_reached(capsys):
     assert main(["--server", "--seeds", "1", "--processes", "1"]) == 0
     marks, _, commands = capsys.readouterr().out.partition("commands that have succeeded in no seed:")

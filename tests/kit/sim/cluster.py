@@ -329,9 +329,10 @@ class Cluster:
             left = [each for each in left if (each[0], each[2]) not in answered]
 
     def _wait(self, condition: Callable[[], bool], deadline: float, complaint: str, step: float = 0.25) -> None:
+        seconds = deadline - self.world.now
         while not condition():
             if self.world.now >= deadline:
-                raise Violation(f"no recovery within {RECOVERY_SECONDS} s: {complaint}\n{self._describe_nodes()}")
+                raise Violation(f"no recovery within {seconds:.0f} s: {complaint}\n{self._describe_nodes()}")
             self.world.run_until(self.world.now + step)
 
     def _all_members_agree(self) -> bool:

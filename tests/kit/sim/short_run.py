@@ -10,6 +10,7 @@ from random import Random
 from typing import Any
 
 from elastickv.raft.types import NodeId
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.sim.cluster import RECOVERY_SECONDS, Cluster, Result
 from tests.kit.sim.forwarding.connections import Trouble
 from tests.kit.sim.forwarding.faults import Faults
@@ -65,7 +66,11 @@ class ShortRun(Cluster):
 
     def _finish(self, work: Awaitable[None], complaint: str) -> None:
         task = self.spawn(work)
-        self._wait(task.done, self.world.now + RECOVERY_SECONDS, complaint, step=0.01)
+        # A node pauses for 2 ms when the buffer of a socket is full. If that happens after every few bytes, the clients
+        # need minutes to read the data.
+        bytes_between_pauses = max(THRESHOLDS.piece_bytes, THRESHOLDS.socket_buffer_bytes)
+        seconds = RECOVERY_SECONDS * (10 if bytes_between_pauses < 10 else 1)
+        self._wait(task.done, self.world.now + seconds, complaint, step=0.01)
         task.result()
 
     async def serving(self, other_than: SimNode | None = None, every_seconds: float = 0.05) -> SimNode:
