@@ -3,6 +3,7 @@
 python -m tests.kit.sim --server --seeds 20000        any number of seeds
 """
 
+import asyncio
 import logging
 import os
 from collections import Counter
@@ -20,6 +21,7 @@ from tests.kit.thresholds import LEAST
 
 QUICK = 40
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
+SEED_WITH_ONE_BYTE_BUFFERS = 1002945
 
 
 def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
@@ -53,11 +55,27 @@ def test_many_seeds():
 
 @pytest.mark.slow
 def test_a_node_that_pauses_after_each_byte_is_not_taken_for_one_that_hangs():
-    seed = 1002945
-    drawn = draw_thresholds(seed)
+    drawn = draw_thresholds(SEED_WITH_ONE_BYTE_BUFFERS)
     assert (drawn["piece_bytes"], drawn["socket_buffer_bytes"]) == (1, 1)
-    outcome = run_seed(seed, "server")
+    outcome = run_seed(SEED_WITH_ONE_BYTE_BUFFERS, "server")
     assert isinstance(outcome, Result), str(outcome)
+
+
+def test_small_socket_buffers_do_not_excuse_a_slow_recovery():
+    class SlowToRecover(ServerCluster):
+        def _run(self):
+            self._finish(asyncio.sleep(70), "a client gets no reply")
+
+    with pytest.raises(Violation, match="no recovery within 60 s: a client gets no reply"):
+        SlowToRecover(SEED_WITH_ONE_BYTE_BUFFERS).run()
+
+
+@pytest.mark.parametrize("option", ["--failing", "--search"])
+def test_runs_that_replace_functions_are_refused_with_compiled_modules(option, monkeypatch, capsys):
+    monkeypatch.setattr("tests.kit.sim.__main__.IS_COMPILED", True)
+    with pytest.raises(SystemExit, match="2"):
+        main([option, "--seeds", "1"])
+    assert f"{option} replaces functions" in capsys.readouterr().err
 
 
 def test_a_run_names_what_it_has_not_reached(capsys):

@@ -332,8 +332,11 @@ class Cluster:
         seconds = deadline - self.world.now
         while not condition():
             if self.world.now >= deadline:
-                raise Violation(f"no recovery within {seconds:.0f} s: {complaint}\n{self._describe_nodes()}")
+                raise self._no_recovery(seconds, complaint)
             self.world.run_until(self.world.now + step)
+
+    def _no_recovery(self, seconds: float, complaint: str) -> Violation:
+        return Violation(f"no recovery within {seconds:.0f} s: {complaint}\n{self._describe_nodes()}")
 
     def _all_members_agree(self) -> bool:
         leader = self.leader()

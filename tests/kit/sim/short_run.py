@@ -10,12 +10,15 @@ from random import Random
 from typing import Any
 
 from elastickv.raft.types import NodeId
-from elastickv.thresholds import THRESHOLDS
+from elastickv.redis_api.client.output import PAUSE_SECONDS
 from tests.kit.sim.cluster import RECOVERY_SECONDS, Cluster, Result
 from tests.kit.sim.forwarding.connections import Trouble
 from tests.kit.sim.forwarding.faults import Faults
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
+
+MOST_PAUSES = 250_000
+"""Lets a run fail in which a reply never ends."""
 
 
 class ShortRun(Cluster):
@@ -65,12 +68,17 @@ class ShortRun(Cluster):
         await asyncio.wait([self._awaited[1]], timeout=most_seconds)
 
     def _finish(self, work: Awaitable[None], complaint: str) -> None:
+        """Run `work`, which must end within RECOVERY_SECONDS.
+
+        A node pauses for PAUSE_SECONDS when it has filled the buffer of a client's socket. These pauses do not count:
+        with buffers of one byte, the clients of a sound cluster need minutes to read its data."""
         task = self.spawn(work)
-        # A node pauses for 2 ms when the buffer of a socket is full. If that happens after every few bytes, the clients
-        # need minutes to read the data.
-        bytes_between_pauses = max(THRESHOLDS.piece_bytes, THRESHOLDS.socket_buffer_bytes)
-        seconds = RECOVERY_SECONDS * (10 if bytes_between_pauses < 10 else 1)
-        self._wait(task.done, self.world.now + seconds, complaint, step=0.01)
+        started, full_before = self.world.now, self.streams.full_client_buffers
+        while not task.done():
+            pauses = min(self.streams.full_client_buffers - full_before, MOST_PAUSES)
+            if self.world.now - started - pauses * PAUSE_SECONDS >= RECOVERY_SECONDS:
+                raise self._no_recovery(RECOVERY_SECONDS, complaint)
+            self.world.run_until(self.world.now + 0.01)
         task.result()
 
     async def serving(self, other_than: SimNode | None = None, every_seconds: float = 0.05) -> SimNode:

@@ -86,6 +86,7 @@ class Stream(asyncio.Transport):
             self._out += bytes(data)
             if not self._full and len(self._out) > self._high:
                 self._full = True
+                self._streams.full_client_buffers += self.peer.loop.name == "clients"
                 self._protocol.pause_writing()
             self._travel()
 
@@ -261,6 +262,8 @@ class Streams:
         self.splitting = 0.0
         """The probability that only a part of the data on its way arrives at once."""
         self.breaks = 0
+        self.full_client_buffers = 0
+        """How often a node has filled the buffer of a connection to a client."""
         self.on_connection: Callable[[Stream], None] = lambda stream: None
         """Called with the caller's side of each new connection."""
         self._rng = rng
