@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import asyncio
-import os
 import tomllib
 from importlib import import_module
 from importlib.machinery import EXTENSION_SUFFIXES
@@ -14,6 +13,7 @@ import pytest
 
 from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
+from tests.kit.compiled import IS_COMPILED
 
 ROOT = Path(__file__).resolve().parent.parent
 MODULES: list[str] = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["elastickv"][
@@ -25,7 +25,7 @@ MODULES: list[str] = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding=
 def test_the_module_is_compiled_when_that_is_wanted(path: str) -> None:
     """Without this test, a mistake in the build would make the tests of the compiled modules test Python."""
     module = import_module(path.removesuffix(".py").replace("/", "."))
-    suffixes = EXTENSION_SUFFIXES if os.environ.get("USE_MYPYC") == "1" else [".py"]
+    suffixes = EXTENSION_SUFFIXES if IS_COMPILED else [".py"]
     assert str(module.__file__).endswith(tuple(suffixes))
 
 

@@ -1,7 +1,6 @@
 """Nodes that cannot start log one clear error, and clients notice nothing when the leader stops in an orderly way."""
 
 import json
-import os
 import socket
 import subprocess
 import sys
@@ -15,6 +14,7 @@ from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.load import Load
 from tests.kit.clients.programs import redis_cli
 from tests.kit.clusters.local_cluster import REPOSITORY, Node
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.eventually import attempt
 from tests.kit.forks import elastickv
 
@@ -46,7 +46,7 @@ def test_a_data_directory_belongs_to_one_node_and_one_process(make_cluster: Clus
     assert "in use by another process" in refused_start(node)
     assert redis_cli(node.ip, 6379, "GET", "whose") == "n1's"
     assert node.stop() == 0
-    assert node.log_text().count("this node is not compiled") == (0 if os.environ.get("USE_MYPYC") == "1" else 1)
+    assert node.log_text().count("this node is not compiled") == (0 if IS_COMPILED else 1)
     members = f"n2={node.address}"
     message = refused_start(node, "--raftId", "n2", "--raftBootstrapMembers", members)
     assert str(node.data_dir) in message

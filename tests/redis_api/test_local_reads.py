@@ -1,6 +1,5 @@
 """A follower's reads, when something happens while they wait for the leader's answer."""
 
-import os
 from collections import deque
 from unittest.mock import Mock
 
@@ -11,10 +10,11 @@ from elastickv.redis_api.client.pending import Answered
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution.dispatch import Router
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.event_loop import until_idle
 
 
-@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not accept mocks")
+@pytest.mark.skipif(IS_COMPILED, reason="compiled code does not accept mocks")
 def test_a_marker_before_waiting_reads_lets_them_be_forwarded():
     """A change of the leader puts commands that must be repeated, and their markers, at the head of the backlog."""
     hub = Mock(router=Router(COMMANDS))

@@ -1,15 +1,14 @@
 """Large frames arrive whole, and do not delay the frames of other requests."""
 
-import os
-
 import pytest
 
 from elastickv.relay.frames import ANSWER, PIECE, SIGNAL, Link, decode
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.eventually import turns
 
 # A compiled Link accepts only a real PacketStream. `make test` runs these tests uncompiled.
-pytestmark = pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not accept mocks")
+pytestmark = pytest.mark.skipif(IS_COMPILED, reason="compiled code does not accept mocks")
 
 
 class Stream:

@@ -1,16 +1,16 @@
 """No public name of a release disappears (docs/compatibility.md)."""
 
-import os
 import shutil
 from pathlib import Path
 
 import pytest
 
 from tests.ansible.plugins import PROJECT
+from tests.kit.compiled import IS_COMPILED
 from tests.surface.record import KINDS, Surface, missing, recorded, surface_of
 from tests.surface.signatures import accepts
 
-pytestmark = pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled functions have no signatures")
+pytestmark = pytest.mark.skipif(IS_COMPILED, reason="compiled functions have no signatures")
 
 EXCEPTIONS = Path(__file__).with_name("exceptions.txt").read_text(encoding="utf-8").splitlines()
 
