@@ -6,6 +6,8 @@ compiled.
 
 import io
 import os
+import re
+import shutil
 import sys
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
@@ -16,12 +18,88 @@ from typing import Any
 from setuptools import Extension, setup
 from setuptools.command.build_ext import build_ext
 
+IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
+DECLARATION = re.compile(
+    r"""^(?: \#ifndef\ MYPYC_DECLARED_(\w+) .*? ^\#endif  # a tuple, which CPy.h may have declared already
+           | typedef\ struct\ \{ .*? ^\}\ (\w+);          # the attributes of a class
+           | (?:extern|int)\ [^(\[;]*? (\w+) [(\[;] [^\n]*  # a function or a variable
+         )""",
+    re.MULTILINE | re.DOTALL | re.VERBOSE,
+)
+LITERAL = re.compile(r"\bCPyStatics\[(\d+)\]")
+TOP_LEVEL = re.compile(r"^(?=char CPyDef_\w+__top_level__\(void\) \{)", re.MULTILINE)
+NOT_OPTIMIZED = '#ifndef __clang__\n__attribute__((optimize("O0")))\n#endif\n'
+END_OF_INITIALIZATION = "    is_initialized = 1;\n"
+
+
+class Headers:
+    """The two headers in which mypyc declares the types, functions and variables of all modules."""
+
+    def __init__(self, directory: Path, group: str) -> None:
+        text = "".join((directory / f"__native_{kind}{group}.h").read_text() for kind in ("", "internal_"))
+        self.includes = re.findall(r'^#include (?!"__native).*', text, re.MULTILINE)
+        self.declarations = {found[1] or found[2] or found[3]: found[0] for found in DECLARATION.finditer(text)}
+
+    def needed_by(self, code: str) -> str:
+        """Return the declarations that the C code uses, each one after those that it uses itself."""
+        needed: dict[str, str] = {}
+
+        def add(text: str, declared: str = "") -> None:
+            for name in sorted(self.declarations.keys() & IDENTIFIER.findall(text)):
+                if name != declared and name not in needed:
+                    add(self.declarations[name], name)
+                    needed[name] = self.declarations[name]
+
+        add(code)
+        # Hidden symbols are reached directly, and not through a table of the dynamic linker.
+        return "\n".join([*self.includes, "#pragma GCC visibility push(hidden)", *needed.values(), ""])
+
+
+def isolate_modules(library: Extension) -> None:
+    """Rewrite the C file of each module so that a change in another module leaves the file as it is, for ccache.
+
+    mypyc numbers the literals of all modules in one array, and includes all declarations in every file, so a single
+    new string or function would change all files. Here each file gets its own array, and the declarations that it uses.
+    """
+    group = library.name.removesuffix("__mypyc")
+    main = next(Path(source) for source in library.sources if source.endswith(f"__native_{group}.c"))
+    headers, arrays, assignments = Headers(main.parent, group), [], []
+    output = main.parent / "isolated"
+    output.mkdir(exist_ok=True)
+
+    def replace(source: Path, code: str) -> None:
+        (output / source.name).write_text(code)
+        library.sources[library.sources.index(str(source))] = str(output / source.name)
+
+    for source in [Path(source) for source in library.sources if "__native_elastickv" in source]:
+        array = f"CPyLiterals{source.stem}"
+        code, indexes = with_own_literals(re.sub(r'#include "__native.*\n', "", source.read_text()), array)
+        # The code at the top level of a module runs once, and is one huge function that gcc optimizes slowly.
+        code = TOP_LEVEL.sub(NOT_OPTIMIZED, code)
+        replace(source, f"{headers.needed_by(code)}extern PyObject *{array}[];\n#pragma GCC visibility pop\n{code}")
+        arrays.append(f"PyObject *{array}[{len(indexes) + 1}];\n")
+        assignments.append(
+            f"    {{ static const int indexes[] = {{{', '.join([*indexes, '0'])}}};\n"
+            f"      for (int i = 0; i < {len(indexes)}; i++) {array}[i] = CPyStatics[indexes[i]]; }}\n"
+        )
+    before, after = main.read_text().split(END_OF_INITIALIZATION)
+    replace(main, "".join(["#include <Python.h>\n", *arrays, before, *assignments, END_OF_INITIALIZATION, after]))
+
+
+def with_own_literals(code: str, array: str) -> tuple[str, list[str]]:
+    """Return C code that takes its literals from `array`, and the index in CPyStatics of each element of that array."""
+    own_indexes: dict[str, int] = {}
+    code = LITERAL.sub(lambda found: f"{array}[{own_indexes.setdefault(found[1], len(own_indexes))}]", code)
+    return code, list(own_indexes)
+
 
 class BuildOnAllCores(build_ext):
     """setuptools only builds different extensions at the same time, but nearly all C files of mypyc belong to one."""
 
     def build_extensions(self) -> None:
         self.parallel = len(os.sched_getaffinity(0))
+        if shutil.which("ccache"):
+            self.compiler.compiler_so = ["ccache", *self.compiler.compiler_so]
         compile_in_order = self.compiler.compile
         with ThreadPoolExecutor(self.parallel) as pool:
 
@@ -43,7 +121,7 @@ def extensions() -> list[Extension]:
         with redirect_stdout(messages):
             found: list[Extension] = mypycify(
                 [*options, *modules],
-                opt_level=os.environ.get("MYPYC_OPT_LEVEL", "2"),
+                opt_level=os.environ.get("MYPYC_OPT_LEVEL", "1"),
                 debug_level="0",
                 multi_file=True,
             )
@@ -52,13 +130,18 @@ def extensions() -> list[Extension]:
     # A warning means that the compiled code does something else than Python.
     if "warning:" in messages.getvalue():
         sys.exit("mypyc gave warnings")
+    isolate_modules(found[0])
     for extension in found:
         # Otherwise each call between two compiled functions would go through a table, so that others could replace it.
         extension.extra_compile_args = [*extension.extra_compile_args, "-fno-semantic-interposition", "-fno-plt"]
         # Floats are rounded after each operation, as in Python, also on processors that can multiply and add at once.
         extension.extra_compile_args.append("-ffp-contract=off")
+        # -O2 takes much longer than -O1 and saves few instructions. These parts of it cost almost no time.
+        extension.extra_compile_args += ["-foptimize-sibling-calls", "-fpeephole2", "-freorder-blocks-algorithm=stc"]
         extension.extra_link_args = ["-Wl,-Bsymbolic"]
     return found
 
 
-setup(ext_modules=extensions() if os.environ.get("USE_MYPYC") == "1" else [], cmdclass={"build_ext": BuildOnAllCores})
+if __name__ == "__main__":
+    compiled = extensions() if os.environ.get("USE_MYPYC") == "1" else []
+    setup(ext_modules=compiled, cmdclass={"build_ext": BuildOnAllCores})

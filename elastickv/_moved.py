@@ -1,13 +1,17 @@
-"""Keeps the former paths of moved modules importable (docs/compatibility.md). mypy refuses them in this project."""
+"""Keeps former paths and names importable (docs/compatibility.md). mypy refuses them in this project."""
 
 from __future__ import annotations
 
 import sys
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
 from types import ModuleType
-from typing import Final
+from typing import TYPE_CHECKING, Final, cast
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from importlib.abc import Loader
 
 MOVED: Final = {
     "admin.access_keys": "tools.access_key",
@@ -36,6 +40,18 @@ MOVED: Final = {
     "redis_api.execution.long_reads": "redis_api.codecs.pieces",
     "redis_api.execution.pending": "redis_api.client.pending",
     "redis_api.scripting.slices": "redis_api.execution.jobs",
+    "redis_api.commands.search": "redis_api.search.commands",
+    "redis_api.index_upkeep": "redis_api.search.upkeep.chores",
+    "redis_api.search.execution.finding": "redis_api.search.execution.searcher",
+    "redis_api.search.execution.search": "redis_api.search.execution.context",
+    "redis_api.search.query.words": "redis_api.search.analysis.tokenizer",
+    "redis_api.search.rows.filling": "redis_api.search.rows.backfill",
+    "redis_api.search.rows.merging": "redis_api.search.upkeep.merge_policy",
+    "redis_api.search.segments.building": "redis_api.search.segments.writer",
+    "redis_api.search.segments.pages": "redis_api.search.segments.postings",
+    "redis_api.search.segments.stemming": "redis_api.search.analysis.stemming",
+    "redis_api.search.segments.writing": "redis_api.search.segments.serializer",
+    "redis_api.search.upkeep_failures": "redis_api.search.upkeep.failures",
     "redis_api.migration": "tools.migration",
     "redis_api.migration.command": "tools.import_ tools.export",
     "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",
@@ -102,6 +118,8 @@ MOVED: Final = {
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 
 _MOVED_NAMES: Final = {
+    "config.load": "config.merging",
+    "config.tls_client": "tools.migration.source",
     "kv.executor": "kv.replicator",
     "redis_api.client.forwarding": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
     "redis_api.client.format_1.unblocking",
@@ -111,6 +129,30 @@ _MOVED_NAMES: Final = {
     "tools.migration.pieces": "redis_api.values.pieces redis_api.values.stream.kind",
 }
 """Where the classes and constants are that have left a module which still exists, perhaps as a package."""
+
+_RENAMED: Final = {
+    "redis_api.search.execution.context": {"Search": "SearchContext"},
+    "redis_api.search.execution.ordering": {"Place": "DocAddress", "places_in": "addresses_in"},
+    "redis_api.search.execution.searcher": {"Found": "Searcher"},
+    "redis_api.search.execution.terms": {"Terms": "TermLookup"},
+    "redis_api.search.rows.backfill": {
+        "begin_filling": "begin_backfill",
+        "fill_some": "backfill_step",
+        "filled_share": "backfilled_share",
+    },
+    "redis_api.search.rows.content": {"Unfit": "NotIndexable"},
+    "redis_api.search.segments.arrays": {"MOST_POSITIONS": "MAX_DOCUMENTS"},
+    "redis_api.search.segments.postings": {"Dictionary": "TermDictionary"},
+    "redis_api.search.segments.segment": {"Part": "Component"},
+    "redis_api.search.segments.serializer": {"SegmentWriter": "SegmentSerializer"},
+    "redis_api.search.segments.writer": {
+        "Building": "SegmentWriter",
+        "Merging": "MergingWriter",
+        "Sealing": "SealingWriter",
+    },
+}
+"""The former names in each module, by its present path. Besides, each `MAX_…` in search is also `MOST_…`."""
+_WITH_RENAMED_LIMITS: Final = "elastickv.redis_api.search."
 
 _PREFIX: Final = "elastickv."
 
@@ -141,9 +183,37 @@ def keep_moved_names(namespace: dict[str, object]) -> None:
     namespace["__getattr__"] = find
 
 
+def _add_former_names(module: ModuleType) -> None:
+    names = vars(module)
+    former = {f"MOST_{name[4:]}": name for name in names if name.startswith("MAX_")}
+    former |= _RENAMED.get(module.__name__.removeprefix(_PREFIX), {})
+    names.update({old: names[new] for old, new in former.items()})
+
+
+class _WithFormerNames:
+    """Wraps the loader of a module, so that the module itself need not know its former names."""
+
+    def __init__(self, loader: Loader) -> None:
+        self._loader = loader
+
+    def create_module(self, spec: ModuleSpec) -> ModuleType | None:
+        return self._loader.create_module(spec)
+
+    def exec_module(self, module: ModuleType) -> None:
+        assert module.__spec__ is not None
+        module.__loader__ = module.__spec__.loader = self._loader
+        self._loader.exec_module(module)
+        _add_former_names(module)
+
+
 class _Importer:
-    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        return ModuleSpec(name, self) if _new_paths(name) else None  # type: ignore[arg-type]
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
+        if _new_paths(name):
+            return ModuleSpec(name, cast("Loader", self))
+        spec = PathFinder.find_spec(name, path) if name.startswith(_WITH_RENAMED_LIMITS) else None
+        if spec is not None and spec.loader is not None:
+            spec.loader = cast("Loader", _WithFormerNames(spec.loader))
+        return spec
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Python creates an empty one."""

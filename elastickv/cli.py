@@ -5,6 +5,7 @@ Exit codes: 0 success, 1 failure, 2 usage error (nothing was changed).
 
 from __future__ import annotations
 
+import atexit
 import gc
 import os
 import sys
@@ -42,6 +43,7 @@ class Subcommand(NamedTuple):
 
 SUBCOMMANDS: Final = {
     "serve": Subcommand("serve.serve", "run a node; this is the default"),
+    "demo": Subcommand("demo.demo", "run a cluster with sample data on this machine, to try it"),
     "status": Subcommand("status.status", "show the status of every member of a cluster"),
     "top": Subcommand("top.top", "show the load of a cluster, and update it"),
     "doctor": Subcommand("doctor.doctor", "list what is wrong or soon will be, with the remedy"),
@@ -68,6 +70,8 @@ SUBCOMMANDS: Final = {
 def main(argv: Sequence[str] | None = None) -> int:
     # Imports and nodes create many long-lived objects and little cyclic garbage, so the collector can run less often.
     gc.set_threshold(50_000, 20, 50)
+    # Otherwise, Python collects all modules and classes at its end, which is a noticeable part of a short subcommand.
+    atexit.register(gc.freeze)
     arguments = list(sys.argv[1:] if argv is None else argv)
     try:
         return _run(arguments)
@@ -101,7 +105,8 @@ def _run(arguments: list[str]) -> int:
 def overview() -> str:
     summaries = {name: each.summary for name, each in SUBCOMMANDS.items()}
     summaries |= {"version": "print the version", "help": "show this text, or the flags of a subcommand: help serve"}
-    return _OVERVIEW + "".join(f"  {name:12}{summary}\n" for name, summary in summaries.items())
+    width = max(map(len, summaries))
+    return _OVERVIEW + "".join(f"  {name:{width}}  {summary}\n" for name, summary in summaries.items())
 
 
 def _print(text: str) -> None:

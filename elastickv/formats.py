@@ -53,6 +53,12 @@ FORMATS: Final = {
         "Archives in object storage have a folder of merged entries, and archivers report their machine and problems. "
         "The ID of a restored cluster ends like that of the cluster whose data it has.",
     ),
+    5: Format(
+        "0.5.0",
+        "Search indexes have the deadlines of large documents beside their rows. "
+        "Their segments have a version, with case-folded terms, weighted lengths, and vectors relative to centres. "
+        "Forwarded Redis requests say whether their client uses a library of Valkey.",
+    ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
@@ -96,6 +102,13 @@ class Since:
     """The first entry of a cluster has records besides the members. Earlier releases would ignore them."""
     QUIET_ARCHIVES: Final = 4
     """Archivers tell the cluster, and not the bucket, that they work, and merged entries have a folder."""
+
+    DEADLINES_BESIDE_ROWS: Final = 5
+    """A search index has the deadlines of large documents in records of their own (`redis_api.search.rows.layout`)."""
+    VALKEY_CLIENTS: Final = 5
+    """A forwarded request says whether its client uses a library of Valkey."""
+    SEGMENT_VERSIONS: Final = 5
+    """Segments of version 1 (`redis_api.search.segments.stored`). The leader replaces older segments."""
 
 
 def needs_finalize(what: str, version: int) -> str:

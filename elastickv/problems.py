@@ -107,6 +107,8 @@ class Code(StrEnum):
     PUBLIC_SECRET = auto()
     DOUBTFUL_SETTING = auto()
     SEARCH_UPKEEP_FAILS = auto()
+    SEARCH_UNAVAILABLE = auto()
+    BACKLOG_GROWS = auto()
 
     # warnings of `doctor`
     RESTORE_UNFINISHED = auto()

@@ -31,6 +31,14 @@ class Thresholds:
     """A command with more words is a job. Each of them may change several records."""
     reading_jobs: int = _threshold(2, least=1)
     """How many jobs of an API have a snapshot at the same time."""
+    first_attempt_ns: int = _threshold(20_000_000, least=0)
+    """A read that has taken longer gives its snapshot up for a new read, if all places are taken."""
+    half_closed_ns: int = _threshold(1_000_000_000, least=10_000_000)
+    """A read is cancelled so long after its client has closed its side of the connection. Clients can notice this."""
+    lagging_ns: int = _threshold(1_000_000_000, least=0)
+    """When background work has been busy for so long, writers may only add less than it removes (`kv.scheduler`)."""
+    debt_records: int = _threshold(1000, least=0)
+    """Then writers wait while it has to remove more records than this to make up for theirs."""
     job_poll_ns: int = _threshold(20_000_000, least=2_000_000)
     """How often a job that cannot begin yet, such as a search in an index that is being filled, looks again."""
     piece_items: int = _threshold(512, least=1)
@@ -78,6 +86,8 @@ class Thresholds:
     does not keep its place among those that wait for the same key."""
     few_key_patterns: int = _threshold(32, least=0)
     """Up to this many patterns of a user are compared with a key one by one."""
+    step_rules: int = _threshold(1024, least=1)
+    """A follower parses so many rules of changed users in one turn of the event loop."""
     budget_steps: int = _threshold(16, least=1)
     """While clients nearly use up their budget of memory, they are counted again after this fraction of it."""
     idle_command_bytes: int = _threshold(64 << 10, least=0)
@@ -183,6 +193,12 @@ class Thresholds:
     block_rows: int = _threshold(256, least=1)
     block_row_bytes: int = _threshold(512 << 10, least=1)
     """A block is closed, and then sealed, when it has so many rows or bytes."""
+    open_block_ns: int = _threshold(10_000_000_000, least=1_000_000)
+    """A block is also closed so long after its first row. With over 100 indexes, the time grows with them."""
+    deleted_data_ns: int = _threshold(60_000_000_000, least=10_000_000)
+    """A segment with deleted documents is written again at this age, and so much later for each MiB of its size."""
+    large_row_bytes: int = _threshold(4096, least=1)
+    """A row of this size has the deadline of its key beside it. Each document stores where its deadline is."""
     recent_rows: int = _threshold(32, least=1)
     """A query inverts fewer than this many rows again after each write."""
     unsealed_blocks: int = _threshold(24, least=1)
@@ -223,6 +239,10 @@ class Thresholds:
     """So many numbers of vectors are converted to floats at a time."""
     code_page_bytes: int = _threshold(2 << 20, least=1)
     """The codes of vectors are cached in such pages."""
+    centre_rows: int = _threshold(32, least=1)
+    """Blocks with few rows share the centre of their vectors, which is renewed after so many rows."""
+    cluster_vectors: int = _threshold(8, least=1)
+    """So many vectors of a block that are close together get a centre of their own."""
     signed_vectors: int = _threshold(1024, least=1)
     """A segment with so many vectors of an HNSW field has their signs."""
     candidates_per_result: int = _threshold(20, least=1)
@@ -353,6 +373,10 @@ class Thresholds:
     """When more of a word has arrived, its chunks are copied as they arrive, because joining them would take long."""
     split_input_bytes: int = _threshold(4 << 20, least=0)
     """More input is a forwarded command with a long word, which the parser's fast path would copy in vain."""
+    step_command_words: int = _threshold(8192, least=2)
+    """A longer command is encoded for another node in steps of so many words."""
+    step_command_bytes: int = _threshold(128 << 10, least=32)
+    """A larger forwarded request is parsed in steps of this size."""
     held_piece_bytes: int = _threshold(64 << 10, least=1)
     """Input that must wait is joined up to this size, so that it takes no more memory than it counts for."""
     http_piece_bytes: int = _threshold(16 << 10, least=16)

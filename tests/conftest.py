@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import os
 import sys
 from collections.abc import Callable, Iterator
 
@@ -59,12 +58,3 @@ def report_time(request: pytest.FixtureRequest) -> Callable[..., None]:
 
 def pytest_asyncio_loop_factories() -> dict[str, Callable[[], asyncio.AbstractEventLoop]]:
     return {"asyncio": EventLoop}
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Write the reason of each skipped test to the file that `.ci/test` shows in its table."""
-    file = os.environ.get("ELASTICKV_SKIPPED")
-    if file and not hasattr(terminalreporter.config, "workerinput"):
-        with open(file, "a", encoding="utf-8") as skipped:
-            for report in terminalreporter.stats.get("skipped", ()):
-                print(*report.longrepr[2].removeprefix("Skipped: ").split(), file=skipped)

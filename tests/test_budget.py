@@ -87,3 +87,13 @@ def test_only_small_machines_have_smaller_defaults():
     small, large = Shares(512 * MB), Shares(2048 * MB)
     assert (small.clients, small.scripts, small.memtable, small.trees) == (128 * MB, 64 * MB, 8 * MB, 32 * MB)
     assert (large.clients, large.scripts, large.memtable, large.trees) == (512 * MB, 256 * MB, 32 * MB, 128 * MB)
+
+
+@pytest.mark.parametrize(("cached", "is_shed"), [(300, False), (50, True)])
+async def test_caches_are_emptied_before_a_client_is_shed(cached, is_shed):
+    holder, cache = Held(2 * MB), [cached]
+    budget = budget_of(0, holder)
+    budget.caches.append(cache.clear)
+    budget.resident, budget.most_resident = lambda: (500 - cached + sum(cache)) * MB, 400 * MB
+    budget.check_process()
+    assert (cache, holder.size == 0) == ([], is_shed)

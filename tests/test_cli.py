@@ -28,11 +28,21 @@ def elastickv(*arguments: str) -> subprocess.CompletedProcess[str]:
 def test_the_main_help_is_short(line: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(line.split()) == 0
     said = capsys.readouterr()
-    assert (said.out, said.err) == (cli.overview(), "")
-    assert said.out.count("\n") < 30
+    assert said.out.startswith("Usage: elastickv [SUBCOMMAND] [flags]\n")
+    assert said.err == ""
+    assert said.out.count("\n") <= 30
 
 
-@pytest.mark.parametrize("name", [*cli.SUBCOMMANDS, "member add", "drill mark"])
+def test_the_main_help_has_a_column_of_subcommands_and_one_of_summaries(capsys: pytest.CaptureFixture[str]) -> None:
+    cli.main(["help"])
+    lines = capsys.readouterr().out.partition("Subcommands:\n")[2].splitlines()
+    summaries = dict(line.split(maxsplit=1) for line in lines)
+    assert list(summaries) == [*cli.SUBCOMMANDS, "version", "help"]
+    assert summaries["correct-time"] == "set the cluster time to the clocks of a majority"
+    assert len({line.index(summary) for line, summary in zip(lines, summaries.values(), strict=True)}) == 1
+
+
+@pytest.mark.parametrize("name", [*cli.SUBCOMMANDS, "member add", "drill mark", "demo restart"])
 def test_each_subcommand_has_its_own_help(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["help", *name.split()]) == 0
     text = capsys.readouterr().out
@@ -62,7 +72,7 @@ def test_version(argument: str) -> None:
         ),
         (
             ["server"],
-            'elastickv: unexpected argument "server" (did you mean serve?); the subcommands are serve, status, top, ',
+            'elastickv: unexpected argument "server" (did you mean serve?); the subcommands are serve, demo, status, ',
         ),
         (["stauts"], '"stauts" (did you mean status?)'),
         (["help", "stauts"], '"stauts" (did you mean status?)'),
@@ -90,6 +100,11 @@ def test_version(argument: str) -> None:
         (["member", "add", "--learner", "n4", "d"], 'invalid value "d" for HOST:PORT: "d" has no port'),
         (["member", "remove", "n4", "n5"], 'unexpected argument "n5"'),
         (["member", "remove", "n4", "--raftDataDir=/nowhere"], 'cannot read the cluster secret from "/nowhere/'),
+        (["demo", "--nodes=4"], 'invalid value "4" for --nodes: must be one of 3, 5'),
+        (["demo", "--dir="], "--dir is empty"),
+        (["demo", "--dir=/dev/null"], '--dir: "/dev/null" is not a directory'),
+        (["demo", "5"], 'unexpected argument "5"; the actions of demo are run, restart'),
+        (["demo", "restart", "n1"], "--dir is missing"),
         (["leader", "--to=n1", "--from=n2"], "--to and --from cannot be used together"),
     ],
 )
@@ -118,16 +133,52 @@ def test_a_closed_pipe_causes_no_traceback() -> None:
         assert process.stderr.read() == b""
 
 
-@pytest.mark.parametrize(
-    "command",
-    ["serve --help", "--dryRun", "status --help", "member --help", "leader --help", "archive --help", "restore --help"],
-)
-def test_help_does_not_import_grpc_and_lmdb(command: str) -> None:
-    code = (
-        f"import sys; from elastickv import cli; cli.main({command.split()}); "
-        "sys.exit(any(name in sys.modules for name in 'grpc lmdb asyncio redis prometheus_client botocore'.split()))"
-    )
-    assert subprocess.run([sys.executable, "-c", code], stdout=subprocess.DEVNULL, timeout=60).returncode == 0
+CLOSED = "127.79.2.9:1"
+SERVERS = [f"elastickv.{name}" for name in ("app", "kv", "raft", "storage", "redis_api", "dynamodb_api", "grpc_api")]
+NEVER_NEEDED = [*SERVERS, "lmdb", "redis", "prometheus_client", "botocore", "numpy", "yaml", "tomllib", "difflib"]
+
+
+def modules_after(line: str, exit_code: int) -> set[str]:
+    """Return the modules that a process has imported for this command line."""
+    code = "import sys; from elastickv import cli; code = cli.main(); print(*sys.modules); sys.exit(code)"
+    done = subprocess.run([sys.executable, "-c", code, *line.split()], capture_output=True, text=True, timeout=60)
+    assert done.returncode == exit_code, done.stderr
+    return set(done.stdout.splitlines()[-1].split())
+
+
+@pytest.mark.parametrize("name", ["serve", "demo", "status", "member", "leader", "archive", "restore"])
+def test_help_does_not_import_grpc_and_lmdb(name: str) -> None:
+    assert modules_after(f"{name} --help", 0) & {*NEVER_NEEDED, "grpc", "asyncio"} == set()
+
+
+def test_a_check_of_flags_imports_only_the_settings() -> None:
+    assert modules_after("serve --dryRun", 0) & {*NEVER_NEEDED, "grpc", "asyncio", "ssl", "logging"} == set()
+
+
+@pytest.mark.parametrize("line", ["status --json", "leader --timeout=1s", "member list", "finalize --timeout=1s"])
+def test_what_roles_call_often_imports_nothing_of_a_node(line: str) -> None:
+    modules = modules_after(f"{line} --address={CLOSED}", 1)
+    assert "elastickv.admin.client" in modules
+    assert modules & {*NEVER_NEEDED, "elastickv.config.settings"} == set()
+
+
+ON_WINDOWS = """
+import signal, sys
+sys.modules.update(dict.fromkeys(["fcntl", "resource", "termios", "uvloop"]))  # importing these fails
+del signal.SIGHUP, signal.pthread_sigmask
+sys.platform = "win32"
+from elastickv import cli
+sys.exit(cli.main())
+"""
+
+
+@pytest.mark.parametrize("line", ["", "demo"])
+def test_on_other_systems_the_program_says_that_nodes_need_linux(line: str, tmp_path: Path) -> None:
+    command = [sys.executable, "-c", ON_WINDOWS, *line.split()]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, cwd=tmp_path)
+    assert (done.returncode, done.stdout) == (1, "")
+    assert re.fullmatch(r"elastickv: nodes need Linux, .* container .*\n", done.stderr)
+    assert list(tmp_path.iterdir()) == []
 
 
 def test_the_image_knows_all_subcommands() -> None:
@@ -176,9 +227,6 @@ def test_a_dry_run_checks_the_settings_of_another_machine(
     assert [file.name for file in tmp_path.iterdir()] == ["wrong.yaml"]
 
 
-CLOSED = "127.79.2.9:1"
-
-
 @pytest.mark.parametrize(
     ("line", "words"),
     [
@@ -192,6 +240,7 @@ CLOSED = "127.79.2.9:1"
         (f"top --delay=1s --json --address={CLOSED}", "--delay has no effect with --json"),
         (f"archive --forget --keep=1h --address={CLOSED}", "--keep has no effect with --forget"),
         ("verify missing --tlsCaFile=a", "--tlsCaFile has no effect without --address"),
+        ("demo restart n1 --dir=.", 'no demo runs in "."'),
         ("restore missing", 'elastickv: "missing": No such file or directory'),
     ],
 )

@@ -8,7 +8,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from elastickv.admin.client import AdminClient
+from tests.kit import parts, tools
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -41,21 +44,59 @@ async def test_a_reply_that_is_due_ends_the_silence() -> None:
         assert not await client.silent()
 
 
-def test_the_table_of_make_test_shows_skips_and_failures(tmp_path: Path) -> None:
-    """In this Makefile, `core` skips two tests, and `e2e-playbooks` fails in the background."""
+def test_the_table_of_the_phases_shows_skips_and_failures(tmp_path: Path) -> None:
+    """In this Makefile, `quick` has tests with each outcome, and `e2e-playbooks` fails without a test."""
     (tmp_path / ".ci").mkdir()
     shutil.copy(REPOSITORY / ".ci" / "test", tmp_path / ".ci")
     (tmp_path / "test_it.py").write_text(
         "import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_it(n):\n    pytest.skip('needs root')\n"
+        "@pytest.fixture\ndef leak():\n    yield\n    raise OSError\n"
+        "def test_leak(leak):\n    pass\ndef test_good():\n    pass\n"
     )
     (tmp_path / "Makefile").write_text(
-        "static simulation compiled compiled-seeds e2e-nodes:\n\ttrue\ne2e-playbooks:\n\tfalse\n"
-        f"core:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
+        "static core simulation compiled compiled-seeds deployment e2e-nodes:\n\ttrue\ne2e-playbooks:\n\tfalse\n"
+        f"quick:\n\t{sys.executable} -m pytest -p tests.kit.results test_it.py\n"
     )
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}
-    done = subprocess.run([tmp_path / ".ci" / "test"], env=environment, capture_output=True, text=True)
-    assert re.search(r"^core .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
-    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "Failed: e2e-playbooks")
+    done = subprocess.run([tmp_path / ".ci" / "test", "quick", "rest"], env=environment, capture_output=True, text=True)
+    quick = r"^quick .* FAILED\n +failed: test_it.py::test_leak\n +2 skipped: needs root\nstatic .* passed$"
+    assert re.search(quick, done.stdout, re.MULTILINE), done.stdout
+    assert re.search(r"^e2e-playbooks .* FAILED\n +failed: make e2e-playbooks$", done.stdout, re.MULTILINE)
+    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "1 passed, 2 failed, 2 skipped")
+
+
+def test_the_most_specific_entry_chooses_the_part_of_a_test() -> None:
+    entries = parts.read_entries("tests/a  # why\n!tests/a/test_b.py\n\ntests/a/test_b.py::test_c\n")
+    expected = {
+        "tests/a/test_a.py::test_c": "rest",
+        "tests/a/test_b.py::test_c[1]": "rest",
+        "tests/a/test_b.py::test_cheap": "quick",
+        "tests/ab/test_a.py::test_c": "quick",
+    }
+    assert {test: parts.part_of(test, entries) for test in expected} == expected
+    paths = ["tests", "tests/a", "tests/a/test_a.py", "tests/a/test_b.py", "tests/ab"]
+    assert [parts.has_quick_tests(path, entries) for path in paths] == [True, True, False, True, True]
+
+
+@pytest.mark.parametrize(("mark", "expected"), [("slow", "rest"), ("e2e", "quick")])
+def test_a_slow_test_is_left_to_the_second_part_without_an_entry(request, mark, expected) -> None:
+    """`make test` runs no slow test, but CI runs those of the image."""
+    request.node.add_marker(mark)
+    assert parts.part_of_item(request.node) == expected
+
+
+def test_each_entry_of_the_parts_names_something_that_exists() -> None:
+    for entry in parts.ENTRIES:
+        path, _, test = entry.partition("::")
+        assert (REPOSITORY / path).exists(), entry
+        assert not test or f"def {test.partition('[')[0]}(" in (REPOSITORY / path).read_text(encoding="utf-8"), entry
+
+
+def test_a_quick_test_cannot_use_a_program_that_its_setup_lacks(monkeypatch) -> None:
+    monkeypatch.setenv(tools.QUICK_VARIABLE, "1")
+    for use in tools.start_docker, tools.node:
+        with pytest.raises(FileNotFoundError, match=r"add this test to tests/rest\.txt"):
+            use()
 
 
 def test_nothing_imports_a_test_file() -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import ast
 import importlib
 import json
 import signal
 import subprocess
 import sys
 from pathlib import Path
+from pkgutil import resolve_name
 
 import pytest
 
@@ -68,6 +70,8 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("backups.command", "restore", "tools.restore"),
         ("backups.directories", "Contents", "tools.backups.directories"),
         ("drill.command", "REPORT_JSON", "tools.drill"),
+        ("config.load", "FLAGS", "config.merging"),
+        ("config.tls_client", "STRICT_CHECKS", "tools.migration.source"),
         ("kv.executor", "Waiter", "kv.replicator"),
         ("tools.migration.pieces", "PIECE_BYTES", "redis_api.values.pieces"),
         ("redis_api.client.forwarding", "OLD_LEADER_SECONDS", "redis_api.client.format_1.forwarder"),
@@ -94,6 +98,36 @@ def test_the_modules_of_released_commits_can_be_imported() -> None:
     modules = {name for version, commit in COMMITS.items() if version for name in modules_of(commit)}
     for name in sorted(modules - {"elastickv.__main__"}):
         importlib.import_module(name)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("search.execution.finding.Found", "search.execution.searcher.Searcher"),
+        ("search.rows.content.MOST_ROW_BYTES", "search.rows.content.MAX_ROW_BYTES"),
+        ("search.segments.writing.SegmentWriter", "search.segments.serializer.SegmentSerializer"),
+        ("commands.search.indexes.MOST_INDEXES", "search.commands.indexes.MAX_INDEXES"),
+    ],
+)
+def test_a_renamed_object_has_its_old_name(old, new):
+    assert resolve_name(f"elastickv.redis_api.{old}") is resolve_name(f"elastickv.redis_api.{new}")
+
+
+def public_names(source):
+    for statement in ast.parse(source).body:
+        targets = getattr(statement, "targets", None) or [getattr(statement, "target", statement)]
+        names = [getattr(target, "id", None) or getattr(target, "name", "_") for target in targets]
+        yield from (name for name in names if not name.startswith("_"))
+
+
+@pytest.mark.slow
+def test_search_has_the_names_of_its_first_release():
+    missing = []
+    for name in sorted(name for name in modules_of(COMMITS[4]) if ".search." in name):
+        show = ["git", "show", f"{COMMITS[4]}:{name.replace('.', '/')}.py"]
+        source = subprocess.run(show, cwd=REPOSITORY, capture_output=True, text=True).stdout  # empty for a package
+        missing += [f"{name}.{old}" for old in public_names(source) if not hasattr(importlib.import_module(name), old)]
+    assert not missing
 
 
 def test_a_module_that_never_existed_is_not_found_in_a_moved_package() -> None:

@@ -709,6 +709,26 @@ _WARNINGS: Final = {
         ),
         more="See [the runbook](runbooks.md#elastickvsearchupkeepfails).",
     ),
+    Code.SEARCH_UNAVAILABLE: Entry(
+        "`this node cannot search: …`",
+        "JSON and search are turned on, but this node cannot load numpy, usually because its CPU lacks x86-64-v2. It "
+        "refuses searches, and as the leader also FT.CREATE. All other commands work.",
+        (
+            Way("Give the virtual machine a CPU type with x86-64-v2, such as `host`, and start it again."),
+            Way("If you need neither JSON nor search, turn them off with `elastickv_json_and_search: false`."),
+        ),
+        more="See [the limits of search](search.md#limits).",
+    ),
+    Code.BACKLOG_GROWS: Entry(
+        "`the backlog of … keeps growing: …`",
+        "For two minutes, the leader has had more and more background work of one kind, such as expired keys that are "
+        "not deleted yet. Answers stay right, but the data take more space, and writes get slower.",
+        (
+            Way("If many keys have expired or were deleted at once, wait."),
+            Way("Otherwise look for errors in the leader's log, and give it more CPU time or fewer writes."),
+        ),
+        more="See [background work](sizing.md#background-work).",
+    ),
     Code.DOUBTFUL_SETTING: Entry(
         "`the other members cannot reach the Redis listener at …`, "
         "`--raftBootstrapMembers is used only together with --raftBootstrap`, "

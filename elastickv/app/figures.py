@@ -20,7 +20,7 @@ from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
 from elastickv.observability.status import BACKUP_TASKS
-from elastickv.redis_api.commands.search.figures import search_figures
+from elastickv.redis_api.search.commands.figures import search_figures
 
 
 class Figures:
@@ -142,6 +142,13 @@ class Figures:
         metrics.register_source(self._other_points)
         metrics.register_source(self._storage_faults)
         metrics.register_source(self._search)
+        metrics.register_source(self._background_work)
+
+    def _background_work(self) -> Iterator[m.Point]:
+        for scheduler in (self._parts.redis.state.scheduler, self._parts.dynamo.scheduler):
+            for chore in scheduler.chores:
+                yield m.BACKGROUND_BACKLOG(scheduler.backlog_of(chore), chore.name, chore.unit)
+                yield m.BACKGROUND_WRITES_WAIT(int(chore.holds_writers and self._parts.store.serving), chore.name)
 
     def _search(self) -> Iterator[m.Point]:
         state, replica = self._parts.redis.state, self._parts.replica

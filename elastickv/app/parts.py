@@ -172,9 +172,10 @@ class Parts:
     def facts(self) -> Facts:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
+        of_apis = self.redis.warnings() + self.dynamo.scheduler.warnings()
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
-            **with_warnings(self.soundness.facts(), self.warnings + self.redis.warnings() + self._open_apis()),
+            **with_warnings(self.soundness.facts(), self.warnings + of_apis + self._open_apis()),
             "certificate_expires": expires,
             "certificate_renewal_due": self.tls.renewal_due if self.tls is not None else 0,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",

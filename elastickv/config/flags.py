@@ -10,7 +10,6 @@ flag ends the flags.
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
@@ -143,6 +142,8 @@ def parse_value(kind: Kind[T], text: str, name: str) -> T:
 
 def nearest(name: str, known: Iterable[str], *, prefix: str = "--") -> str:
     """Return ` (did you mean …?)` when a known name is similar, otherwise an empty string."""
+    import difflib
+
     by_lower = {k.lower(): k for k in known}
     similar = difflib.get_close_matches(name.lower().replace("-", "").replace("_", ""), by_lower, n=1, cutoff=0.7)
     return f" (did you mean {prefix}{by_lower[similar[0]]}?)" if similar else ""

@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Iterable, Iterator
 
 from elastickv.config.flags import Flag, flags_of
-from elastickv.config.load import SECTIONS
+from elastickv.config.merging import SECTIONS
 from elastickv.config.settings import CheckSettings
 
 USAGE = """\

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-import ssl
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
+from elastickv._moved import keep_moved_names
 from elastickv.config.flags import flag
 from elastickv.config.kinds import OPTIONAL_PATH, STRING
 
-STRICT_CHECKS: Final = ssl.VERIFY_X509_STRICT
-"""Clients turn these checks off. Python 3.13 turns them on, and then refuses certificates that nodes and Redis accept,
-such as a CA without the extension keyUsage."""
+
+def strict_checks() -> int:
+    """Return the checks that clients turn off. Python 3.13 turns them on, and then refuses certificates that nodes and
+    Redis accept, such as a CA without the extension keyUsage."""
+    import ssl
+
+    return ssl.VERIFY_X509_STRICT
 
 
 @dataclass(frozen=True)  # without slots, so that a section of settings can have this and another base class
@@ -38,5 +42,8 @@ class TlsClientSettings:
             "ssl_certfile": str(self.tls_cert_file) if self.tls_cert_file else None,
             "ssl_keyfile": str(self.tls_key_file) if self.tls_key_file else None,
             "ssl_check_hostname": True,
-            "ssl_exclude_verify_flags": [STRICT_CHECKS],
+            "ssl_exclude_verify_flags": [strict_checks()],
         }
+
+
+keep_moved_names(globals())

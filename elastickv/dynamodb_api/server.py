@@ -24,7 +24,6 @@ from elastickv.metadata.access_keys import RECORD, Keys, decode
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import TLS_REQUIRED, Listener
 from elastickv.network.tls import Port, Tls
-from elastickv.process.tasks import cancel
 from elastickv.relay import Relay
 from elastickv.relay.frames import DYNAMODB
 
@@ -84,11 +83,11 @@ class DynamoServer:
         store.observe(RECORD, self._use_stored_keys)
         if settings.credentials_file is not None:
             self.use_credentials(read_credentials(settings.credentials_file))
-        self.housekeeping = Housekeeping(store, long_requests)
+        self.housekeeping = Housekeeping(store, long_requests.scheduler)
+        self.scheduler = long_requests.scheduler
         store.hooks.on_serving.append(self.housekeeping.reset)
         self._listener = Listener(partial(Connection, self.context), tls, Port.HTTP, TLS_REQUIRED)
         self._checks: asyncio.TimerHandle | None = None
-        self._background: asyncio.Task[None] | None = None
         self.port = settings.address.port
         """Once the server has started, the port that it listens on, also if the settings say 0."""
 
@@ -132,7 +131,7 @@ class DynamoServer:
         address = self._settings.address
         self.port = await self._listener.start(address.host, address.port)
         self._checks = self.context.loop.call_later(CHECK_SECONDS, self._check_connections)
-        self._background = asyncio.create_task(self.housekeeping.run(), name="DynamoDB housekeeping")
+        self.scheduler.start()
 
     async def stop(self, grace: float = 0.0) -> None:
         """Stop listening and then, as far as `grace` seconds allow it, close each connection between two requests."""
@@ -142,7 +141,7 @@ class DynamoServer:
         self._listener.close()
         await until(lambda: not [one for one in connections if not one.close_between_requests()], deadline)
         await until(lambda: not connections, min(deadline, loop.time() + LINGER_SECONDS))
-        await cancel(self._background)
+        await self.scheduler.stop()
         if self._checks is not None:
             self._checks.cancel()
         self.context.max_connections = 0  # a connection may have been accepted immediately before

@@ -11,10 +11,11 @@ import asyncio
 import logging
 from typing import Final
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import KvError
 from elastickv.kv import raw, transactions
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.ports import Store
+from elastickv.kv.scheduler import is_temporary
 from elastickv.kv.view import View
 
 log = logging.getLogger(__name__)
@@ -23,11 +24,6 @@ STEP: Final = 256
 """The largest number of versions that are removed at a time."""
 IDLE_SECONDS: Final = 10.0
 BUSY_SECONDS: Final = 0.02
-
-_EXPECTED: Final = frozenset(
-    {Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.DISK_FULL, Fault.SHUTTING_DOWN}
-)
-"""Temporary failures, which are not logged. The purge tries again later."""
 
 
 class RawPurge:
@@ -54,12 +50,14 @@ class RawPurge:
                 try:
                     full = await self._store.execute(self._purge) >= self._step
                 except KvError as error:
-                    if error.fault not in _EXPECTED:
+                    if not is_temporary(error):
                         log.exception("purge of old RawKV versions failed", extra={"reason": error.message})
                 except Exception:
                     log.exception("purge of old RawKV versions failed")
             await asyncio.sleep(self._busy_seconds if full else self._idle_seconds)
 
     def _purge(self, view: View) -> int:
-        versions = raw.purge(view, earliest(view.steady_ms - self._retention_ms), self._step)
+        # A deletion only adds a version, so deleted values must go at once when the disk has no other space.
+        retention_ms = 0 if view.reserve_is_low else self._retention_ms
+        versions = raw.purge(view, earliest(view.steady_ms - retention_ms), self._step)
         return max(versions, transactions.purge(view, self._retention_ms, self._step))

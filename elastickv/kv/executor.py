@@ -128,6 +128,9 @@ class Executor:
         self._full_batch_bytes = full_batch_bytes
         self._max_inflight_bytes = max_inflight_bytes
         self._max_unflushed_bytes = max_unflushed_bytes
+        self.disk_allowance: int | None = None
+        """A lower limit for the bytes that are not flushed, committed or not, while there is little disk space."""
+        self.flush_fails = False
         self._inflight_bytes = 0
         """Size of the entries in `_logged`."""
         self._term = 0
@@ -325,17 +328,25 @@ class Executor:
         self.check_load()
 
     def check_load(self) -> None:
-        """Let the writes of Redis clients wait while too many bytes are not committed, or not flushed to the engine.
+        """Let the writes of clients wait while too many bytes are not committed, or not flushed to the engine.
 
-        They do not wait for an entry that has timed out, nor for a full disk, so that their clients receive an error.
+        They do not wait for an entry that has timed out, nor for a disk that refuses writes, so that their clients
+        receive an error.
         """
         view = self.view
         uncommitted = self._inflight_bytes
         if self._sealed:
             uncommitted += sum([one.batch.size_bytes for one in self._sealed])
-        overloaded = (uncommitted >= self._max_inflight_bytes and not (self._logged and self._logged[0].timed_out)) or (
-            self.serving and not view.full and view.unflushed_bytes >= self._max_unflushed_bytes
-        )
+        overloaded = uncommitted >= self._max_inflight_bytes
+        unflushed, allowance = view.unflushed_bytes, self.disk_allowance
+        if self.serving and not self.flush_fails and self.refusal is None:
+            if unflushed >= self._max_unflushed_bytes:
+                overloaded = True
+            elif allowance is not None and unflushed + uncommitted >= allowance:
+                reached("writes wait for a flush, because there is little disk space")
+                overloaded = True
+        if overloaded and self._logged and self._logged[0].timed_out:
+            overloaded = False
         if overloaded or view.overloaded:
             view.overloaded = overloaded
             for hook in self.hooks.on_overload:

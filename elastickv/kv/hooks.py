@@ -13,7 +13,9 @@ class Hooks:
         self.on_overload: list[Callable[[], None]] = []
         """Called when `View.overloaded` has changed, and for each further entry while it is true."""
         self.on_full: list[Callable[[], None]] = []
-        """Called when `View.full` has changed."""
+        """Called when `View.full` or `View.reserve_is_low` has changed."""
+        self.on_no_space_for_reads: list[Callable[[], None]] = []
+        """Called when long reads must give up their snapshots, whose pages a nearly full disk needs."""
         self.before_waiting_for_all: list[Callable[[], None]] = []
         """Called by an API whose request is going to wait for more followers than a majority."""
         self.before_setting_time_back: list[Callable[[list[Callable[[], None]]], bool]] = []

@@ -4,7 +4,8 @@ A *job* runs in a greenlet. The view counts what it reads and writes, and suspen
 
 - A job that may write has a layer of its own, which nobody else sees. It takes effect at its end, as a whole. The API
   must let nothing else change its data while `Jobs.writer` is set.
-- A job that only reads has a snapshot, and delays nobody. It takes the snapshot when it is its turn.
+- A job that only reads has a snapshot, and delays nobody. It takes the snapshot when it gets one of the few places
+  for that (`snapshot_places`). Most slices go to the job that has had the least time, so short reads end first.
 
 An aborted job is unwound by `Aborted`, and its layer is discarded whatever it does then.
 
@@ -31,6 +32,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.ports import Store, Ticket
+from elastickv.kv.snapshot_places import Places
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.marks import reached
@@ -39,6 +41,11 @@ from elastickv.thresholds import THRESHOLDS
 log = logging.getLogger(__name__)
 
 NO_MEMORY: Final = "the request needs more memory than the node has left for clients; nothing was done"
+_RESTART: Final = KvError(Fault.OVERLOAD, "the read gives its place to a shorter one")
+_MAX_SLICES: Final = 4
+"""In one turn of the event loop."""
+_OLDEST_SHARE: Final = 4
+"""The oldest read gets this fraction (1/4) of the slices of reads, so that a stream of short reads cannot starve it."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -50,6 +57,12 @@ class Job:
         self.leading = leading
         self.searches = False
         """Searches have places of their own, so that they and other long reads do not wait for each other."""
+        self.restartable = False
+        """Whether this read may be unwound and begun again, when a shorter one needs its place."""
+        self.number = 0
+        self.attempt_ns = 0
+        self.longest_ns = 0
+        """See `snapshot_places.Reader`."""
         self.result: object = None
         """What `work` has returned or raised."""
         self.fault: KvError | None = None
@@ -85,10 +98,17 @@ class Job:
     def ended(self) -> None:
         """The job is done, later than in `Jobs.start`. Answer its request."""
 
+    def restarted(self) -> None:
+        """The read was unwound, and waits for another place. Forget what `work` has left."""
+
+    def can_restart(self) -> bool:
+        return self.restartable and self.ticket is None and self.fault is None and not self.done
+
     def abort(self, fault: KvError) -> None:
         """Let the job end without any effect."""
-        if self.fault is None and not (self.done and self.writes):
+        if (self.fault is None or self.fault is _RESTART) and not (self.done and self.writes):
             self.fault = fault
+            self.jobs.end_soon(self)
 
     def will_hold(self, size: int) -> None:
         """Announce that the job needs this much memory in all. Raises Aborted if it may not have it."""
@@ -163,18 +183,28 @@ class Jobs:
         self.current: Job | None = None
         """The job whose slice is running."""
         self.budget = store.budget
-        self.running: deque[Job] = deque()
-        self.waiting: deque[Job] = deque()
-        self.waiting_searches: deque[Job] = deque()
+        self.running: dict[Job, None] = {}
+        """The jobs that want their next slice, or only have to be ended."""
+        self.writes_wait = False
+        """No request may begin to write, because background work goes first or the log is behind (`kv.scheduler`)."""
+        self.on_writer_ended: Callable[[], None] = lambda: None
+        self._waiting_writers: dict[Job, None] = {}
+        self._reads: Places[Job] = Places()
+        self._searches: Places[Job] = Places()
+        self._ending: deque[Job] = deque()
+        """The running jobs that are done or aborted. They go first, because that costs little and frees memory."""
+        self._arrivals = 0
+        self._turns = 0
         self.snapshots = 0
         """How many were taken."""
         self._store = store
         self._clock = clock
         self._spare: list[Any] = []
-        self._turns: list[asyncio.Future[None]] = []
         self._scheduled = False
+        self._scheduled_at = 0
         store.budget.sources.append(self._begun)
         store.hooks.on_serving.append(self._writes_dropped)
+        store.hooks.on_no_space_for_reads.append(self._end_long_reads)
         store.hooks.on_not_serving.append(lambda: self.abort_all(KvError(Fault.NOT_LEADER)))
 
     def _begun(self) -> list[Job]:
@@ -190,11 +220,32 @@ class Jobs:
             self.proceed(job)
 
     def proceed(self, job: Job) -> None:
-        self.running.append(job)
+        self.running[job] = None
+        if job.done or job.fault is not None:
+            self._ending.append(job)
         self._schedule()
 
     def add(self, job: Job) -> None:
-        (self.waiting_searches if job.searches else self.waiting).append(job)
+        self._arrivals += 1
+        job.number = self._arrivals
+        if job.writes:
+            self._waiting_writers[job] = None
+        else:
+            self._places_of(job).add(job)
+        if job.fault is not None:
+            self.end_soon(job)
+        self._schedule()
+
+    def _places_of(self, job: Job) -> Places[Job]:
+        return self._searches if job.searches else self._reads
+
+    def end_soon(self, job: Job) -> None:
+        """An aborted read need not wait for a place or a slice."""
+        if not job.writes and (job in self.running or self._places_of(job).withdraw(job)):
+            self.proceed(job)
+
+    def hold_writes(self, must_wait: bool) -> None:
+        self.writes_wait = must_wait
         self._schedule()
 
     def add_when(self, job: Job, is_ready: Callable[[], bool], seconds: float) -> None:
@@ -206,69 +257,130 @@ class Jobs:
             asyncio.get_running_loop().call_later(pause, self.add_when, job, is_ready, seconds - pause)
 
     @property
-    def idle(self) -> bool:
-        return not (self.running or self.waiting or self.waiting_searches)
+    def waiting_count(self) -> int:
+        return len(self._waiting_writers) + self._reads.waiting_count + self._searches.waiting_count
 
-    async def wait_for_turn(self) -> None:
-        """Wait until the caller may write, which it must do before its next await."""
-        while self.writer is not None:
-            self._turns.append(asyncio.get_running_loop().create_future())
-            await self._turns[-1]
+    @property
+    def idle(self) -> bool:
+        return not (self.running or self.waiting_count)
 
     def abort_all(self, fault: KvError) -> None:
-        for job in (*self.running, *self.waiting, *self.waiting_searches):
+        for job in (*self.running, *self._waiting_writers, *self._reads.waiting, *self._searches.waiting):
             if job.leading:
                 job.abort(fault)
+
+    def _end_long_reads(self) -> None:
+        for job in list(self.running):
+            if job.snapshot is not None and not job.done:
+                job.abort(KvError(Fault.OVERLOAD, "the disk is too full for a long read; nothing was done"))
 
     def _writes_dropped(self) -> None:
         if self.writer is not None:
             self.writer.abort(KvError(Fault.NO_QUORUM, "earlier writes failed; nothing was done"))
 
     def _schedule(self) -> None:
-        if not self._scheduled and not self.idle:
-            self._scheduled = True
+        if self._scheduled:
+            return
+        may_write = bool(self._waiting_writers) and not self.writes_wait
+        if self.running or may_write or self._reads.waiting_count or self._searches.waiting_count:
+            self._scheduled, self._scheduled_at = True, self.stopwatch_ns()
             self.schedule(self._work)
 
     def _work(self) -> None:
-        """Let the jobs take turns, for one slice."""
-        end = self.stopwatch_ns() + THRESHOLDS.slice_ns
+        """Let the jobs take turns for one slice or, on a busy node, for as long as they have just waited."""
+        now, slice_ns = self.stopwatch_ns(), THRESHOLDS.slice_ns
+        end = now + max(slice_ns, min(now - self._scheduled_at, _MAX_SLICES * slice_ns))
         try:
-            while not self.idle:
-                self._continue(self._next())
-                if self._give_turns() or self.stopwatch_ns() >= end:
+            while (job := self._next()) is not None:
+                self._continue(job)
+                if job.writes and job.done:
+                    self._use_gap()
+                if self.stopwatch_ns() >= end:
                     break
         finally:
             self._scheduled = False
             self._schedule()
 
-    def _next(self) -> Job:
-        # A snapshot waits for the writer, because a key that the writer renews may expire meanwhile.
-        if self.writer is None and (self.waiting or self.waiting_searches):
-            searches = len([job for job in self.running if job.searches])
-            if self.waiting and (self.waiting[0].writes or len(self.running) - searches < THRESHOLDS.reading_jobs):
-                self.view.now_ms = self._clock.wall_ms()
-                return self.waiting.popleft()
-            if self.waiting_searches and searches < THRESHOLDS.search_jobs:
-                self.view.now_ms = self._clock.wall_ms()
-                return self.waiting_searches.popleft()
-        return self.running.popleft()
+    def _use_gap(self) -> None:
+        """A writer has ended. Reads and background work begin now, because the next writer may follow at once."""
+        for places in (self._reads, self._searches):
+            if (job := self._placed_read(places)) is not None:
+                self._continue(job)
+        self.on_writer_ended()
 
-    def _give_turns(self) -> bool:
-        if self.writer is not None or not self._turns:
-            return False
-        for turn in self._turns:
-            if not turn.done():
-                turn.set_result(None)
-        self._turns.clear()
-        return True
+    def _next(self) -> Job | None:
+        while self._ending:
+            job = self._ending.popleft()
+            if job in self.running and (job.done or job.fault is not None):
+                return job
+        self._turns += 1
+        writer = self.writer
+        if writer is not None and (self._turns % 2 or len(self.running) == 1):
+            return writer
+        reads = [job for job in self.running if not job.writes]
+        if reads and self._turns // 2 % _OLDEST_SHARE == 0:
+            return min(reads, key=lambda job: job.number)
+        begun = self._begin_waiting()
+        if begun is not None or not reads:
+            return begun
+        return min(reads, key=lambda job: job.longest_ns)
+
+    def _begin_waiting(self) -> Job | None:
+        """Return a waiting job that may begin. Writers, searches and other reads take turns."""
+        for kind in range(self._turns, self._turns + 3):
+            if kind % 3:
+                job = self._placed_read(self._searches if kind % 3 == 1 else self._reads)
+            else:
+                job = self._next_writer()
+            if job is not None:
+                return job
+        return None
+
+    def _next_writer(self) -> Job | None:
+        if self.writer is not None or self.writes_wait or not self._waiting_writers:
+            return None
+        job = next(iter(self._waiting_writers))
+        del self._waiting_writers[job]
+        return job
+
+    def _placed_read(self, places: Places[Job]) -> Job | None:
+        """Give a waiting read a place, and return it. Without a free place, let a much longer read give up its own."""
+        # A snapshot waits for the writer, because a key that the writer renews may expire meanwhile.
+        job = places.next_waiting() if places.waiting_count and self.writer is None else None
+        if job is None:
+            return None
+        if len(places.holders) >= (THRESHOLDS.search_jobs if places is self._searches else THRESHOLDS.reading_jobs):
+            longer = places.holder_to_restart(job)
+            if longer is None:
+                return None
+            self._restart(longer, places)
+        places.give_place(job)
+        return job
+
+    def _restart(self, job: Job, places: Places[Job]) -> None:
+        reached("a long read gives its place to a shorter one")
+        job.fault = _RESTART
+        del self.running[job]
+        self.run_slice(job)
+        job.done, job.result, job.worker = False, None, None
+        job.slices = job.attempt_ns = job.expected_bytes = job.grown_bytes = job.least_resident = 0
+        job.restarted()
+        places.add(job)
+        if job.fault is _RESTART:
+            job.fault = None
+        else:
+            self.end_soon(job)
 
     def _continue(self, job: Job) -> None:
+        self.running.pop(job, None)
+        if not job.slices:
+            self.view.now_ms = self._clock.wall_ms()
         if job.leading and not self._store.serving:
             job.abort(KvError(Fault.NOT_LEADER))
         if not job.done:
             self.run_slice(job)
         if not job.done:
-            self.running.append(job)
+            self.proceed(job)
         elif job.ticket is None:
             self.view.dependency = None
             if job.writes and job.fault is None:
@@ -303,7 +415,10 @@ class Jobs:
             job.layers = view.set_aside()
             view.dependency = dependency
         job.leave()
-        job.spent_ns += self.stopwatch_ns() - started
+        spent = self.stopwatch_ns() - started
+        job.spent_ns += spent
+        job.attempt_ns += spent
+        job.longest_ns = max(job.longest_ns, job.attempt_ns)
 
     def _switch_and_measure(self, job: Job) -> None:
         before = self.budget.resident()
@@ -350,6 +465,7 @@ class Jobs:
             job.snapshot.close()
             job.snapshot = None
         if not job.writes:
+            self._places_of(job).holders.pop(job, None)
             return
         self.writer = None
         try:

@@ -88,6 +88,8 @@ class View:
         "now_ms",
         "overloaded",
         "pinned",
+        "reserve_is_low",
+        "spare_bytes",
         "steps_left",
         "writable",
     )
@@ -106,9 +108,14 @@ class View:
         self.full = ""
         """Why requests that add data are refused when there is little disk space; otherwise empty. Requests that delete
         data still work, and so do writes of the server itself. See `check_space`."""
+        self.reserve_is_low = False
+        """The disk is `full`, and the writes that were still permitted have used up their part of the reserve. Now only
+        requests that remove data are accepted."""
+        self.spare_bytes = MOST_BUFFERED
+        """The disk space that background work may take for a while, such as a segment beside its sources."""
         self.overloaded = False
-        """Writes of Redis clients must wait, because too many bytes are not committed or not flushed yet. Reads do not
-        wait."""
+        """Writes of Redis and DynamoDB clients must wait, because too many bytes are not committed or not flushed yet.
+        Reads do not wait."""
         self.forming = Batch()
         self.inflight: list[Batch] = []
         """Oldest first."""
@@ -138,6 +145,11 @@ class View:
         """Read from this engine. Called at the start, and after a snapshot was installed."""
         self._flushed_get = flushed.get
         self.buffer = WriteBuffer(flushed)
+
+    def empty_cache(self) -> None:
+        self.applied.beneath.clear()
+        if self.frozen is not None:
+            self.frozen.beneath.clear()
 
     # reading
 

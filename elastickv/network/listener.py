@@ -47,7 +47,7 @@ class Listener:
         self._port = 0
         self._server: asyncio.Server | None = None
         self._sockets: list[socket.socket] = []
-        self._new: set[asyncio.Task[None]] = set()
+        self._new: dict[asyncio.Task[bool], socket.socket] = {}
         """Connections whose first byte or TLS handshake is not there yet."""
         self._reported_at = float("-inf")
         self._turn = asyncio.Lock()
@@ -106,27 +106,35 @@ class Listener:
                 continue
             connection.setblocking(False)
             task = self._loop.create_task(self._begin(connection, address))
-            self._new.add(task)
-            task.add_done_callback(self._new.discard)
+            self._new[task] = connection
+            task.add_done_callback(self._close_unless_accepted)
+
+    def _close_unless_accepted(self, task: asyncio.Task[bool]) -> None:
+        """A task that is cancelled before it begins would not execute a `finally`."""
+        connection, accepted = self._new.pop(task), False
+        try:
+            accepted = not task.cancelled() and task.result()
+        finally:
+            if not accepted:
+                connection.close()
 
     def _continue(self, listening: socket.socket, backlog: int) -> None:
         if listening in self._sockets:
             self._loop.add_reader(listening, self._accept, listening, backlog)
 
-    async def _begin(self, connection: socket.socket, address: Any) -> None:
-        """Find out whether a client uses TLS, and create its protocol."""
+    async def _begin(self, connection: socket.socket, address: Any) -> bool:
+        """Find out whether a client uses TLS, and create its protocol. Return whether the client was accepted."""
         tls = self._tls
         assert tls is not None
-        accepted = False
         try:
             first = await self._first_byte(connection)
             if first == b"":  # the client has closed the connection, such as a health check
-                return
+                return False
             uses_tls = first == _HANDSHAKE
             if tls.required and not uses_tls:
                 connection.send(self._refusal)
                 self.report(address, "it does not use TLS")
-                return
+                return False
             if uses_tls:
                 async with self._turn:
                     # One handshake in each turn of the event loop, because each needs milliseconds of CPU time.
@@ -141,12 +149,10 @@ class Listener:
                 self._shutdown.watch(transport)
             else:
                 await self._loop.connect_accepted_socket(self._protocol, connection)
-            accepted = True
         except OSError as error:
             self.report(address, reason_of(error))
-        finally:
-            if not accepted:
-                connection.close()
+            return False
+        return True
 
     async def _first_byte(self, connection: socket.socket) -> bytes | None:
         """Return the first byte without removing it; None if the client sends none for SILENCE_SECONDS, and b"" if it

@@ -294,6 +294,15 @@ SEARCH_UNSEALED_BLOCKS = _gauge(
     "Largest number of blocks of rows that wait for sealing in any one index, among the indexes that are completely "
     "filled. Above 24, writes wait.",
 )
+BACKGROUND_BACKLOG = _gauge(
+    "elastickv_background_backlog",
+    "On the leader, the work of each kind that is still to be done, such as expiry or sealing, in its unit.",
+    "work",
+    "unit",
+)
+BACKGROUND_WRITES_WAIT = _gauge(
+    "elastickv_background_writes_wait", "1 on the leader while writes wait because this work is behind.", "work"
+)
 SEARCH_WRITES_WAIT = _gauge("elastickv_search_writes_wait", "1 on the leader while writes wait for sealing.")
 SEARCH_UPKEEP_FAILING = _gauge(
     "elastickv_search_upkeep_failing_indexes",

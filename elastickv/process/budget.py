@@ -55,6 +55,8 @@ class Budget:
     def __init__(self) -> None:
         self.sources: list[Callable[[], Iterable[Holder]]] = []
         """Each returns the present holders of one kind."""
+        self.caches: list[Callable[[], object]] = []
+        """Each empties a cache. That comes before any holder is shed because the process runs out of memory."""
         self.setting = 0
         """The limit as it was given; 0 for none."""
         self.limit = UNLIMITED
@@ -73,6 +75,8 @@ class Budget:
         self._counting = False
         self._tidy = 0
         """The least memory of the process since garbage was freed."""
+        self._emptied = 0
+        """The same since the caches were emptied."""
 
     def set_limit(self, setting: int) -> None:
         if setting != self.setting:
@@ -117,9 +121,9 @@ class Budget:
             hook()
 
     def _spare(self, wanted: int) -> int:
-        """Return by how much more the process may grow. Garbage is freed before a client has to pay for it."""
+        """Return by how much more the process may grow. Garbage and caches are freed before a client has to pay."""
         resident = self.resident()
-        self._tidy = min(self._tidy, resident)
+        self._tidy, self._emptied = min(self._tidy, resident), min(self._emptied, resident)
         tight = self.most_resident * 2 // 3 - wanted  # earlier than needed, because one step may take much
         if resident > max(tight, self._tidy + self.most_resident // _TIDY_SHARE):
             allocator.trim()
@@ -127,6 +131,13 @@ class Budget:
                 gc.collect()
                 allocator.trim()
             self._tidy = resident = self.resident()
+        if resident + wanted > self.most_resident and resident > self._emptied + self.most_resident // _TIDY_SHARE:
+            reached("caches are emptied before a client is shed")
+            for empty in self.caches:
+                empty()
+            gc.collect()
+            allocator.trim()
+            self._tidy = self._emptied = resident = self.resident()
         return self.most_resident - resident - wanted
 
     def _enforce(self, asking: Holder | None, wanted: int) -> None:

@@ -48,12 +48,14 @@ def leader_disconnected(core: Core, leader: NodeId) -> None:
 
 
 def campaign(core: Core) -> None:
-    """Start an election before the timeout, unless a leader may have a lease that depends on this node's vote.
+    """Start an election before the timeout, as soon as no leader can have a lease that depends on this node's vote.
 
-    The only voter need not wait for that.
+    The only voter need not wait for that. A node that has a leader does nothing.
     """
     if not core.bound_to_leader or core.tracker.sole_voter:
         hup(core)
+    elif core.leader == NO_NODE:
+        core.campaign_after(core.config.lease_ticks - core.ticks_since_leader)
 
 
 def hup(core: Core, *, transfer: bool = False) -> None:

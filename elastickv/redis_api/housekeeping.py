@@ -1,63 +1,68 @@
 """The writes that the leader makes by itself: it expires keys and hash fields, evicts keys, and deletes what FLUSHDB
-and deleted collections have left behind."""
+and deleted collections have left behind. Each is a chore of `kv.scheduler`."""
 
 from __future__ import annotations
 
-import asyncio
-import logging
 from collections.abc import Callable
 from functools import partial
+from typing import Final
 
-from elastickv.errors import KvError
+from elastickv.kv.keyspace import ELEMENT, EXPIRY, FIELD_EXPIRY, REDIS
+from elastickv.kv.scheduler import WHEN_WOKEN, Chore
 from elastickv.kv.view import View
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.values import field_expiry
 from elastickv.thresholds import THRESHOLDS
 
-log = logging.getLogger(__name__)
+_EVICTION_RETRY_SECONDS: Final = 1.0
+"""Each failed attempt makes clients lose their watched keys."""
+_MAX_COUNTED_DROPS: Final = 10_000
 
 
 class Housekeeping:
     def __init__(self, state: ServerState) -> None:
         self._state = state
-        self._loop = asyncio.get_running_loop()
         self.idle_seconds = 0.1
-        self._eviction_scheduled = False
-        self._next_eviction_at = 0.0
-        self._evictions: set[asyncio.Task[None]] = set()
-        """The loop itself keeps only weak references to tasks."""
+        clearing, add = state.databases.clearing, state.scheduler.add
+        self.expiry = add(
+            Chore("expiry", self._expire, self._overdue_seconds, "seconds", fed_by=(EXPIRY, FIELD_EXPIRY))
+        )
+        waiting_drops = partial(clearing.waiting_for_purge, _MAX_COUNTED_DROPS)
+        self.purge = add(Chore("purge", self._purge, waiting_drops, "collections", fed_by=(REDIS, ELEMENT)))
+        self.eviction = add(
+            Chore("eviction", self._evict, state.memory.excess, "bytes", retry_seconds=_EVICTION_RETRY_SECONDS)
+        )
+        state.memory.evict_soon = self.eviction.wake
+        state.memory.report_behind = self.eviction.report_behind
         state.store.hooks.before_setting_time_back.append(self._expire_all)
 
-    async def run(self) -> None:
-        """Work until the task is cancelled."""
-        store, databases = self._state.store, self._state.databases
-        while True:
-            await asyncio.sleep(self.idle_seconds)
-            try:
-                while store.accepts_writes:
-                    expired = await self.expire(THRESHOLDS.cleared_records)
-                    purged = await store.execute(lambda view: databases.purge(THRESHOLDS.cleared_records))
-                    if not purged and not (expired and databases.clearing.overdue):
-                        break
-                    await asyncio.sleep(0)
-            except KvError as error:
-                log.debug("background work was interrupted: %s", error)
-            except Exception:
-                log.exception("background work failed")
+    # expiry
+
+    def _overdue_seconds(self) -> float:
+        return self._state.databases.clearing.overdue_ms(self._state.clock.wall_ms()) / 1000
+
+    async def _expire(self) -> float:
+        state = self._state
+        clearing = state.databases.clearing
+        if state.pause.active or not (state.store.accepts_writes and clearing.may_be_due(state.clock.wall_ms())):
+            return self.idle_seconds
+        expired = await self.expire(THRESHOLDS.cleared_records)
+        self.expiry.report_removed(expired)
+        return 0 if expired and clearing.overdue else self.idle_seconds
 
     async def expire(self, limit: int) -> int:
         """Delete at most `limit` expired keys, and expired fields of at most as many hashes. Publishes the
         notifications, and returns about how many were deleted."""
         state = self._state
-        if state.pause.active:
-            return 0  # as in Redis, nothing changes during CLIENT PAUSE
-        expired, events = await state.store.execute(lambda _: self._cycle(limit))
+        expired, events = await state.scheduler.execute(lambda _: self._cycle(limit))
         state.pubsub.publish_all(events)
         return expired
 
     def _cycle(self, limit: int) -> tuple[int, list[Event]]:
         databases, state = self._state.databases, self._state
+        if state.pause.active:
+            return 0, []  # as in Redis, nothing changes during CLIENT PAUSE
         started = state.stopwatch_ns()
         removed = databases.expire_due(limit)
         removed += field_expiry.expire_due(databases, min(limit, THRESHOLDS.cleared_hashes), THRESHOLDS.cleared_records)
@@ -73,29 +78,29 @@ class Housekeeping:
         after_commit.append(partial(state.pubsub.publish_all, self._cycle(THRESHOLDS.cleared_records)[1]))
         return not state.databases.clearing.overdue
 
-    def evict_soon(self) -> None:
-        state = self._state
-        ready = not self._eviction_scheduled and self._loop.time() >= self._next_eviction_at
-        if ready and state.store.serving and not state.pause.active:
-            self._eviction_scheduled = True
-            task = self._loop.create_task(self._evict())
-            self._evictions.add(task)
-            task.add_done_callback(self._evictions.discard)
+    # the purge
 
-    async def _evict(self) -> None:
-        """Execute one eviction step. The next one may begin before this one is committed."""
+    async def _purge(self) -> float:
         state = self._state
-        self._eviction_scheduled = False
+        if not (state.store.accepts_writes and state.databases.clearing.purgeable):
+            return self.idle_seconds
+        purged = await state.scheduler.execute(lambda _: state.databases.purge(THRESHOLDS.cleared_records))
+        self.purge.report_removed(purged)
+        return 0 if purged else self.idle_seconds
+
+    # eviction
+
+    async def _evict(self) -> float:
+        state = self._state
 
         def step(_: View) -> list[Event]:
+            if state.pause.active:
+                return []
             started = state.stopwatch_ns()
             state.memory.evict(state.stopwatch_ns)
             state.logs.latency_of("eviction-cycle", state.stopwatch_ns() - started)
             return state.take_outgoing()
 
-        try:
-            state.pubsub.publish_all(await state.store.execute(step))
-        except KvError as error:
-            log.debug("an eviction was interrupted: %s", error)
-            # Wait before the next attempt, because each failed one makes clients lose their watched keys.
-            self._next_eviction_at = self._loop.time() + 1
+        if state.memory.must_evict and not state.pause.active:
+            state.pubsub.publish_all(await state.scheduler.execute(step))
+        return WHEN_WOKEN

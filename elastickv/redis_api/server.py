@@ -18,7 +18,6 @@ from elastickv.network.nodes import Network
 from elastickv.network.tls import Port
 from elastickv.problems import Problem
 from elastickv.process.budget import Holder
-from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.relay_service import RelayService
@@ -35,8 +34,9 @@ from elastickv.redis_api.execution.required_password import RequiredPassword
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
-from elastickv.redis_api.index_upkeep import IndexUpkeep
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
+from elastickv.redis_api.search.upkeep.chores import IndexUpkeep
+from elastickv.redis_api.search.upkeep.dropping import IndexDropping
 from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
 from elastickv.relay.frames import REDIS
@@ -64,28 +64,28 @@ class RedisServer:
     ) -> None:
         self.router = Router(COMMANDS, INTERNAL)
         make_scripts = partial(Scripts, router=self.router)
-        self.state = ServerState(
-            settings, facts, store, control, databases, clock, self.router, make_scripts, self._evict_soon
-        )
+        self.state = ServerState(settings, facts, store, control, databases, clock, self.router, make_scripts)
         self.scripts = scripts_of(self.state)
         self.hub = Hub(self.state, self.router, relay.client)
         store.budget.sources.append(self._holders)
+        store.budget.caches += [self.state.search_cache.clear, databases.trees.clear, databases.decoded.clear]
         self._peers = Peers(self.state, self.hub.clients, network)
         answer = partial(answer_member, self.state, self.hub.clients)
         self.state.members = MemberQuestions(network, control, answer, facts.request_timeout)
         self._password = RequiredPassword(self.state, network)
         relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)
-        self.index_upkeep = IndexUpkeep(self.state, self.on_overload)
+        self.index_upkeep = IndexUpkeep(self.state)
+        self.index_dropping = IndexDropping(self.state)
+        self.state.scheduler.on_writes_wait = self.on_overload
         self.on_users: Callable[[], None] = lambda: None
         """Called after each change of users or their passwords."""
         self._was_leader = False
         self.state.shared.start(partial(apply_shared, self.state), shared_defaults(self.state))
-        self.state.users.start(self._users_changed)
+        self.state.users.start(self._users_changed, self.on_overload)
         self.state.on_job_ended = self._job_ended
         self._listener: Listener | None = None
         self._cron: asyncio.TimerHandle | None = None
-        self._background: asyncio.Task[None] | None = None
         self._last_leader = ""
         self._sentinel_events = SentinelEvents(self.state)
         self._unwatch = control.watch(self._leadership_changed)
@@ -108,8 +108,8 @@ class RedisServer:
         self._cron = self.hub.loop.call_later(CRON_SECONDS, self._check_clients)
         self.state.memory.start(self.hub.loop)
         self._peers.start()
-        self._background = self.hub.loop.create_task(self.housekeeping.run(), name="Redis housekeeping")
-        self.index_upkeep.start()
+        self.index_upkeep.wake_all()
+        self.state.scheduler.start()
         self._password.announce()
 
     def obstacles(self) -> list[str]:
@@ -117,7 +117,7 @@ class RedisServer:
         return self._peers.obstacles()
 
     def warnings(self) -> list[Problem]:
-        return self._peers.older.warnings() + self.index_upkeep.warnings()
+        return self._peers.older.warnings() + self.index_upkeep.warnings() + self.state.scheduler.warnings()
 
     def use_passwords(self, require_pass: str) -> None:
         """Apply the passwords that --redisRequirePass has now, as after a start with them."""
@@ -130,8 +130,8 @@ class RedisServer:
         In format 1, other nodes close the connections over which they forward commands, when they get NOTLEADER."""
         loop = self.hub.loop
         deadline = loop.time() + grace
-        await cancel(self._background)
-        await self.index_upkeep.stop()
+        await self.state.scheduler.stop()
+        self.index_upkeep.stop()
         if self._listener is not None:
             self._listener.close()
         clients = self.hub.clients
@@ -177,13 +177,11 @@ class RedisServer:
     def _holders(self) -> list[Holder]:
         return [self.state.tracking, *(session.link for session in self.hub.clients.with_remote())]
 
-    def _evict_soon(self) -> None:
-        self.housekeeping.evict_soon()
-
     def on_overload(self) -> None:
-        """Make commands wait while too many bytes are not committed or not freed, and continue them afterwards."""
-        if self.state.view.overloaded or self.state.sealing_is_behind or self.state.budget.crowded:
-            self.state.some_wait = True
+        """Make commands wait for one of the reasons in `client.pauses`, and continue them afterwards."""
+        state = self.state
+        if state.view.overloaded or state.jobs.writes_wait or state.budget.crowded or state.users.is_behind:
+            state.some_wait = True
         elif self.hub.waiting:
             self.hub.loop.call_soon(self.hub.wake)
 
@@ -227,6 +225,7 @@ class RedisServer:
         state.rates.next_second(calls, state.stats.bytes_in, state.stats.bytes_out)
         self.scripts.engine.tidy()
         state.cursors.tidy()
+        self.index_upkeep.notice_new_format()
         state.budget.check_process()
         self._peers.check()
         self._sentinel_events.update()

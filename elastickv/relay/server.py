@@ -200,6 +200,12 @@ class Incoming:
         self.follower.server.queue.append(self)
         self.follower.server.work_soon()
 
+    def continue_first(self, rest: Callable[[], None]) -> None:
+        """Call `rest` before any other request, but in the next turn if this one is over, unless the stream ends
+        before. Only for `Service.execute` and such a `rest`."""
+        self.rest = rest
+        self.follower.server.queue.appendleft(self)
+
     def refuse(self, fault: Exception) -> None:
         """Report that the request has failed. If the log knows better, end the stream, so that the follower asks it."""
         error = fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL)

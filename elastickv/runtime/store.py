@@ -51,6 +51,7 @@ class GroupStore:
         self._view = group.replica.view
         self.hooks = group.executor.hooks
         self.budget = Budget()
+        self.budget.caches.append(self._view.empty_cache)
         self.settle = group.executor.settle
         self.follower_snapshot = self._follower_snapshot
         """An attribute, so that the simulation can wrap it when this class is compiled."""

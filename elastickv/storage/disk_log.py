@@ -81,7 +81,7 @@ class DiskLog:
     def __init__(self, directory: Path, *, cache_bytes: int = CACHE_BYTES, segment_bytes: int = SEGMENT_BYTES) -> None:
         self._directory = directory
         self._cache_limit = cache_bytes
-        self._segment_bytes = segment_bytes
+        self._segment_bytes = self._usual_segment_bytes = segment_bytes
         self.damage = ""
         """Which records were damaged when the log was opened; empty when all were intact."""
         self.unreadable: Unreadable | None = None
@@ -178,6 +178,11 @@ class DiskLog:
                 return 0
             return _size_of(self._segments[self._unneeded() :]) - self._newest.size + self._end
 
+    def limit_files(self, size: int | None) -> None:
+        """Keep further files small while there is little disk space, because only whole files are freed. None ends
+        that."""
+        self._segment_bytes = self._usual_segment_bytes if size is None else min(size, self._usual_segment_bytes)
+
     # -- settings for the Raft core, on the event loop's thread -------------------------------------------------------
 
     def set_snapshot(self, meta: SnapshotMeta | None) -> None:
@@ -252,8 +257,10 @@ class DiskLog:
                 run = bisect_right(self._runs, to_index + 1, key=_first) - 1
                 self._runs[: run + 1] = [(to_index + 1, self._runs[run][1])]
                 del self._places[: bisect_right(self._places, to_index + 1, key=_first) - 1]
-        # Space for later use is kept, but not more than the log needs now.
-        self._remove_unneeded(_size_of(self._segments[self._unneeded() :]))
+        # Space for later use is kept, but not more than the log needs now. Small files are kept in any case, so that
+        # the log can go on if the state takes the rest of the disk.
+        is_limited = self._segment_bytes < self._usual_segment_bytes
+        self._remove_unneeded(2 * self._segment_bytes if is_limited else _size_of(self._segments[self._unneeded() :]))
 
     def discard_unreadable(self, to_index: int) -> None:
         """Compact the log, and remove the file of the unreadable record unless it has later entries. On a full disk

@@ -11,9 +11,8 @@ from pathlib import Path
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from elastickv import __version__, is_compiled
-from elastickv.config import Flag, TlsClientSettings, UsageError, flag_lines, flags_of, read_command_line, settings_of
+from elastickv.config import Flag, TlsClientSettings, UsageError, flags_of, read_command_line, settings_of
 from elastickv.config.flags import nearest
-from elastickv.errors import KvError
 from elastickv.problems import Code, CodedError
 
 OK, FAILED = 0, 1
@@ -98,6 +97,8 @@ class Action(Generic[S_co]):
         return [f for f in flags if f not in shared], shared
 
     def help(self) -> str:
+        from elastickv.config.reference import flag_lines
+
         parts = zip(("Flags", "Connection and credentials"), self.flags(), strict=True)
         return "\n".join(f"{title}:\n{flag_lines(flags)}" for title, flags in parts if flags)
 
@@ -143,9 +144,15 @@ class Tool:
             raise
         except KeyboardInterrupt:
             call.fail("the command was interrupted before it was complete", Code.FAILED)
-        except _failures() as error:
+        except (Failure, CodedError, OSError) as error:  # all other errors are bugs
             call.fail(error_text(error), error.code if isinstance(error, CodedError) else Code.FAILED)
         return FAILED
+
+
+def require_linux() -> None:
+    """Raise Failure on other systems. Call this before importing a node, whose modules need Linux."""
+    if sys.platform != "linux":
+        raise Failure("nodes need Linux, so on this system, run them in a container (docs/install.md#the-image)")
 
 
 def version() -> str:
@@ -161,11 +168,3 @@ def error_text(error: Exception) -> str:
 
 def to_stderr(text: str) -> None:
     sys.stderr.write(f"{text}\n")
-
-
-def _failures() -> tuple[type[Exception], ...]:
-    """Return the errors that are not bugs. They are only imported when there is an error."""
-    from elastickv.admin.client import AdminError
-    from elastickv.storage.data_dir import DataDirectoryError
-
-    return Failure, AdminError, DataDirectoryError, KvError, OSError

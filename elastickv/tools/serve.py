@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-import logging
 import signal
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
-from elastickv.config import FLAGS, Settings, UsageError, flags_of, help_text, load, read_command_line, settings_of
+from elastickv.config import FLAGS, Settings, UsageError, flags_of, load, read_command_line, settings_of
 from elastickv.config.settings import CheckSettings
-from elastickv.tools.frame import FAILED, OK, Show, to_stderr, version
+from elastickv.tools.frame import FAILED, OK, Failure, Show, require_linux, to_stderr, version
 
 
 def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
     line = read_command_line(arguments, (*FLAGS.values(), *flags_of(CheckSettings)))
     if line.wanted:
+        from elastickv.config.reference import help_text
+
         show(help_text() if line.wanted == "help" else version())
         return OK
     if settings_of(CheckSettings, line.texts, environment).dry_run:
@@ -22,6 +23,11 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
             to_stderr(f"elastickv: warning: {warning}")
         show("the settings are valid")
         return OK
+    try:
+        require_linux()
+    except Failure as error:
+        to_stderr(f"elastickv: {error}")
+        return FAILED
     # SIGHUP lets the node read its passwords again. If it arrives while the node starts, it is handled afterwards.
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
     settings = load(line.texts, environment)
@@ -39,6 +45,8 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
 
 
 def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
+    import logging
+
     log = logging.getLogger(__name__)
     for warning in (*settings.warnings, *settings.notes):
         log.warning(warning)

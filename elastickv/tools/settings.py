@@ -13,13 +13,14 @@ from elastickv.config import (
     OPTIONAL_PATH,
     STRING,
     Address,
-    RaftSettings,
     TlsClientSettings,
     UsageError,
     flag,
     secret_files,
 )
 from elastickv.config.kinds import PATH
+
+_DEFAULT_DATA_DIR = "data/"
 
 CREDENTIALS = (
     "data directory of any member, from which the command reads the cluster secret and nothing else; nothing is "
@@ -31,7 +32,7 @@ TRUSTED_CREDENTIALS = f"{CREDENTIALS}. On a member's machine, this flag is neede
 def secret_dir(given: Path | None, addresses: Iterable[Address]) -> Path | None:
     """Return the directory with the cluster secret. Nothing that is derived from the secret of a node without flags is
     sent to other machines, which may belong to another cluster."""
-    return given or (RaftSettings().data_dir if all(address.loopback for address in addresses) else None)
+    return given or (Path(_DEFAULT_DATA_DIR) if all(address.loopback for address in addresses) else None)
 
 
 def passwords_in(file: Path | None, flag_name: str = "redisRequirePassFile") -> list[str]:
@@ -101,7 +102,9 @@ class ChangeSettings(ProtectedSettings):
 class DirectorySettings:
     """Flags of subcommands that use the data directory of a node that does not run"""
 
-    data_dir: Path = flag("raftDataDir", PATH, "data/", "data directory of the node; or ELASTICKV_RAFT_DATA_DIR")
+    data_dir: Path = flag(
+        "raftDataDir", PATH, _DEFAULT_DATA_DIR, "data directory of the node; or ELASTICKV_RAFT_DATA_DIR"
+    )
     as_json: bool = flag("json", BOOLEAN, "false", "write the result as JSON")
 
 

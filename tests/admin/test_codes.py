@@ -51,6 +51,12 @@ def test_the_page_has_the_advice_that_a_terminal_shows_without_links():
     assert "machine): it receives all data again. `scale.yml -e elastickv_replace=n2`" in row
 
 
+def test_doctor_names_a_backlog_that_keeps_growing():
+    text = "the backlog of sealing keeps growing: 40 blocks"
+    (shown,) = found(n1=coded("n1", warnings=[text], warning_codes=[Code.BACKLOG_GROWS.value]))
+    assert (shown.code, text in str(shown), bool(shown.remedy)) == ("backlog_grows", True, True)
+
+
 def test_a_copy_of_a_problem_has_its_code():
     same = copy.deepcopy(Problem(Code.MOVED, "reworded", "n2"))
     assert (same, same.code, same.node) == ("reworded", Code.MOVED, "n2")

@@ -2,13 +2,14 @@
 
 import pytest
 
+from elastickv.formats import SUPPORTED
 from elastickv.storage.codec import Corruption
 from elastickv.tools.backups.index_check import check_indexes
 from tests.formats.search_index import with_index
 
 
 def test_each_record_is_checked():
-    redis = with_index()
+    redis = with_index(SUPPORTED.newest)
     view, data = redis.store.view, redis.store.engine.data
     assert check_indexes(view) == 1
     kinds = {key: key[9:10] for key in data if key.startswith(b"E") and key[9:] != b"f"}

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from elastickv.dynamodb_api.housekeeping import Housekeeping
 from elastickv.dynamodb_api.items import items, records
 from elastickv.dynamodb_api.items.backfill import Backfill
 from elastickv.dynamodb_api.items.expiry import Expiry
@@ -16,6 +15,7 @@ from elastickv.dynamodb_api.tables.tables import Purge
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
+from tests.kit.chores import dynamodb_housekeeping, step_all
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 from tests.kit.fakes.store import FakeStore
 
@@ -187,8 +187,8 @@ async def test_deletion_does_not_wait_between_steps(store: DynamoStore, version:
     store.view.format_version = version
     switch(store)
     put(store, range(THRESHOLDS.housekeeping_records + 1), NOW)
-    house = Housekeeping(serving(store))
-    while await house.round():
+    house, scheduler = dynamodb_housekeeping(serving(store))
+    while await step_all(scheduler):
         pass
     assert house.expiry.expired == THRESHOLDS.housekeeping_records + 1
 
@@ -198,12 +198,12 @@ async def test_format_1_has_a_slow_scan_and_gets_the_index_when_it_is_finalized(
     switch(store)
     put(store, range(8), NOW + 1, "x" * 300_000)
     server = serving(store)
-    house = Housekeeping(server)
-    assert not await house.round()
+    house, scheduler = dynamodb_housekeeping(server)
+    assert not await step_all(scheduler)
     assert house.expiry.searching
     assert house.expiry._reached, "the step has ended after a megabyte"
     assert not tables.table(server.view, "abc").deadlines
     server.view.format_version = 2
-    while await house.round():
+    while await step_all(scheduler):
         pass
     assert tables.table(server.view, "abc").has_all_deadlines

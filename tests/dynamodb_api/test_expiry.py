@@ -33,7 +33,7 @@ def enable_time_to_live(dynamodb: Any, table: str = "abc") -> None:
 
 
 def test_which_items_expire(node: DynamoNode, dynamodb: Any) -> None:
-    node.server.housekeeping._expire_at = 1e18  # only the test scans the tables
+    node.server.housekeeping.expiry.step = lambda view, limit: True  # only the test scans the tables
     dynamodb.create_table(**PLAIN)
     values: dict[str, dict[str, Any] | None] = {
         "past": {"N": str(NOW - 1)},
@@ -55,7 +55,7 @@ def test_which_items_expire(node: DynamoNode, dynamodb: Any) -> None:
 
 
 def test_several_tables_and_steps(node: DynamoNode, dynamodb: Any) -> None:
-    node.server.housekeeping._expire_at = 1e18
+    node.server.housekeeping.expiry.step = lambda view, limit: True
     for table in ("abc", "abd", "abe"):
         dynamodb.create_table(**PLAIN | {"TableName": table})
         for number in range(7):

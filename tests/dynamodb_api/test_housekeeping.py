@@ -1,13 +1,11 @@
-import asyncio
-
 import pytest
 
-from elastickv.dynamodb_api.housekeeping import Housekeeping
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
+from tests.kit.chores import dynamodb_housekeeping, step_all
 from tests.kit.clients.dynamo_store import DynamoStore, S
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually
@@ -28,12 +26,14 @@ async def test_only_the_leader_works() -> None:
     store = FakeStore()
     store.run(lambda view: drop(view, 2500))
     store.serving = False
-    task = asyncio.create_task(Housekeeping(store, idle_seconds=0.01).run())
+    house, scheduler = dynamodb_housekeeping(store, idle_seconds=0.01)
+    scheduler.start()
     await pass_time(0.05)
     assert store.executions == 0
     store.serving = True
+    house.reset()
     await eventually(lambda: left(store) == 0)
-    task.cancel()
+    await scheduler.stop()
 
 
 @pytest.mark.parametrize("fault", [Fault.NOT_LEADER, Fault.DISK_FULL, Fault.INTERNAL])
@@ -41,19 +41,20 @@ async def test_the_work_is_repeated_after_a_failure(fault: Fault, caplog: pytest
     store = FakeStore()
     store.run(lambda view: drop(view, 10))
     store.fault = KvError(fault)
-    task = asyncio.create_task(Housekeeping(store, idle_seconds=0.01).run())
+    _, scheduler = dynamodb_housekeeping(store, idle_seconds=0.01)
+    scheduler.start()
     await eventually(lambda: left(store) == 0)
-    task.cancel()
+    await scheduler.stop()
     assert bool(caplog.records) is (fault is Fault.INTERNAL)
 
 
 async def test_a_step_processes_a_thousand_records() -> None:
     store = FakeStore()
     store.run(lambda view: drop(view, THRESHOLDS.housekeeping_records + 5))
-    house = Housekeeping(store)
-    assert await house.round()
+    _, scheduler = dynamodb_housekeeping(store)
+    assert await step_all(scheduler)
     assert left(store) == 5
-    while await house.round():
+    while await step_all(scheduler):
         pass
     assert left(store) == 0
     assert not [key for key in store.engine.data if key.startswith(tables.PURGE)]
@@ -72,20 +73,20 @@ async def test_an_index_is_filled_when_there_is_disk_space_again() -> None:
     )
     server = FakeStore()
     server.engine.data |= store.view.dump()
-    house = Housekeeping(server)
+    _, scheduler = dynamodb_housekeeping(server)
     server.view.full = "disk full"
-    while await house.round():
+    while await step_all(scheduler):
         pass
     server.view.full = ""
-    while await house.round():
+    while await step_all(scheduler):
         pass
     assert server.run(lambda view: tables.table(view, "abc")).indexes["one"].status == "ACTIVE"
 
 
 async def test_an_unchanged_catalog_is_not_scanned_again(monkeypatch: pytest.MonkeyPatch) -> None:
     store = FakeStore()
-    house = Housekeeping(store)
-    while await house.round():
+    house, scheduler = dynamodb_housekeeping(store)
+    while await step_all(scheduler):
         pass
 
     def walk(*arguments: object, **options: object) -> None:
@@ -93,11 +94,11 @@ async def test_an_unchanged_catalog_is_not_scanned_again(monkeypatch: pytest.Mon
 
     with monkeypatch.context() as patched:
         patched.setattr(View, "scan", walk)
-        house._expire_at = 0.0
-        house._trim_at = 1e18  # trimming streams needs a scan
-        assert not await house.round()
+        for chore in scheduler.chores:
+            if chore.name not in ("dynamodb_streams", "dynamodb_versions"):  # trimming needs a scan
+                assert await chore.step() > 0
     store.run(lambda view: drop(view, 10))
-    assert await house.round()
+    assert await step_all(scheduler)
     assert left(store) == 0
     house.reset()
-    assert not await house.round(), "a new leader checks again and finds nothing"
+    assert not await step_all(scheduler), "a new leader checks again and finds nothing"

@@ -19,6 +19,7 @@ from elastickv.relay import Relay
 from elastickv.thresholds import THRESHOLDS
 from tests.bench.nowhere import Nowhere
 from tests.dynamodb_api.definitions import PLAIN
+from tests.kit.chores import step_all
 from tests.kit.clients.dynamo_client import parse, post
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 from tests.kit.eventually import eventually, turns
@@ -179,7 +180,7 @@ async def test_items_do_not_expire_during_a_long_write(node: Node) -> None:
         "UpdateTimeToLive", {"TableName": "abc", "TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}}
     )
     client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
-    while await node.server.housekeeping.round():
+    while await step_all(node.server.scheduler):
         pass
     assert await client.response() == {}
     assert (await node.send("Scan", {"TableName": "abc"}).response())["Count"] == 0

@@ -137,7 +137,8 @@ def test_keys_expire_and_are_evicted_while_the_disk_is_full(make_cluster: Cluste
         for number in range(200):
             client.set(f"k{number}", b"x" * 16384)
         client.set("brief", "1", ex=1000)
-        disk.fill(leave_bytes=8 << 20)
+        flush(node)
+        disk.fill(leave_bytes=12 << 20)  # half of the reserve, of which PEXPIRE may use a quarter
         cluster.wait_until(lambda: "disk full" in node.status()["problem"], "the node notices")
 
         client.pexpire("brief", 1)

@@ -107,7 +107,7 @@ def machines(
 @pytest.mark.slow
 @pytest.mark.parametrize("machines", [5], indirect=True)
 def test_five_nodes(machines: Machines) -> None:
-    """In `make test`, tests/images follows the guide with five nodes."""
+    """In CI, tests/images follows the guide with five nodes."""
     network = machines.vms[0].localized("10.0.0.")
 
     # n1 alone has no quorum, so it refuses requests.

@@ -190,6 +190,41 @@ def test_only_valkey_keeps_a_document_without_members(flavor, kept, client, shar
     assert found == ((b"{}", b"[]", FUTURE) if kept else (None, None, -2))
 
 
+def test_a_document_is_copied_again_after_an_edit_that_may_mean_something_else(client, shared_node):
+    """Valkey accepts a filter without a match, gives 2 for 1 times 2.0, and has other rules for the rest."""
+    before = dict.fromkeys((b"filter", b"product", b"moved", b"deleted", b"plain"), document(b'{"n":1,"list":[]}'))
+    changes = [
+        "JSON.SET filter $.list[?(@.n>7)].n 0",
+        "JSON.SET filter $.later 1",
+        "JSON.NUMMULTBY product $.n 2.0",
+        "JSON.CLEAR moved $.n",
+        "RENAME moved renamed",
+        "JSON.TOGGLE deleted $.n",
+        "DEL deleted",
+        "JSON.SET plain $.list[0] 1",
+    ]
+    changes.insert(-1, "JSON.ARRAPPEND plain $.list 0")
+    texts = {
+        b"filter": b'{"n":1,"list":[],"later":1}',
+        b"product": b'{"n":2,"list":[]}',
+        b"renamed": b'{"n":"what only the source knows"}',
+        b"plain": b'{"n":1,"list":[1]}',
+    }
+    after = {name: document(text) for name, text in texts.items()}
+    with running_primary(VALKEY, before, changes, after, {b"product": FUTURE}) as primary:
+        said = follow(shared_node, primary)
+    assert {name: get(client, name) for name in client.scan_iter()} == texts
+    assert (client.pexpiretime("product"), "5 times, a JSON document was copied again" in said) == (FUTURE, True), said
+
+
+@pytest.mark.parametrize("options", [[], ["--dryRun"]])
+def test_numbers_that_are_rounded_are_reported(options, client, run, saved):
+    values = {b"long": document(b'{"id":123456789012345678901234567890}'), b"exact": document(b"[0.1234567890123456]")}
+    warnings = [line for line in run("import", saved(VALKEY, values), *options).splitlines() if "rounded" in line]
+    assert len(warnings) == 1
+    assert 'the key "long" of database 0 has numbers such as 123456789012345678901234567890' in warnings[0]
+
+
 def test_compare_looks_at_values_and_not_at_their_spelling(client, run):
     client.execute_command("JSON.SET", "k", "$", '{"a":1.5,"b":"é"}')
     with running_primary(VALKEY, {b"k": document(rb'{"b":"\u00e9","a":15E-1}')}) as target:

@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from elastickv.config.load import FLAGS
+from elastickv.config.merging import FLAGS
 from tests.kit.clusters.dynamo_node import client
 
 

@@ -26,8 +26,7 @@ def unpacked(version, tmp_path):
 def cluster(version, unpacked, tmp_path, logs):
     """A cluster without data whose clocks show the time of the recording, because streams and old versions expire."""
     ahead = int(unpacked["end at"] + 120 - time.time())
-    clock = {"PYTHONPATH": f"{FAULTY_MACHINE}:{REPOSITORY}", "WRONG_CLOCK": str(ahead)}
-    made = released.cluster_of(version, tmp_path, nodes=4, environment=clock, steady=True)
+    made = released.cluster_of(version, tmp_path, 4, environment={"WRONG_CLOCK": str(ahead)}, steady=True, forks=True)
     logs.append(lambda: "\n".join(node.log_tail() for node in made.nodes))
     # Signatures are valid for 15 minutes.
     with mock.patch("botocore.auth.get_current_datetime", return_value=datetime.now(UTC) + timedelta(seconds=ahead)):
@@ -86,6 +85,7 @@ def test_a_release_that_no_longer_writes_a_format_opens_it(version, unpacked, cl
     shutil.copytree(REPOSITORY / "elastickv", later / "elastickv")
     with (later / "elastickv/formats.py").open("a") as formats:
         formats.write("SUPPORTED = FormatRange(8, 9)\n")
+    cluster.environment["PYTHONPATH"] = f"{FAULTY_MACHINE}:{REPOSITORY}"
     for node in cluster.nodes:
         node.release = later
     n1, _, n3 = start(cluster, tmp_path / "killed")
@@ -139,4 +139,4 @@ def test_an_archive_in_object_storage_is_restored(version, unpacked, cluster, tm
     for moment, node in nodes.items():
         node.start()
         run(capsys, node, "status", "--wait=90s")
-        assert contents.read(node, version) == unpacked[moment]
+        assert contents.read(node, version) == unpacked[released.end_of_bucket(version) if moment == "end" else moment]

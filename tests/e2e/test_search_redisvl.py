@@ -140,7 +140,7 @@ def test_queries(index):
     assert names(index.query(near)) == ["boots"]
 
     words = {"text_field_name": "text", "return_fields": ["name"], "stopwords": None}
-    assert names(index.query(TextQuery("red running", **words))) == ["shoes", "boots", "socks"]
+    assert names(index.query(TextQuery("red running", **words))) == ["shoes", "socks", "boots"]
     assert names(index.query(TextQuery("red socks", text_weights={"red": 9}, **words))) == ["boots", "shoes", "socks"]
     pages = index.paginate(FilterQuery(return_fields=["name"], sort_by=("text", "DESC")), page_size=3)
     assert list(map(names, pages)) == [["shoes", "boots", "hat"], ["socks"]]

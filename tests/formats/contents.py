@@ -17,6 +17,7 @@ from botocore.config import Config
 from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.pb import distribution_pb2, rawkv_pb2, transactionalkv_pb2
+from tests.formats import json_and_search
 from tests.kit.eventually import wait_until
 
 FLAG_PASSWORD = "in the flag"
@@ -30,6 +31,8 @@ UNCERTAIN = b"never acknowledged"
 SOON = 100
 """Some fields and items expire so many seconds after step 3: after the recording, and before the tests begin."""
 EXPIRING_TABLE, EXPIRING_DATABASE = "expiring", 7
+UNREAD_DATABASE = 9
+"""Writes to this database change no answer of `read`."""
 SERVICES = {
     name: service
     for module in (distribution_pb2, rawkv_pb2, transactionalkv_pb2)
@@ -48,6 +51,10 @@ def connect(node, password=PASSWORD, **options):
     client = node.redis(password=password, protocol=2, **options)
     client.response_callbacks.clear()
     return client
+
+
+def _connect_for_search(node):
+    return connect(node, db=json_and_search.DATABASE, single_connection_client=True)
 
 
 def aws(node, service="dynamodb"):
@@ -95,6 +102,11 @@ def write(node, step, version):
     for key in (b"changed", b"step %d" % step):
         call(node, "RawKV/RawPut", key=key, value=b"\0%d" % step)
     call(node, "RawKV/RawDelete", key=b"step %d" % (step - 2))
+    if version >= 4:  # this waits for merges, so it comes before what expires soon
+        with _connect_for_search(node) as client:
+            json_and_search.write(client.execute_command, step)
+        with connect(node) as client:
+            client.execute_command("XRESTORE", "large stream", "CONSUMER", "group 1", f"consumer {step}", step, -1)
     if version >= 2:
         with connect(node) as client:
             _write_redis_of_format_2(client.execute_command, step)
@@ -285,6 +297,9 @@ def read(node, version):
     if version >= 3:
         with closing(aws(node)) as dynamodb:
             found["tags of a stream"] = dynamodb.list_tags_of_resource(ResourceArn=_first_stream(dynamodb))["Tags"]
+    if version >= 4:
+        with _connect_for_search(node) as client:
+            found |= json_and_search.read(client.execute_command)
     return {name: repr(answer) for name, answer in found.items()}
 
 
@@ -370,6 +385,9 @@ def check_further_work(node, version):
         assert run("ZRANGE", "deep tree", 0, -1) == [member for member in members if member not in moved] + moved
         if version >= 2:
             _check_redis_of_format_2(run)
+    if version >= 4:
+        with _connect_for_search(node) as client:
+            json_and_search.check_further_work(client.execute_command)
     if version < 2:
         return
     with pytest.raises(grpc.RpcError, match="FAILED_PRECONDITION"):

@@ -429,7 +429,7 @@ def _read_documents(data: Data) -> Replies:
 def _write_index(version: int) -> tuple[Data, Replies]:
     if version < Since.SEARCH:
         return {}, {}
-    data = search_index.with_index().store.engine.data
+    data = search_index.with_index(version).store.engine.data
     return dict(data), _read_index(data)
 
 

@@ -1,12 +1,13 @@
 """What the released commits have really written: data/format-N.tar.xz.
 
-python -m tests.formats.released 0 1 2 3   writes these files again; needs the history of the repository
+python -m tests.formats.released 0 1 2 3 4   writes these files again; needs the history of the repository
 
 killed/n1 … n3    data directories after kill -9. Their states end at different entries, the rest is only in the
                   logs, n3 lacks the last writes, and the last entry of the leader is on no other node
 stopped/n1 … n3   the same cluster, after it has run again and was stopped in order
 backup, archive   from format 1 on; format 0 has no such commands. From format 2 on, step 1 is in a former timeline
-bucket            from format 3 on: the objects of a second, encrypted archive in object storage
+bucket            from format 3 on: the objects of a second, encrypted archive in object storage. Encrypted objects
+                  cannot be compressed, so from format 4 on, this archive ends after step 1
 answers.json      what the released commit has answered about its data (`contents`), after step 1 and at the end
 
 From format 3 on, the cluster has run with wrong clocks before step 1, and `correct-time` has set its time back.
@@ -27,15 +28,22 @@ from pathlib import Path
 import redis
 
 from elastickv.formats import SUPPORTED
-from tests.formats import contents
+from tests.formats import contents, json_and_search
 from tests.kit import object_storage
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY, LocalCluster
 
-COMMITS = {0: "eccaadb3", 1: "9c6147a4", 2: "9de5d4c1", 3: "a9d0b4e0"}
+COMMITS = {0: "eccaadb3", 1: "9c6147a4", 2: "9de5d4c1", 3: "a9d0b4e0", 4: "82c2a5ca"}
 """The released commit of each format version."""
 ROLLING = [version for version in COMMITS if version in SUPPORTED]
 """The versions from which a cluster is upgraded node by node."""
 ARCHIVE_PASSWORD = "of the recorded archive"
+EAGER_MERGES = """
+from elastickv import cli
+from elastickv.tools.backups import bucket_writer
+bucket_writer._MERGE_COUNT, bucket_writer._SMALL_BYTES = 2, 100_000
+cli.main()
+"""
+"""Runs a release whose archiver fills `merged/` within seconds. Usually, that needs 256 objects, or one of 1 MB."""
 
 
 def path_of(version):
@@ -47,7 +55,16 @@ def unpack(version, directory):
     shutil.unpack_archive(
         path_of(version), directory, **({"filter": "data"} if hasattr(tarfile, "data_filter") else {})
     )
-    return json.loads((directory / "answers.json").read_text())
+    return json.loads((directory / "answers.json").read_text(), object_hook=_without_corrected)
+
+
+def _without_corrected(answers):
+    return {name: answer for name, answer in answers.items() if name not in json_and_search.CORRECTED}
+
+
+def end_of_bucket(version):
+    """Return the name of the answers at the end of the archive in the bucket."""
+    return "end" if version < 4 else "step 1"
 
 
 def cluster_of(version, root, nodes=3, flags=(), **options):
@@ -112,9 +129,9 @@ def _download(server, directory):
         path.write_bytes(server.read(name))
 
 
-def _program(cluster, *words):
+def _program(cluster, *words, program=("-m", "elastickv")):
     node = cluster.nodes[0]
-    return [sys.executable, "-m", "elastickv", *words, "--address", node.address, "--raftDataDir", node.data_dir]
+    return [sys.executable, *program, *words, "--address", node.address, "--raftDataDir", node.data_dir]
 
 
 def _run(cluster, *words, **options):
@@ -130,10 +147,11 @@ class _Archives:
         self._cluster, self._out, self._server = cluster, out, server
         self._archivers = []
 
-    def start(self):
+    def start(self, version):
         cluster = self._cluster
+        options = {"program": ("-c", EAGER_MERGES)} if version >= 4 else {}
         for location in [self._out / "archive", *([location_in(self._server)] if self._server else [])]:
-            command = _program(cluster, "archive", location)
+            command = _program(cluster, "archive", location, **options)
             self._archivers.append(subprocess.Popen(command, cwd=cluster.nodes[0].release, env=cluster.environment))
 
     def wait_for_timelines(self, count):
@@ -145,9 +163,28 @@ class _Archives:
     def wait_until_current(self):
         cluster, now_ms = self._cluster, time.time() * 1000
         status = self._out / "archive" / cluster.nodes[0].status()["cluster_id"] / "status.json"
-        cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > now_ms, "archived")
+        # The time in this file is ahead after `correct-time`.
+        applied = max(node.status()["applied_index"] for node in cluster.running)
+        cluster.wait_until(lambda: json.loads(status.read_text())["index"] >= applied, "archived")
         if self._server:
             cluster.wait_until(lambda: self._ranges_in_bucket()[-1]["last_ms"] > now_ms, "archived in the bucket")
+
+    def end_bucket(self):
+        """Stop the archiver of the bucket when it has merged objects, and has archived the present time."""
+        now_ms = time.time() * 1000
+
+        def is_complete():
+            # The archive of an idle cluster advances only once a minute.
+            with contents.connect(self._cluster.nodes[0], db=contents.UNREAD_DATABASE) as client:
+                client.execute_command("INCR", "counter")
+            has_merged = any("=" not in name for name in self._server.names("recorded/") if "/merged/" in name)
+            return has_merged and self._ranges_in_bucket()[-1]["last_ms"] > now_ms
+
+        self._cluster.wait_until(is_complete, "merged objects in the bucket", pause=1)
+        archiver = self._archivers.pop()
+        archiver.kill()
+        archiver.wait()
+        self._server = None
 
     def _ranges_in_bucket(self):
         return json.loads(_run(self._cluster, "restore", location_in(self._server), "--list", "--json"))["ranges"]
@@ -172,6 +209,8 @@ def _write_steps(version, cluster, archives):
     time.sleep(2)
     answers["step 1 at"] = int(time.time())
     time.sleep(1)
+    if end_of_bucket(version) == "step 1":
+        archives.end_bucket()
     restart(n1, n2, n3)  # writes their states
     if version >= 2:
         _set_back(cluster, archives.wait_until_current)
@@ -225,7 +264,7 @@ def record(version, scratch):
         if version:
             key = ("access-key", "set", contents.ACCESS_KEY, "--permission=admin", "--secretFile=/dev/stdin")
             _run(cluster, *key, input=contents.SECRET_KEY.encode())
-            archives.start()
+            archives.start(version)
             archives.wait_for_timelines(1)
         answers = _write_steps(version, cluster, archives)
         if version:

@@ -35,20 +35,21 @@ WITH_SIGNS = {"signed_vectors": 4, "candidates_per_result": 1}
 
 def _seal(redis):
     loading.load()
-    from elastickv.redis_api.search.segments.building import Sealing
+    from elastickv.redis_api.search.segments.writer import SealingWriter
 
     (index,) = redis.state.indexes.all
     assert read_manifest(redis.store.view, index.prefix).blocks
-    sealing = Sealing(redis.databases, redis.state.search_cache, index, lambda: 0)
+    sealing = SealingWriter(redis.databases, redis.state.search_cache, index, lambda: 0)
     while not sealing.step(redis.store.view):
         pass
     redis.run("SET", "commits the segment", 1)
 
 
 @thresholds(block_rows=4, segment_chunk_bytes=512, **WITH_SIGNS)
-def with_index():
+def with_index(version):
     """Return the client of a store with two segments, a deleted document, a closed block, an open one and a failure."""
     redis = DirectClient.alone()
+    redis.store.view.format_version = version
     redis.run(*TURN_ON_MODULES)
     redis.run("FT.CREATE", "index", "PREFIX", 1, "d:", "SCHEMA", *SCHEMA.split())
     redis.run("FT.ALIASADD", "alias", "index")

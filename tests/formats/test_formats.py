@@ -4,6 +4,7 @@ from ast import literal_eval
 
 import pytest
 
+from elastickv import __version__
 from elastickv.formats import FORMATS, SUPPORTED
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.values.records import TYPE_NAMES
@@ -49,11 +50,17 @@ def test_each_version_says_what_it_means() -> None:
     assert all(each.release and each.change for each in FORMATS.values())
 
 
+def test_the_program_does_not_have_the_number_of_a_release_that_lacks_its_format() -> None:
+    """Messages about a format that is too new name the release that an operator needs."""
+    own, needed = ([*map(int, number.split("."))] for number in (__version__, FORMATS[SUPPORTED.newest].release))
+    assert own >= needed, "run release/version.py (docs/upgrades.md)"
+
+
 def test_a_new_command_belongs_to_the_next_format_version() -> None:
     """A node of the release before would disable a user whose rules name it."""
     declared = [each for command in COMMANDS.values() for each in (command, *command.subcommands.values())]
-    released = sum(each.format_version <= 3 for each in declared)
-    assert released == 423, "declare a new command with the format_version of the next release (CONTRIBUTING.md)"
+    released = sum(each.format_version <= 4 for each in declared)
+    assert released == 467, "declare a new command with the format_version of the next release (CONTRIBUTING.md)"
 
 
 def test_every_type_is_recorded() -> None:

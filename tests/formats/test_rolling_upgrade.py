@@ -50,7 +50,7 @@ def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
         assert not load.surprises + load.hung
         assert "n1, n2, n3 have the same" in run("status", "--digest")
         with n2.redis() as client:
-            assert client.config_get("json-and-search") == {"json-and-search": "no"}
+            assert client.config_get("json-and-search") == {"json-and-search": "yes" if version >= 4 else "no"}
         assert any("installed a snapshot" in node.log_text() for node in cluster.nodes)
 
         n1.stop()
@@ -60,10 +60,10 @@ def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
         assert f"has the format version {SUPPORTED.newest}" in n1.log_tail()
 
 
-@pytest.mark.parametrize("version", released.ROLLING[-1:])
-def test_a_scan_alternates_between_the_releases(version, tmp_path):
+def test_a_scan_alternates_between_the_releases(tmp_path):
+    """0.3.0 is the last release with long cursors."""
     cluster = LocalCluster(tmp_path, nodes=3, base="127.61.200.31")
-    old = released.check_out(version, tmp_path / "released")
+    old = released.check_out(3, tmp_path / "released")
     for node in cluster.nodes:
         node.release = old
     names = {b"%d member" % number for number in range(3000)}

@@ -1,7 +1,8 @@
 """Starts `elastickv` as a fork of a process that has already imported it, which saves most of the time of a start.
 
 The fork is a process like any other, but its command line in /proc is not its own, and it has missed whatever an
-environment does to the start of Python. Tests of these things start `python -m elastickv` themselves.
+environment does to the start of Python. Tests of these things start `python -m elastickv` themselves. Only the
+WRONG_CLOCK of `faulty_machine` works in a fork.
 
     done = elastickv("status", "--address", node.address)
     assert done.returncode == 0, done.stderr
@@ -146,12 +147,15 @@ def _serve():
                     assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0, path
             ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
             signal.signal(signal.SIGINT, signal.default_int_handler)
+            signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the tests may run under nohup
             for number, path in enumerate(streams):
                 opened = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND if number else os.O_RDONLY, 0o644)
                 os.dup2(opened, number)
                 os.close(opened)
             os.environ.clear()
             os.environ.update(environment)
+            if "WRONG_CLOCK" in environment:
+                __import__("tests.kit.fakes.faulty_machine.sitecustomize")
             os.chdir(directory)
             return words
         print(json.dumps(answer), flush=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -13,6 +14,18 @@ import pytest
 QUICK_JAVA = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 """With these JAVA_TOOL_OPTIONS, short runs of Java and Maven need much less CPU time."""
 COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+QUICK_VARIABLE = "QUICK_TESTS_OF_ELASTICKV"
+"""This environment variable is set during `make test`. Nodes would warn about a name that begins with ELASTICKV_."""
+NOT_FOR_QUICK_TESTS = re.compile(
+    r"amtool|chromium|docker|go|haproxy|java|javac|minio|mkfs\..*|mvn|nft|node|npm|prom.*|restic|weed"
+)
+"""The programs that `.ci/setup --quick` does not install."""
+
+
+def refuse_in_quick_tests(name: str) -> None:
+    """Fail also on a machine that happens to have the program."""
+    if QUICK_VARIABLE in os.environ and NOT_FOR_QUICK_TESTS.fullmatch(name):
+        raise FileNotFoundError(f"`make test` does not install {name}: add this test to tests/rest.txt")
 
 
 def program(name: str) -> str:
@@ -20,6 +33,7 @@ def program(name: str) -> str:
 
     A missing one fails the test, because a skipped suite would look like success.
     """
+    refuse_in_quick_tests(name)
     places = (str(Path(sys.executable).parent), os.environ.get("PATH", ""), "/usr/sbin", "/sbin")
     path = shutil.which(name, path=os.pathsep.join(places))
     if path is None:
@@ -29,6 +43,7 @@ def program(name: str) -> str:
 
 def start_docker() -> None:
     """Let a Docker engine run. Only a user who has Docker but may not use it skips the test."""
+    refuse_in_quick_tests("docker")
     command = [sys.executable, str(Path(__file__).parents[2] / "images" / "dockerd.py"), "start"]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=600)
     if done.returncode and os.geteuid() != 0 and shutil.which("docker"):

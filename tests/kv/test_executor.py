@@ -611,10 +611,10 @@ def test_clients_must_wait_while_the_disk_is_too_slow_for_their_writes(leader: L
     leader.view.applied.size_bytes = 1 << 30
     leader.commit(1)
     assert leader.overloads == [True]
-    leader.view.full = "the disk is full"
+    leader.executor.flush_fails = True
     leader.executor.check_load()
     assert leader.overloads == [True, False]
-    leader.view.full = ""
+    leader.executor.flush_fails = False
     leader.executor.check_load()
     leader.view.frozen, leader.view.applied = leader.view.applied, Layer()
     leader.executor.check_load()

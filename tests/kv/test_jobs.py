@@ -1,12 +1,11 @@
 """What ends a job, and what does not. The APIs test their requests as jobs."""
 
-import asyncio
-
 import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Job, Jobs
-from tests.kit.eventually import eventually, turns
+from elastickv.thresholds import THRESHOLDS
+from tests.kit.eventually import eventually
 from tests.kit.fakes.store import FakeStore
 
 
@@ -74,16 +73,6 @@ async def test_a_job_that_is_shed_during_its_slice_ends_at_its_next_pause_withou
     assert (job.done, await job.end(), store.view.get(b"k")) == (True, Fault.OVERLOAD, None)
 
 
-async def test_a_task_that_no_longer_waits_for_its_turn_delays_no_other(jobs):
-    job = Scripted(jobs, writes=True)
-    cancelled, waiting = (asyncio.create_task(jobs.wait_for_turn()) for _ in range(2))
-    await turns()
-    cancelled.cancel()
-    assert not waiting.done()
-    assert await job.end() == "complete"
-    await asyncio.wait_for(waiting, 10)
-
-
 async def test_a_job_whose_records_cannot_be_encoded_ends_without_an_effect(store, jobs):
     class Unencodable:
         def written(self):
@@ -92,3 +81,63 @@ async def test_a_job_whose_records_cannot_be_encoded_ends_without_an_effect(stor
     job = Scripted(jobs, writes=True, first=lambda _: store.view.put_unwritten(b"other", Unencodable()))
     assert (await job.end(), store.view.get(b"k")) == (Fault.INTERNAL, None)
     assert await Scripted(jobs, writes=True).end() == "complete"
+
+
+async def test_only_reads_end_when_the_disk_needs_the_pages_of_snapshots(store, jobs):
+    read = Scripted(jobs, writes=False)
+    await eventually(lambda: read.slices)
+    write = Scripted(jobs, writes=True)
+    for hook in store.hooks.on_no_space_for_reads:
+        hook()
+    write.go_on = True
+    await eventually(lambda: read.done and write.done)
+    assert ("the disk is too full" in read.fault.message, write.fault) == (True, None)
+
+
+class Read(Job):
+    """Needs so many slices, and notes in `ended` when it has ended."""
+
+    def __init__(self, jobs, slices, ended):
+        super().__init__(jobs, False)
+        self.restartable, self.needed, self.attempts, self._ended = True, slices, 0, ended
+        jobs.add(self)
+
+    def work(self, view):
+        self.attempts += 1
+        for _ in range(self.needed):
+            self.suspend()
+        return "complete"
+
+    def ended(self):
+        self._ended.append(self)
+
+
+async def test_a_short_read_passes_any_number_of_long_ones_and_all_end(jobs):
+    ended = []
+    long_reads = [Read(jobs, 400, ended) for _ in range(10)]
+    await eventually(lambda: all(job.attempts for job in long_reads))
+    short = Read(jobs, 10, ended)
+    await eventually(lambda: len(ended) == 11)
+    assert (ended[0], ended[1], long_reads[0].attempts) == (short, long_reads[0], 1)
+    assert {(job.result, job.fault) for job in ended} == {("complete", None)}
+    assert sum(job.spent_ns for job in long_reads) < 2 * 10 * long_reads[0].spent_ns, "restarts waste little"
+
+
+async def test_a_stream_of_short_reads_does_not_starve_a_long_one(jobs):
+    ended = []
+    long = Read(jobs, 100, ended)
+    for _ in range(1000):
+        Read(jobs, 0, ended)
+        Read(jobs, 2, ended)
+    await eventually(lambda: long.done)
+    assert len(ended) < 1000
+
+
+async def test_an_aborted_read_ends_without_waiting_for_a_place(jobs):
+    holders = [Scripted(jobs, writes=False) for _ in range(THRESHOLDS.reading_jobs)]
+    ended = []
+    waiting = Read(jobs, 1, ended)
+    await eventually(lambda: all(job.slices for job in holders))
+    waiting.abort(KvError(Fault.SHUTTING_DOWN))
+    await eventually(lambda: ended)
+    assert (waiting.attempts, [await job.end() for job in holders]) == (0, ["complete"] * len(holders))

@@ -106,6 +106,18 @@ async def test_clients_without_tls_are_told_that_it_is_required(
     await made.wait_closed()
 
 
+@pytest.mark.parametrize("turns", range(1, 6))
+async def test_closing_the_listener_closes_the_clients_that_have_sent_nothing(authority, turns):
+    made, port = await listening(node(authority))
+    with socket.create_connection(("127.0.0.1", port), timeout=10) as client:
+        for _ in range(turns):  # after one of these, the connection is accepted, but its task has not begun
+            await asyncio.sleep(0)
+        made.close()
+        await made.wait_closed()
+        with suppress(ConnectionResetError):
+            assert client.recv(1) == b""
+
+
 async def test_nodes_recognise_each_other(optional: tuple[Tls, int], authority: Authority) -> None:
     tls, port = optional
     app = ssl.create_default_context(cafile=authority.certificate)

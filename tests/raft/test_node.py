@@ -346,6 +346,18 @@ def test_campaign_has_no_effect_while_a_leader_may_have_a_lease() -> None:
     assert cluster["2"].role is not Role.FOLLOWER
 
 
+@pytest.mark.parametrize("seed", range(5))
+def test_a_founder_waits_for_the_lease_but_not_for_the_election_timeout(seed: int) -> None:
+    config = RaftConfig("1", election_ticks=50, lease_ticks=16)
+    node = RawNode(config, storage_with([1], voters="123"), random.Random(seed))
+    node.campaign()
+    roles = []
+    for _ in range(config.lease_ticks):
+        node.tick(0.0)
+        roles.append(node.role)
+    assert roles == [Role.FOLLOWER] * 15 + [Role.PRE_CANDIDATE]
+
+
 def test_the_only_voter_may_start_an_election_after_a_restart() -> None:
     node = RawNode(RaftConfig("1"), storage_with([1, 1], voters="1"), random.Random(1))
     node.campaign()

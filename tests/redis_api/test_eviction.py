@@ -11,7 +11,7 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK, OOM
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.eventually import eventually
+from tests.kit.eventually import eventually, turns
 
 EVICTING = [policy for policy in POLICIES if policy != "noeviction"]
 VALUE = "x" * 100
@@ -34,7 +34,7 @@ def names(client: DirectClient) -> set[str]:
 async def fill(client: DirectClient, prefix: str, count: int, *options: str) -> None:
     """SET this number of keys, and wait for the evictions that follow."""
     for number in range(count):
-        assert client.ask("SET", f"{prefix}{number}", VALUE, *options) == OK
+        assert (client.ask("SET", f"{prefix}{number}", VALUE, *options) or await client.later()) == OK
         if number % 10 == 0:
             await asyncio.sleep(0)
     await settled(client)
@@ -168,11 +168,10 @@ async def test_attempts_are_rare_while_the_disk_is_full(
     client.ask("SET", "a", VALUE)
     monkeypatch.setattr(node.store, "execute", execute)
     limit(client, "allkeys-lru", 50)
-    await eventually(lambda: attempts > 0 and not node.server.housekeeping._evictions)
-    made = attempts
+    await eventually(lambda: node.server.housekeeping.eviction.is_failing)
     node.server.state.memory.evict_soon()
-    assert not node.server.housekeeping._evictions
-    assert attempts == made
+    await turns()
+    assert attempts == 1
 
 
 async def test_evictions_are_notified(client: DirectClient, node: RedisNode) -> None:
@@ -275,7 +274,7 @@ async def test_deleted_data_count_only_for_a_short_time(client: DirectClient) ->
     client.ask("FLUSHALL")
     limit(client, "volatile-lru", 10_000)
     for number in range(20):
-        assert client.ask("SET", f"k{number}", VALUE) == OK
+        assert (client.ask("SET", f"k{number}", VALUE) or await client.later()) == OK
     await settled(client)
     assert len(names(client)) == 20
     assert figure(client, "evicted_keys") == 0

@@ -277,6 +277,11 @@ def test_a_damaged_length_takes_no_memory(value: bytes) -> None:
     assert peak_of(work) < 2_000_000
 
 
+def test_an_unknown_opcode_is_named() -> None:
+    with pytest.raises(ValueError, match=r"unknown type or opcode 107 .* Redis Enterprise"):
+        keys_in(b"REDIS0011" + bytes([107]) + b"\x01k" + bytes(100))
+
+
 def compressed(data: bytes) -> bytes:
     packed = lzf.compress(data, len(data))
     assert packed is not None

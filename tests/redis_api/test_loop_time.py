@@ -97,7 +97,8 @@ class MeasuredStore(FakeStore):
 
     async def undo_writes(self) -> None:
         """A job that fills an index ends first, or it would write its progress into the restored data."""
-        await self.jobs.wait_for_turn()
+        while self.jobs.writer is not None:  # noqa: ASYNC110  # the job takes a few turns
+            await asyncio.sleep(0)
         self.settle()
         for key, value in reversed(self.before):
             if value is None:

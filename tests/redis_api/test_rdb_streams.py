@@ -140,6 +140,15 @@ def test_the_forms_of_other_releases() -> None:
     assert restore(framed(NEW, new)) == (RecordType.STREAM, expected)
 
 
+def test_a_wrong_length_is_accepted_as_in_valkey_unless_there_are_no_entries() -> None:
+    items = [b"1", b"0", b"1", b"f", b"0", b"2", b"0", b"0", b"v", b"4"]
+    node = [*rdb.string((1 << 64).to_bytes(16)), *rdb.string(listpack.encode(items))]
+    rest = [length(3), *[length(1), length(0)] * 3, length(1), length(0)]
+    assert restore(framed(WRITTEN, [length(1), *node, *rest]))[1].entries == [(1 << 64, [b"f", b"v"])]
+    with pytest.raises(BadFormat, match="the length 3, but no entries"):
+        restore(framed(WRITTEN, [length(0), *rest]))
+
+
 def test_damage_is_refused() -> None:
     whole = b"".join(write(SAMPLE))
     for cut in range(len(whole)):

@@ -7,7 +7,7 @@ from elastickv.thresholds import THRESHOLDS
 from tests.kit.compiled import IS_COMPILED
 from tests.kit.eventually import turns
 
-# A compiled Link accepts only a real PacketStream. `make test` runs these tests uncompiled.
+# A compiled Link accepts only a real PacketStream. CI runs these tests uncompiled.
 pytestmark = pytest.mark.skipif(IS_COMPILED, reason="compiled code does not accept mocks")
 
 

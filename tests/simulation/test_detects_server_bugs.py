@@ -62,7 +62,7 @@ def wrap_watch(monkeypatch, wrapper):
     monkeypatch.setattr(Route, "__init__", init)
 
 
-@inject(56)
+@inject(15)
 def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     original = Job.suspend
 
@@ -81,7 +81,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     monkeypatch.setattr(Job, "suspend", suspend)
 
 
-@inject(30, "watch")
+@inject(103, "watch")
 def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     def watch(handler, call):
         with patch.object(View, "depend_on_all"):
@@ -118,7 +118,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(73, "large")
+@inject(142, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
@@ -166,7 +166,7 @@ def every_node_counts_its_clients_from_the_same_number(monkeypatch):
     monkeypatch.setattr("elastickv.process.first_id._FIRST_IDS", range(1))
 
 
-@inject(10, "databases", "transfer")
+@inject(64, "databases", "transfer")
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
@@ -183,7 +183,7 @@ def an_array_in_parts_does_not_count_the_new_elements_of_a_run(monkeypatch):
     monkeypatch.setattr(StoredArray, "replace", replace)
 
 
-@inject(604, "documents")
+@inject(1214, "documents")
 def a_refused_command_has_already_written_parts_of_its_document(monkeypatch):
     original = Parts.put
 

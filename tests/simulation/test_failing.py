@@ -31,7 +31,7 @@ from tests.kit.sim.runner import first_violation, run_seed
 pytestmark = needs_source
 
 BUGS = {}
-SEEDS = range(1000)
+SEEDS = range(4000)
 
 
 def test_a_seed_of_each_operation_passes():
@@ -78,12 +78,12 @@ def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
     monkeypatch.setattr(Group, "deliver", deliver)
 
 
-@inject(8)
+@inject(13)
 def a_script_that_lacks_memory_keeps_its_writes(monkeypatch):
     monkeypatch.setattr(engine, "_no_memory", lambda: RedisError(b"ERR not enough memory"))
 
 
-@inject(415, "state: write")
+@inject(507, "state: write")
 def a_failed_flush_changes_the_layer_that_long_reads_share(monkeypatch):
     class SharingLayer(Layer):
         def copy_from(self, other):
@@ -103,7 +103,7 @@ def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
     monkeypatch.setattr(Replica, "distrust_memory", Replica.begin_to_stop)
 
 
-@inject(833, "state: put")
+@inject(1227, "state: put")
 def a_fast_write_that_fails_halfway_is_committed(monkeypatch):
     monkeypatch.setattr(View, "spoil_all", lambda view: None)
 

@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 
 import elastickv.redis_api
-from elastickv.redis_api.index_upkeep import IndexUpkeep
 from elastickv.redis_api.search.rows import indexes
-from elastickv.redis_api.search.segments import building
+from elastickv.redis_api.search.segments import writer
+from elastickv.redis_api.search.upkeep.compaction import Compaction
 from elastickv.runtime.store import GroupStore
 from tests.kit.compiled import IS_COMPILED, needs_source
 from tests.kit.sim import coverage
@@ -24,16 +24,23 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 
-QUICK = (2, 17, 23, 42, 21)
+QUICK = (2, 17, 23, 22, 168, 190, 21, 44)
 """The first two have a failing operation and a damaged state."""
 SEEDS = range(400)
+OF_PRESSURE = {
+    "an index must give memory back",
+    "an empty index shares the scan of another one",
+    "a step deletes documents of an index that is dropped",
+}
+"""These need maxmemory, many indexes or a large one. test_pressure.py checks that its seeds reach them."""
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
 
 
 def marks_of_search():
     root = Path(elastickv.redis_api.__file__).parent
-    marks = coverage.marks(root / "search", root / "commands/search", root / "index_upkeep.py")
-    return marks | {mark for mark in coverage.marks(root / "execution") if "search" in mark}
+    marks = coverage.marks(root / "search")
+    marks |= {mark for mark in coverage.marks(root / "execution") if "search" in mark}
+    return marks - OF_PRESSURE
 
 
 def passed(seed, kind="search"):
@@ -91,7 +98,7 @@ def inject(seed):
     return declare
 
 
-@inject(3)
+@inject(0)
 def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
     original, changes = indexes.index_key, count(1)
 
@@ -102,16 +109,16 @@ def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
     monkeypatch.setattr(indexes, "index_key", index_key)
 
 
-@inject(1)
+@inject(3)
 def a_merge_forgets_what_was_deleted_meanwhile(monkeypatch):
-    original = building.Merging._switch
+    original = writer.MergingWriter._switch
 
     def switch(merging, *arguments, **changes):
         with monkeypatch.context() as during:
-            during.setattr(building, "with_deleted", lambda _view, entry, _dead: entry)
+            during.setattr(writer, "with_deleted", lambda _view, entry, _dead: entry)
             original(merging, *arguments, **changes)
 
-    monkeypatch.setattr(building.Merging, "_switch", switch)
+    monkeypatch.setattr(writer.MergingWriter, "_switch", switch)
 
 
 @inject(0)
@@ -125,12 +132,12 @@ def a_follower_searches_without_asking_the_leader(monkeypatch):
     monkeypatch.setattr(GroupStore, "read_locally", read_locally)
 
 
-@inject(15)
+@inject(3)
 def an_incomplete_segment_is_never_dropped(monkeypatch):
     async def nothing(*_):
         return False
 
-    monkeypatch.setattr(IndexUpkeep, "_drop_incomplete", nothing)
+    monkeypatch.setattr(Compaction, "drop_incomplete", nothing)
 
 
 def find(name, seeds):

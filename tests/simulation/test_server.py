@@ -42,6 +42,7 @@ def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
     assert all(counts[f"Redis: {outcome}"] for outcome in ("outcome unknown", "nothing was done")), counts
     assert all(counts[f"tracking: {option}"] for option in ("NOLOOP", "OPTIN", "OPTOUT", "BCAST", "REDIRECT")), counts
     assert counts["clients closed by their IDs"], counts
+    assert counts["logins with changed passwords"], counts
     assert min(counts["cached replies at the end"], counts["messages"], counts["fault: transfer"]) > 0, counts
 
 

@@ -81,6 +81,8 @@ def filters(checkout: Path) -> Iterator[str]:
     for prefix, directory in _places(checkout, "plugins/filter", "filter_plugins", "filter_plugins"):
         for file in directory.glob("*.py"):
             for name, function in load(file, f"surface_{file.stem}").FilterModule().filters().items():
+                if name.startswith("_"):
+                    continue
                 # Jinja itself passes the first argument to such a function.
                 called = partial(function, None) if hasattr(function, "jinja_pass_arg") else function
                 yield prefix + name + ("" if "/" in prefix else parameters(called))

@@ -35,7 +35,7 @@ REMOVALS = [
     ("codes", "elastickv/problems.py", "SLOW_DISK = auto()", 'SLOW_DISK = "slow"', "slow_disk"),
     ("flags", "elastickv/config/settings.py", '"raftLeaseReads"', '"leases"', "--raftLeaseReads ELASTICKV_RAFT_LEASE"),
     ("grpc", "elastickv/pb/distribution_pb2.py", "raft_group_id", "raft_group_no", "raft_group_id = "),
-    ("image", "images/app", "| drill | version", "| version", "/app drill"),
+    ("image", "images/app", "| compare | drill |", "| compare |", "/app drill"),
     ("make", "Makefile", "\ncluster-drill:", "\ndrill:", "make cluster-drill"),
     ("metrics", "elastickv/observability/metrics.py", '"elastickv_live"', '"elastickv_up"', "elastickv_live"),
     ("metrics", "elastickv/observability/metrics.py", '"python"', '"runtime"', "elastickv_build_info label python"),

@@ -416,7 +416,7 @@ class Connection(asyncio.Protocol):
             return True
         self._long += 1
         exchange.ticket = caller = LongRequest(self, exchange, on_follower)
-        context.long_requests.postpone(exchange, caller, on_follower=on_follower)
+        context.long_requests.postpone(exchange, caller, on_follower=on_follower, line=self)
         return False
 
     def long_request_ended(self, exchange: Exchange, result: bytes | Exception | None, on_follower: bool) -> None:

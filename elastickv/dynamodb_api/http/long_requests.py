@@ -1,12 +1,14 @@
 """Executes requests at once, and those that turn out to be long (`model.pacing`) as jobs (`kv.jobs`).
 
-While a job that may write is suspended, other DynamoDB writes wait. Reads, the other APIs and Raft continue.
+DynamoDB writes wait while a job that may write is suspended, and while background work is behind (`kv.scheduler`).
+Reads, the other APIs and Raft continue.
 
 Decision: docs/decisions/0036-jobs.md
 """
 
 from __future__ import annotations
 
+from collections import deque
 from time import thread_time
 from typing import Any, Protocol
 
@@ -17,6 +19,7 @@ from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.jobs import Job, Jobs
 from elastickv.kv.ports import Store
+from elastickv.kv.scheduler import Scheduler
 from elastickv.kv.view import View
 
 
@@ -39,15 +42,18 @@ class Caller(Protocol):
 class LongRequests:
     def __init__(self, store: Store, clock: Clock, router: Router) -> None:
         self.jobs = Jobs(store, clock)
+        self.scheduler = Scheduler(store, self.jobs)
         self.store = store
         self.clock = clock
         self.router = router
         self._at_once = Pace(clock.stopwatch_ns)
+        self._lines: dict[object, deque[_Request]] = {}
+        """For each line that has a job, the requests behind that."""
 
     def execute(self, exchange: Exchange, parsed: dict[str, Any]) -> bytes | None:
         """Like `Router.execute`. Returns None if nothing was done, and the request must be passed to `postpone`."""
         assert exchange.route is not None
-        if parsed is UNPARSED or (self.jobs.writer is not None and exchange.route.write):
+        if parsed is UNPARSED or (exchange.route.write and (self.jobs.writer is not None or self.jobs.writes_wait)):
             return None
         view = self.jobs.view
         dependency = view.dependency
@@ -63,20 +69,39 @@ class LongRequests:
         finally:
             PACE.reset(token)
 
-    def postpone(self, exchange: Exchange, caller: Caller, *, on_follower: bool = False) -> None:
+    def postpone(self, exchange: Exchange, caller: Caller, *, on_follower: bool = False, line: object = None) -> None:
         """Execute a request as a job. Its JSON is parsed again then, because it needs much more memory than the text.
-        `on_follower` is for reads that the leader has confirmed."""
-        self.jobs.add(_Request(self, exchange, caller, not on_follower))
+        `on_follower` is for reads that the leader has confirmed. Requests with the same `line`, such as a connection,
+        are executed one after the other."""
+        request = _Request(self, exchange, caller, not on_follower, line)
+        if line in self._lines:
+            self._lines[line].append(request)
+            return
+        if line is not None:
+            self._lines[line] = deque()
+        self.jobs.add(request)
+
+    def continue_line(self, line: object) -> None:
+        """The present request of this line has ended."""
+        if self._lines.get(line):
+            self.jobs.add(self._lines[line].popleft())
+        else:
+            self._lines.pop(line, None)
 
 
 class _Request(Job):
-    def __init__(self, requests: LongRequests, exchange: Exchange, caller: Caller, leading: bool) -> None:
+    def __init__(self, requests: LongRequests, exchange: Exchange, caller: Caller, leading: bool, line: object) -> None:
         assert exchange.route is not None
         super().__init__(requests.jobs, exchange.route.write, leading)
         self._requests = requests
+        self._line = line
         self._exchange = exchange
         self._caller = caller
         self._pace = Pace(requests.jobs.stopwatch_ns)
+        self.restartable = not self.writes
+
+    def restarted(self) -> None:
+        self._pace = Pace(self.jobs.stopwatch_ns)
 
     def enter(self) -> None:
         self._pace.others_cpu += thread_time()
@@ -106,14 +131,19 @@ class _Request(Job):
         return result
 
     def ended(self) -> None:
-        fault = self.fault
-        if not self._caller.is_waiting():
-            return
+        requests, fault = self._requests, self.fault
         # A follower gets NotServing from a damaged state.
-        if (self.leading or isinstance(self.result, NotServing)) and not self._requests.store.serving:
+        cannot_serve = (self.leading or isinstance(self.result, NotServing)) and not requests.store.serving
+        was_dropped = fault is not None and fault.fault in (Fault.NOT_LEADER, Fault.NO_QUORUM)
+        is_waiting = self._caller.is_waiting()
+        if is_waiting and was_dropped and not cannot_serve:  # what it has read was dropped
+            self.jobs.add(_Request(requests, self._exchange, self._caller, True, self._line))
+            return
+        requests.continue_line(self._line)
+        if not is_waiting:
+            return
+        if cannot_serve:
             self._caller.not_executed()
-        elif fault is not None and fault.fault in (Fault.NOT_LEADER, Fault.NO_QUORUM):
-            self._requests.postpone(self._exchange, self._caller)  # what it has read was dropped
         else:
             result = self.result if fault is None else fault
             assert isinstance(result, (bytes, Exception))

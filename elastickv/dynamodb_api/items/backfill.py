@@ -47,6 +47,10 @@ def _unfinished(view: View, table: Table) -> Iterator[tuple[int, Callable[[bytes
         yield table.raw.get("Deadlines", {}).get("Id", 0), partial(deadlines.fill_some, view, table)
 
 
+def count_unfinished(view: View) -> int:
+    return sum(1 for table in tables.every(view) for _ in _unfinished(view, table))
+
+
 class Backfill:
     """Fills all indexes and restored tables that are not ACTIVE yet."""
 

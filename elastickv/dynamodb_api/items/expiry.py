@@ -37,6 +37,8 @@ class Expiry:
         """The tables with time to live, in the order of their IDs."""
         self.expired = 0
         """How many items were deleted since the start."""
+        self.overdue_seconds = 0.0
+        """How long ago the item that was deleted last had expired; 0 once all expired items are deleted."""
         self.searching = False
         """The last step has scanned items, of which few had expired. The next one is not urgent."""
 
@@ -53,7 +55,8 @@ class Expiry:
         for position in range(self._position, min(len(self._tables), self._position + limit // _TABLE_COST + 1)):
             table = self._tables[position]
             expired = self.expired
-            if view.full and table.versions is not None:  # a backup would keep the items, which needs space
+            # A backup or a stream would keep the items, which needs space.
+            if (view.full and table.versions is not None) or (view.reserve_is_low and table.stream_view):
                 self._reached = b""
             elif table.has_all_deadlines:
                 self._reached = self._follow_index(view, table, limit)
@@ -66,7 +69,7 @@ class Expiry:
                 break
         if self._position < len(self._tables):
             return False
-        self._position = 0
+        self._position, self.overdue_seconds = 0, 0.0
         return True
 
     def _load(self, view: View) -> None:
@@ -115,7 +118,9 @@ class Expiry:
     def _remove_if_expired(self, view: View, table: Table, engine_key: bytes, record: bytes) -> None:
         item = records.decode(record)
         now = view.now_ms // 1000
-        if now - OLDEST_SECONDS <= deadlines.of_item(table, item) <= now:
+        deadline = deadlines.of_item(table, item)
+        if now - OLDEST_SECONDS <= deadline <= now:
+            self.overdue_seconds = now - deadline
             items.remove(view, table, engine_key, record, old=item, identity=streams.TTL_IDENTITY)
             self.expired += 1
 

@@ -154,7 +154,10 @@ def remove(
     if table.indexes:
         _reindex(view, table, engine_key, old, records.size(before), None, 0)
     if table.stream_view:
+        written_before = view.forming.size_bytes
         streams.record(view, table, streams.REMOVE, key_of(table, old), old, None, identity=identity)
+        if view.reserve_is_low and view.forming.size_bytes - written_before > len(engine_key) + len(before):
+            view.check_space()  # the record in the stream is larger than the item
 
 
 def same(old: Item, new: Item) -> bool:

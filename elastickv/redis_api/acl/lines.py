@@ -3,11 +3,12 @@
     user app on sanitize-payload "~app:*" "resetchannels" "-@all" "+get"
 
 A word with other than printable characters is written as \\xNN for each byte, and so is a selector, because it
-contains quotes. Every node reads a changed line in one step, so nothing here loops over bytes in Python.
+contains quotes. Clients wait while a node reads a changed line, so nothing here loops over bytes in Python.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from elastickv.redis_api.acl.rules import Selector, User
@@ -15,9 +16,10 @@ from elastickv.redis_api.acl.rules import Selector, User
 _PLAIN_BYTES: Final = bytes(byte for byte in range(32, 127) if byte not in b'"\\')
 
 
-def written(user: User) -> bytes:
+def written(user: User, paced: Callable[[Iterable[Selector]], Iterator[Selector]] = iter) -> bytes:
+    """A job passes `View.paced`."""
     passwords = [b"#" + one for one in user.passwords]
-    selectors = [_quoted(b"(%b)" % _quoted_words(selector)) for selector in user.selectors[1:]]
+    selectors = [_quoted(b"(%b)" % _quoted_words(selector)) for selector in paced(user.selectors[1:])]
     return b" ".join([b"user", user.name, *user.flags(), *passwords, _quoted_words(user.root), *selectors])
 
 
@@ -34,9 +36,10 @@ def _quoted(word: bytes) -> bytes:
     return b'"\\x%b"' % word.hex(" ").replace(" ", "\\x").encode()
 
 
-def words_of(rules: bytes) -> list[bytes]:
+def words_of(rules: bytes) -> Iterator[bytes]:
     """Return the words of a line after the name of the user."""
-    return [_unescaped(word) if word.startswith(b'"\\x') else word.strip(b'"') for word in rules.split(b" ")]
+    for word in rules.split(b" "):
+        yield _unescaped(word) if word.startswith(b'"\\x') else word.strip(b'"')
 
 
 def _unescaped(quoted: bytes) -> bytes:

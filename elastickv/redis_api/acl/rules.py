@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from hashlib import sha256
@@ -113,8 +113,8 @@ class Selector:
         )
 
     def apply(self, word: bytes) -> None:
-        """Apply one rule; raise RuleError if it is not valid. Every node does this for all rules of a changed user in
-        one step, so the rules that can be many take few calls."""
+        """Apply one rule; raise RuleError if it is not valid. Every node does this for all rules of a changed user
+        while its clients wait, so the rules that can be many take few calls."""
         mark = word[:1]
         if mark in (b"+", b"-"):
             self._change_commands(word, mark)
@@ -311,30 +311,46 @@ class User:
         passwords = [b"#" + one for one in self.passwords]
         return b" ".join([b"user", self.name, *self.flags(), *passwords, self.root.describe(), *selectors])
 
-    def changed(self, words: Iterable[bytes]) -> User:
+    def changed(self, words: Iterable[bytes], paced: Callable[[Iterator[None]], Iterator[None]] = iter) -> User:
         """Return this user with these rules applied; raise RuleError if one is not valid. `merge_selectors` must have
-        joined the rules in parentheses."""
-        draft = _Draft(self)
-        for word in filter(None, words):
-            if word[:1] in b"~%&+-":
-                draft.selectors[0].apply(word)
-            elif word.lower() == b"reset":
-                draft = _Draft(User(self.name))
-            else:
-                draft.apply(word)
-        passwords, selectors = tuple(draft.passwords), tuple(draft.selectors)
-        return User(self.name, draft.enabled, draft.no_password, draft.sanitize, passwords, selectors)
+        joined the rules in parentheses. A job passes `View.paced`."""
+        draft = Draft(self)
+        for _ in paced(draft.apply_in_steps(words)):
+            pass
+        return draft.user()
 
 
-class _Draft:
+class Draft:
     """A user while rules are applied. These change only the root selector."""
 
     def __init__(self, user: User) -> None:
+        self._begin_with(user)
+
+    def _begin_with(self, user: User) -> None:
+        self.name = user.name
         self.enabled, self.no_password, self.sanitize = user.enabled, user.no_password, user.sanitize
         self.passwords = dict.fromkeys(user.passwords)
         self.selectors = [user.root.copy(), *user.selectors[1:]]
 
-    def apply(self, word: bytes) -> None:
+    def user(self) -> User:
+        passwords, selectors = tuple(self.passwords), tuple(self.selectors)
+        return User(self.name, self.enabled, self.no_password, self.sanitize, passwords, selectors)
+
+    def apply_in_steps(self, words: Iterable[bytes]) -> Iterator[None]:
+        """Apply rules as `User.changed` does, and yield after each of them, also within parentheses."""
+        for word in filter(None, words):
+            mark = word[:1]
+            if mark in b"~%&+-":
+                self.selectors[0].apply(word)
+            elif mark == b"(" and word.endswith(b")"):
+                self.selectors.append((yield from _selector(word)))
+            elif word.lower() == b"reset":
+                self._begin_with(User(self.name))
+            else:
+                self._apply(word)
+            yield
+
+    def _apply(self, word: bytes) -> None:
         lowered, mark = word.lower(), word[:1]
         if mark in (b">", b"#"):
             self.no_password = False
@@ -352,8 +368,6 @@ class _Draft:
             if (digest := _digest(word)) not in self.passwords:
                 raise RuleError(word, NO_SUCH_PASSWORD)
             del self.passwords[digest]
-        elif mark == b"(" and word.endswith(b")"):
-            self.selectors.append(_selector(word))
         else:
             self.selectors[0].apply(word)
 
@@ -367,7 +381,7 @@ def _digest(word: bytes) -> bytes:
     return word[1:]
 
 
-def _selector(word: bytes) -> Selector:
+def _selector(word: bytes) -> Generator[None, None, Selector]:
     selector = Selector()
     rules = split_words(word[1:-1])
     if rules is None:
@@ -377,6 +391,7 @@ def _selector(word: bytes) -> Selector:
             selector.apply(rule)
         except RuleError as error:
             raise RuleError(word, error.reason) from None
+        yield
     return selector
 
 

@@ -170,7 +170,16 @@ class Connection(asyncio.Protocol):
         if self.forwarder.waits_for_keys:
             self.forwarder.end_wait()
         waits = self.owes_replies()
+        if waits:
+            self.hub.loop.call_later(THRESHOLDS.half_closed_ns / 1e9, self._cancel_read)
         return waits and self.transport is not None and self.transport.can_write_eof()  # TLS always closes both sides
+
+    def _cancel_read(self) -> None:
+        """A client that has gone looks like `nc`, which only closes its side. So a read may take a little longer."""
+        if self._own_bytes:
+            self._general_loop.cancel_read()
+            self.forwarder.cancel_read()
+            self.hub.loop.call_later(THRESHOLDS.half_closed_ns / 1e9, self._cancel_read)
 
     def data_received(self, data: bytes) -> None:  # noqa: C901
         size = len(data)
@@ -289,7 +298,7 @@ class Connection(asyncio.Protocol):
             self.close_after_replies()
         session = self.session
         session.call.argv = session.last_command = [word[:_NAME_BYTES] for word in session.last_command[:2]]
-        session.waiting_in = self.forwarder.raw = None
+        session.waiting_in = self.forwarder.raw = self.forwarder.encoded = None
         self.input.recent_bytes = 0
         self._general_loop.forget_request()
 

@@ -209,7 +209,7 @@ class GeneralLoop(Requester):
         self._output.reply_owed = False
         self._commits.repeat(argv if self._transaction is None else self._transaction, self._before)
 
-    def ask_again(self, argv: Words) -> None:
+    def ask_again(self, blocked: Blocked, argv: Words) -> None:
         self.repeat(argv)
 
     def leader_lost(self, blocked: Blocked) -> None:

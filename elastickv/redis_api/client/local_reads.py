@@ -71,7 +71,8 @@ class ClientReads:
         reads, self.waiting = self.waiting, 0
         done = 0
         denied = False
-        if confirmed and self._may_read() and not self._hub.state.budget.crowded:
+        state = self._hub.state
+        if confirmed and self._may_read() and not (state.budget.crowded or state.users.is_behind):
             # This node now knows every change of permissions that was acknowledged before the commands arrived.
             try:
                 done = self._hot_loop.run(first_commands(backlog, reads), arrived_at)

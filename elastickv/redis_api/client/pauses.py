@@ -1,5 +1,5 @@
-"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes, unsealed rows or unsent
-messages, memory that is not freed yet; and which commands still run."""
+"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes, background work, unsent
+messages, memory that is not freed yet, changed users that are not parsed yet; and which commands still run."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ _PUBLISHES: Final = {"publish": Kind.CHANNEL, "spublish": Kind.SHARD}
 def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
     """Return whether the command may run now, or the reply that it gets instead. Call this while `some_wait` is set."""
     state = hub.state
-    if state.budget.crowded:
+    if state.budget.crowded or state.users.is_behind:
         hub.wait(client)
         return False
-    overloaded = (state.view.overloaded or state.sealing_is_behind) and state.store.serving
+    overloaded = (state.view.overloaded or state.jobs.writes_wait) and state.store.serving
     congested = state.pubsub.congested()
     state.some_wait = state.databases.in_job or state.pause.active or overloaded or bool(congested)
     route = hub.router.get(argv)

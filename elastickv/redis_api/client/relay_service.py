@@ -7,6 +7,7 @@ or waits for a reply.
 from __future__ import annotations
 
 from collections import deque
+from functools import partial
 from typing import Final
 
 from elastickv.errors import Fault, KvError
@@ -21,6 +22,7 @@ from elastickv.redis_api.client.forwarding.relay import (
     OVER_OUTPUT_LIMIT,
     TRACKING,
     USES_GLIDE,
+    USES_VALKEY_CLIENT,
     WATCHING,
 )
 from elastickv.redis_api.client.forwarding.transactions import QUEUED_COMMAND, queued_replies
@@ -39,13 +41,14 @@ from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.requester import Requester
-from elastickv.redis_api.execution.session import GLIDE, Block, Later, Session, Unfinished
+from elastickv.redis_api.execution.session import GLIDE, VALKEY_CLIENT, Block, Later, Session, Unfinished
 from elastickv.relay.frames import ANSWER, INTERIM, dropped
 from elastickv.relay.server import Follower, Incoming
 from elastickv.thresholds import THRESHOLDS
 
 _NO_STATS: Final = ConnectionStats(0, 0, 0, 0, 0, -1, [])
 _OWN_BYTES: Final = 4096
+_NOT_WHOLE: Final = "a forwarded request does not consist of whole commands"
 
 
 class RelayService:
@@ -60,8 +63,25 @@ class RelayService:
         self._parser = Parser(INT_MAX)
 
     def execute(self, incoming: Incoming) -> None:
+        if len(incoming.body) > THRESHOLDS.step_command_bytes:
+            reached("the leader parses a forwarded request in steps")
+            self._parse_step(incoming, Parser(INT_MAX), [], 0)
+        else:
+            self._begin(incoming, self._parse(incoming.body))
+
+    def _parse_step(self, incoming: Incoming, parser: Parser, commands: list[Words], start: int) -> None:
+        """Later requests and signals wait meanwhile, so their order stays, but the rest of the node continues."""
+        end = start + THRESHOLDS.step_command_bytes
+        commands += parser.feed(incoming.body[start:end])
+        if end < len(incoming.body):
+            incoming.continue_first(partial(self._parse_step, incoming, parser, commands, end))
+        elif commands and parser.idle and parser.error is None:
+            self._begin(incoming, commands)
+        else:
+            raise ValueError(_NOT_WHOLE)
+
+    def _begin(self, incoming: Incoming, commands: list[Words]) -> None:
         fields = incoming.head.split(b"\0", 7)
-        commands = self._parse(incoming.body)
         size, incoming.body = len(incoming.body), b""
         client = self.kept.get(fields[0])
         if client is None:
@@ -89,7 +109,7 @@ class RelayService:
         commands = parser.feed(body)
         if not commands or not parser.idle or parser.error is not None:
             self._parser = Parser(INT_MAX)  # the rest must not become a part of another client's request
-            raise ValueError("a forwarded request does not consist of whole commands")
+            raise ValueError(_NOT_WHOLE)
         return commands
 
     def reuse(self, client: RemoteClient) -> None:
@@ -177,10 +197,11 @@ class RemoteClient(Requester):
         session.call.protocol = int(fields[3])
         session.no_touch = bool(modes & NO_TOUCH)
         session.no_evict = bool(modes & NO_EVICT)
-        session.library_name = GLIDE if modes & USES_GLIDE else b""
+        session.library_name = GLIDE if modes & USES_GLIDE else VALKEY_CLIENT if modes & USES_VALKEY_CLIENT else b""
         self._reply_limit = modes >> LIMIT_SHIFT
         session.origin = self.name if modes & TRACKING else b""
         session.name = fields[6]
+        session.arrived_at = state.stopwatch_ns()
         if fields[5] != b"0":
             session.waiting_in = commands[0]
             session.waiting_since = state.clock.monotonic() - int(fields[5]) / 1000
@@ -276,7 +297,7 @@ class RemoteClient(Requester):
         if waiting is None and not self._continues:
             return ANSWER, self._parts
         if not self._count and isinstance(waiting, Block) and waiting.argv != waiting.original:
-            self._instead = self._instead or [encode_command(waiting.argv)]
+            self._instead = self._instead or waiting.encoded[:] or [encode_command(waiting.argv)]
             return INTERIM, self._instead
         return INTERIM, self._parts[:]
 
@@ -325,18 +346,23 @@ class RemoteClient(Requester):
         assert self.follower is not None
         self.follower.close()
 
+    def execute_again(self, argv: Words) -> None:
+        self.backlog.append(argv)
+        self.continue_waiting(0.0)
+
     def turn_away(self, blocked: Blocked) -> bool:
         incoming = self.incoming
         if incoming is None or not incoming.follower.late:
             return False
         reached("a blocked client of a silent member is not served")
         self.blocking.remove(blocked)
-        self.ask_again(blocked.to_repeat())
+        self.ask_again(blocked, blocked.to_repeat())
         return True
 
-    def ask_again(self, argv: Words) -> None:
+    def ask_again(self, blocked: Blocked, argv: Words) -> None:
         assert self.incoming is not None
-        self.incoming.send_after(None, b"0", [encode_command(argv)])
+        encoded = blocked.first.encoded if argv is blocked.argv else []
+        self.incoming.send_after(None, b"0", encoded or [encode_command(argv)])
         self.send(None)
 
     def leader_lost(self, blocked: Blocked) -> None:
@@ -363,6 +389,8 @@ class RemoteClient(Requester):
             self.send(None)
         elif self.incoming is not None:
             self._unblock = how
+            if how == b"ERROR":  # CLIENT UNBLOCK only concerns blocking commands, so this is `Forwarder.cancel_read`
+                self.cancel_read()
 
     def abort(self) -> None:
         """The user was deleted. The client's own node disconnects it; until then it must get no element."""

@@ -124,6 +124,9 @@ _PROMISED: Final[dict[Fault, bytes]] = {
 }
 
 
+SEARCH_TIMED_OUT: Final = "Timeout limit was reached: the query has taken longer than its TIMEOUT"
+
+
 def from_fault(error: KvError) -> RedisError:
     """The error reply for a failure inside the server."""
     fault = error.fault

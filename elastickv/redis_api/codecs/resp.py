@@ -18,7 +18,7 @@ allocates no memory for announced lengths: `*1000000` costs nothing before the w
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from elastickv.process.buffers import Builder
@@ -487,10 +487,8 @@ def _unescaped(found: re.Match[bytes]) -> bytes:
 
 def encode_command(argv: Words) -> bytes:
     """Encode a command as clients send it."""
-    if len(argv) > THRESHOLDS.many_arguments:  # without a loop in Python, because this cannot pause
-        sizes_and_words: list[object] = [0] * (2 * len(argv))
-        sizes_and_words[::2], sizes_and_words[1::2] = map(len, argv), argv
-        return (b"*%d\r\n" % len(argv) + b"$%d\r\n%b\r\n" * len(argv)) % tuple(sizes_and_words)
+    if len(argv) > THRESHOLDS.many_arguments:
+        return _encode_words(b"*%d\r\n" % len(argv), argv)
     parts = [b"*%d\r\n" % len(argv)]
     for word in argv:
         if len(word) <= THRESHOLDS.joined_word_bytes:
@@ -498,3 +496,17 @@ def encode_command(argv: Words) -> bytes:
         else:
             parts += [b"$%d\r\n" % len(word), word, b"\r\n"]  # so that it is copied only once
     return b"".join(parts)
+
+
+def encode_in_steps(argv: Words) -> Iterator[bytes]:
+    """Yield the parts of `encode_command(argv)`, so that the caller can pause in between."""
+    step = THRESHOLDS.step_command_words
+    for start in range(0, len(argv), step):
+        yield _encode_words(b"" if start else b"*%d\r\n" % len(argv), argv[start : start + step])
+
+
+def _encode_words(head: bytes, words: Words) -> bytes:
+    """Without a loop in Python, because the words are many."""
+    sizes_and_words: list[object] = [0] * (2 * len(words))
+    sizes_and_words[::2], sizes_and_words[1::2] = map(len, words), words
+    return (head + b"$%d\r\n%b\r\n" * len(words)) % tuple(sizes_and_words)

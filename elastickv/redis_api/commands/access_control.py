@@ -38,7 +38,7 @@ _BAD_BITS: Final = RedisError(
 )
 _MOST_RULES: Final = 50_000
 _MOST_SELECTORS: Final = 10_000
-"""Each node parses them in one step."""
+"""The clients of each node wait while it parses them."""
 _BAD_USERNAME: Final = RedisError(b"ERR Usernames can't contain spaces or null characters")
 
 
@@ -106,6 +106,7 @@ def _sub(name: str, arity: int, flags: Flag, *, refusal: str = "") -> Callable[[
 def acl_setuser(call: Call) -> Reply:
     """Applies all rules or none."""
     is_long = len(call.argv) > THRESHOLDS.many_arguments or length_of(call.argv) > THRESHOLDS.piece_bytes
+    is_long = is_long or call.state.users.stored_bytes(call.argv[2]) > THRESHOLDS.piece_bytes
     return run_job(call, _set_user, True) if is_long and not call.view.in_job else _set_user(call)
 
 
@@ -121,7 +122,7 @@ def _set_user(call: Call) -> Reply:
             raise RedisError(b"ERR a user can have at most %d selectors" % _MOST_SELECTORS)
         if sum(len(word.split(maxsplit=_MOST_RULES)) for word in view.paced(words)) > _MOST_RULES:
             raise RedisError(b"ERR too many arguments; the limit is %d rules" % _MOST_RULES)
-        user = before.changed(view.paced(words))
+        user = before.changed(words, view.paced)
     except UnmatchedParenthesis as error:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:

@@ -17,6 +17,7 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.hash import hashes
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, Hash
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="hash")
 
@@ -24,11 +25,19 @@ _WRITE: Final = Flag.WRITE | Flag.DENYOOM | Flag.FAST
 _READ: Final = Flag.READONLY | Flag.FAST
 
 
+def _note_edit(call: Call, found: Hash | None, fields: list[bytes]) -> None:
+    """The row of a hash also depends on the deadlines of its other fields."""
+    if found is not None and not isinstance(found, ExpiringHash) and len(fields) <= THRESHOLDS.few_hash_words:
+        call.db.note_edit(fields)
+
+
 def _set(call: Call, name: bytes, pairs: list[bytes]) -> int:
     """Set fields; create the hash if it does not exist. Returns the number of new fields."""
     db = call.db
     found = hashes.find(db, name)
     added = hashes.create(db, name, pairs) if found is None else found.update(pairs)
+    if call.databases.unindexed:
+        _note_edit(call, found, pairs[::2])
     if call.databases.listener is not None:
         db.notify(events.HASH, b"hset", name)
     return added
@@ -86,6 +95,7 @@ def hsetnx(call: Call) -> Reply:
         return 0
     else:
         found.update([field, value])
+        _note_edit(call, found, [field])
     db.notify(events.HASH, b"hset", name)
     return 1
 
@@ -174,6 +184,7 @@ def delete_fields(call: Call, found: Hash, fields: list[bytes]) -> int:
     before = len(found)
     deleted = found.delete(fields)
     if deleted:
+        _note_edit(call, found, fields)
         call.db.notify(events.HASH, b"hdel", name)
         if deleted == before:
             call.db.notify(events.GENERIC, b"del", name)
@@ -230,6 +241,7 @@ def _put(call: Call, found: Hash | None, field: bytes, value: bytes, event: byte
         found.save()
     else:
         found.update([field, value])
+        _note_edit(call, found, [field])
     call.db.notify(events.HASH, event, name)
 
 

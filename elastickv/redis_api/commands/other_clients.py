@@ -17,11 +17,11 @@ from elastickv.redis_api.codecs.replies import OK, Verbatim
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.commands.client_filters import Selection
 from elastickv.redis_api.commands.clients import OF_ADMINS, client_command
-from elastickv.redis_api.commands.search.cursors import QUESTION, answer_about_cursor
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.session import Call, Clients, Later, Session
 from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.search.commands.cursors import QUESTION, answer_about_cursor
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import Flag, Reply
 

@@ -114,6 +114,7 @@ async def _download(session: Session) -> Reply:
     try:
         await _until(session, lambda: not session.link.stats().output_parts)  # the replies to earlier commands
         await state.store.read_barrier()
+        await state.users.wait_until_parsed()
         # A follower knows the newest users only now.
         if not session.user.unrestricted and session.call.denial(COMMANDS["sync"], [b"sync"]) is not None:
             raise RedisError(b"NOPERM User %b has no permissions to run the 'sync' command" % session.user.name)

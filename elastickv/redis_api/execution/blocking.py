@@ -37,7 +37,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.dispatch import Router, failure, finish
-from elastickv.redis_api.execution.footprint import BLOCKED_KEY_BYTES
+from elastickv.redis_api.execution.footprint import BLOCKED_KEY_BYTES, length_of
 from elastickv.redis_api.execution.policy import RESUMED
 from elastickv.redis_api.execution.session import Block, Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
@@ -83,7 +83,7 @@ class Client(Recipient):
         return False
 
     @abstractmethod
-    def ask_again(self, argv: list[bytes]) -> None:
+    def ask_again(self, blocked: Blocked, argv: list[bytes]) -> None:
         """Have this command executed instead of the one whose wait has ended."""
 
     @abstractmethod
@@ -203,7 +203,7 @@ class Blocking:
             blocked.queues.append(queue)
         self._clients[blocked] = None
         client.session.blocked = blocked
-        client.session.blocked_bytes = BLOCKED_KEY_BYTES * len(block.names or blocked.queues)
+        client.session.blocked_bytes = BLOCKED_KEY_BYTES * len(block.names or blocked.queues) + length_of(block.encoded)
         waited_ms = client.session.begin_waiting(block.original, block.argv)
         if 0 < block.timeout_ms < _LONGEST_TIMER * 1000:
             blocked.timer = self._loop.call_later(max(0, block.timeout_ms - waited_ms) / 1000, blocked.unblock, None)
@@ -229,7 +229,7 @@ class Blocking:
         if blocked in self._with_key_sets:
             self.remove(blocked)
             blocked.client.session.waiting_in = blocked.argv
-            blocked.client.ask_again(blocked.argv)
+            blocked.client.ask_again(blocked, blocked.argv)
 
     def _wake(self, database: Database, key: bytes) -> None:
         queue = self._queues.get((database, key))

@@ -185,7 +185,7 @@ class Router(Routes):
 
     def _adds_data(self, session: Session, route: Route, argv: list[bytes]) -> bool:
         """Return whether the command is refused while maxmemory is exceeded or the disk is full."""
-        if session.queue is not None and not route.executes_queue:
+        if session.queue is not None and not route.executes_queue and session.state.memory.exceeded:
             return route.name not in _WHEN_OUT_OF_MEMORY
         return any(traits.grows for traits in self._traits(session, route, argv))
 

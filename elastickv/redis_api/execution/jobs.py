@@ -14,9 +14,11 @@ Statistics, the slow log and MONITOR show attempts, too.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from random import Random
 
 from elastickv.errors import Fault, KvError, NotServing
@@ -26,6 +28,7 @@ from elastickv.kv.ports import Store
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.marks import reached
+from elastickv.redis_api.codecs.errors import SEARCH_TIMED_OUT
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
 from elastickv.redis_api.execution.session import Call, Unfinished
 from elastickv.redis_api.execution.state import ServerState
@@ -45,7 +48,7 @@ class Suspended(Unfinished):
 
 def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> object:
     """Return or raise what the handler does, or return `Suspended`. As in Redis, writes before an error stay."""
-    job = Writing(call, handler) if writes else Reading(call, handler, False)
+    job = Writing(call, handler) if writes else Reading(call, handler)
     job.jobs.start(job)
     if not job.done:
         return Suspended(job)
@@ -145,6 +148,15 @@ class RequestJob(Job):
 
 
 class Reading(RequestJob):
+    def __init__(self, call: Call, handler: Callable[[Call], object], writes: bool = False) -> None:
+        super().__init__(call, handler, writes)
+        self.restartable = True
+        self._live_call = call
+
+    def restarted(self) -> None:
+        self.call = self._live_call
+        self._events.clear()
+
     def enter(self) -> None:
         state = self.state
         if not self.slices and self.fault is None:
@@ -165,10 +177,32 @@ class Reading(RequestJob):
 
 class Searching(Reading):
     def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
-        super().__init__(call, handler, False)
+        super().__init__(call, partial(self._search, handler))
         self.searches = True
         self.leading = not call.is_confirmed
+        self.arrived_at = call.session.arrived_at
         self._now_ms = call.view.now_ms
+        self._timer: asyncio.TimerHandle | None = None
+
+    def _search(self, handler: Callable[[Call], object], call: Call) -> object:
+        reply = handler(call)
+        self.restartable = False  # it may have opened a cursor
+        return reply
+
+    def time_out_at(self, stopwatch_ns: int) -> None:
+        """End the search at this time, even if it waits for a slice or a place then."""
+        if self._timer is None:
+            seconds = (stopwatch_ns - self.jobs.stopwatch_ns()) / 1e9
+            self._timer = asyncio.get_running_loop().call_later(seconds, self._time_out)
+
+    def _time_out(self) -> None:
+        if self.restartable and not self.done:
+            self.abort(KvError(Fault.BAD_REQUEST, SEARCH_TIMED_OUT))
+
+    def ended(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        super().ended()
 
     def local_snapshot(self, store: Store) -> SnapshotView:
         reached("a follower executes a search as a job")

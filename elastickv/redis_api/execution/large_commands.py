@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.stats import CommandLog
@@ -19,7 +21,7 @@ def log_requests(session: Session, commands: list[Words]) -> None:
         # Commands with a million arguments arrive here, so the exact size is only computed where it matters.
         size = sum(map(len, argv))
         if size + 20 * (len(argv) + 1) >= log.least:
-            digits = len("".join(map(str, map(len, argv))))
+            digits = sum([len(str(length)) * count for length, count in Counter(map(len, argv)).items()])
             _log(session, log, argv, len(b"*%d\r\n" % len(argv)) + size + digits + _FRAME_BYTES * len(argv))
 
 

@@ -10,6 +10,10 @@ the new sum, from which the next leader continues.
 
 Eviction begins after the batch that has exceeded the limit, in steps, with turns for clients in between. A step may
 take as long as in Redis, which is a certain time per write (`maxmemory-eviction-tenacity`), but at most MAX_STEP_NS.
+Writers wait while the data are 3 % above the limit. If they are far above it, because the limit was lowered, writers
+may add half of what eviction frees.
+
+No key is evicted for the bytes that deleted documents still take in search indexes. These are rewritten instead.
 """
 
 from __future__ import annotations
@@ -35,6 +39,12 @@ _MAX_PURGED_RECORDS: Final = 500
 """Records of keys that were already deleted which one step removes. Keys are evicted only when there are none left."""
 _MARGIN: Final = 1024
 """Eviction frees this fraction of maxmemory more than necessary."""
+_TOLERATED_SHARE: Final = 32
+"""Writers wait while the limit is exceeded by more than this fraction of it."""
+_GARBAGE_SHARE: Final = 16
+"""Indexes are rewritten while the limit is exceeded and their deleted documents take more than this fraction of it.
+Writers wait at 1.5 times as much. No merge makes a larger segment, because it exists beside its sources. Together with
+_TOLERATED_SHARE, the data stay below 1.2 times the limit."""
 _COUNTED_BYTES: Final = 4 << 20
 """Up to this size all data are read to count their bytes exactly."""
 _USED_KEY: Final = META + b"redis-used"
@@ -49,9 +59,7 @@ def step_ns(tenacity: int) -> int:
 
 
 class MemoryLimit:
-    def __init__(
-        self, store: Store, databases: Databases, changed: Callable[[], None], evict_soon: Callable[[], None]
-    ) -> None:
+    def __init__(self, store: Store, databases: Databases, changed: Callable[[], None]) -> None:
         self.maximum = 0
         """maxmemory in bytes; 0 for no limit."""
         self.tenacity = 10
@@ -63,8 +71,12 @@ class MemoryLimit:
         """The highest value of `used`."""
         self.changed = changed
         """Called after each change of `exceeded`."""
-        self.evict_soon = evict_soon
+        self.evict_soon: Callable[[], None] = lambda: None
         """Called when `evict` must be executed, as a request of its own."""
+        self.reclaim_soon: Callable[[], None] = lambda: None
+        """Called when `must_reclaim` is true."""
+        self.report_behind: Callable[[bool], None] = lambda _: None
+        """Told whether writers must wait for eviction."""
         self.eviction = databases.eviction
         self._databases = databases
         self._store = store
@@ -73,7 +85,11 @@ class MemoryLimit:
         self._freed = 0
         """Bytes that were evicted since that batch."""
         self._writes = 0
-        """Writes in that batch."""
+        """Writes since the last eviction step."""
+        self._ceiling = 0
+        """Writers wait above this, if it is more than the limit. It sinks while eviction works off a large excess."""
+        self._is_stalled = False
+        """The last step could not free anything, so writers would wait in vain."""
         self._outdated = False
         """The keyspace still contains a sum although nothing is counted; it must be deleted."""
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -83,6 +99,31 @@ class MemoryLimit:
         used = self._store.used_bytes() if self._bytes is None else max(0, self._bytes - self._freed)
         self.peak = max(self.peak, used)
         return used
+
+    def excess(self) -> int:
+        """Return the bytes that eviction still has to free."""
+        return max(0, self.used() - self._garbage() - self.maximum) if self._evicts else 0
+
+    @property
+    def _evicts(self) -> bool:
+        return self._bytes is not None and self.maximum > 0
+
+    @property
+    def must_evict(self) -> bool:
+        return self._evicts and self.used() > self.maximum
+
+    @property
+    def must_reclaim(self) -> bool:
+        """Whether the deleted documents in search indexes must be removed now."""
+        return 0 < self.maximum < self.used() and self._garbage() > self.maximum // _GARBAGE_SHARE
+
+    @property
+    def max_segment_bytes(self) -> int:
+        """The size up to which segments of search indexes are merged; 0 for no limit."""
+        return self.maximum // _GARBAGE_SHARE
+
+    def _garbage(self) -> int:
+        return self._databases.indexing.reclaimable_bytes()
 
     def set(self, maximum: int) -> None:
         self.maximum = maximum
@@ -118,6 +159,7 @@ class MemoryLimit:
             known = self._store.view.get(_USED_KEY)
             self._bytes = read_u64(known) if known else self._count()
             self._freed = 0
+        self._ceiling = self._bytes or 0
         self._check()
 
     def _count(self) -> int:
@@ -141,17 +183,29 @@ class MemoryLimit:
             return
         self._bytes = max(0, self._bytes + view.growth(_MAX_COUNTED_RECORDS))
         self._freed = 0
-        self._writes = writes
+        self._writes += writes
         view.put(_USED_KEY, u64(self._bytes))
         if 0 < self.maximum < self._bytes:
             self._evict_or_refuse()
+        else:
+            self._ceiling = self._writes = 0
+            self.report_behind(False)
 
     def _evict_or_refuse(self) -> None:
         """The limit is exceeded: start an eviction, or refuse writes if there is nothing to evict."""
-        possible = self.eviction.possible or (self._bytes is not None and self._databases.clearing.purgeable)
-        if possible:
+        must_reclaim = self.must_reclaim
+        if must_reclaim:
+            self.reclaim_soon()
+        can_evict = self.eviction.possible or (self._bytes is not None and self._databases.clearing.purgeable)
+        if can_evict:
             self.evict_soon()
-        self._refuse(not possible and self.used() > self.maximum)
+        will_shrink = can_evict or (must_reclaim and self._bytes is not None)
+        self._refuse(not will_shrink and self.used() > self.maximum)
+        self.report_behind(will_shrink and (must_reclaim or not self._is_stalled) and self._is_far_above())
+
+    def _is_far_above(self) -> bool:
+        used = self.used() - min(self._garbage(), 3 * self.maximum // (2 * _GARBAGE_SHARE))
+        return used > max(self.maximum, self._ceiling) + self.maximum // _TOLERATED_SHARE
 
     def _refuse(self, exceeded: bool) -> None:
         if exceeded != self.exceeded:
@@ -160,20 +214,21 @@ class MemoryLimit:
 
     def evict(self, stopwatch_ns: Callable[[], int]) -> None:
         """Execute one eviction step, as a request of its own."""
-        if (
-            self._bytes is None
-            or not self.maximum
-            or self._databases.in_job
-            or self._databases.purge(_MAX_PURGED_RECORDS)
-        ):
+        if not self._evicts:
+            return
+        writes, self._writes = self._writes, 0
+        if self._databases.purge(_MAX_PURGED_RECORDS):
+            self._is_stalled = False
             return
         # Free a little more than necessary, so that not every write is followed by an eviction.
-        wanted = self.used() - self.maximum + self.maximum // _MARGIN - self._databases.indexing.reclaimable_bytes()
+        wanted = self.used() - self.maximum + self.maximum // _MARGIN - self._garbage()
         if wanted <= 0:
             return
-        until = stopwatch_ns() + min(MAX_STEP_NS, step_ns(self.tenacity) * max(1, self._writes))
-        freed = self.eviction.free(wanted, until, stopwatch_ns)
+        step = MAX_STEP_NS if self._is_far_above() else min(MAX_STEP_NS, step_ns(self.tenacity) * max(1, writes))
+        freed = self.eviction.free(wanted, stopwatch_ns() + step, stopwatch_ns)
         self._freed += freed
+        self._ceiling = min(self._ceiling - freed // 2, self.used() + freed // 2)
+        self._is_stalled = not freed
         if freed < wanted:
             self._evict_or_refuse()
 
@@ -205,3 +260,4 @@ class MemoryLimit:
         else:
             self.exceeding_ms = 0
             self._refuse(False)
+            self.report_behind(False)

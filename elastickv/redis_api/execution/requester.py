@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from functools import partial
+from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
@@ -12,7 +13,9 @@ from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked, Blocking, Client
 from elastickv.redis_api.execution.dispatch import failure, finish
 from elastickv.redis_api.execution.jobs import Suspended
-from elastickv.redis_api.execution.session import Block, Later, Session, Unfinished
+from elastickv.redis_api.execution.session import Again, Block, Later, Session, Unfinished
+
+READ_CANCELLED: Final = "the read was cancelled, because the client has closed its side of the connection"
 
 
 class Requester(Client):
@@ -26,6 +29,10 @@ class Requester(Client):
     def repeat(self, argv: list[bytes]) -> None:
         """Have the next leader execute the request that has waited. It has had no effect."""
 
+    def execute_again(self, argv: list[bytes]) -> None:
+        """Execute the request that has waited from its beginning, on this node if it still is the leader."""
+        self.repeat(argv)
+
     def block(self, block: Block) -> None:
         self.blocking.add(self, block)
 
@@ -37,6 +44,8 @@ class Requester(Client):
             unfinished.job.on_end = partial(self._resume, unfinished)
         elif isinstance(unfinished, Later):
             self.task = asyncio.get_running_loop().create_task(self._await(unfinished))
+        elif isinstance(unfinished, Again):
+            self.task = asyncio.get_running_loop().create_task(self._prepare(unfinished))
         else:
             assert isinstance(unfinished, Block)
             self.block(unfinished)
@@ -50,6 +59,16 @@ class Requester(Client):
             finish(self.session, later.route, later.original, later.spent_ns, in_steps=True)
             raise
         self._resume(later, outcome)
+
+    async def _prepare(self, again: Again) -> None:
+        try:
+            await again.prepare()
+        except Exception as error:
+            self._resume(again, error)
+            return
+        if self.session.blocked is again:
+            self.session.blocked = self.task = None
+            self.execute_again(again.original)
 
     def _resume(self, unfinished: Unfinished, outcome: object) -> None:
         session, state, argv = self.session, self.state, unfinished.original
@@ -66,6 +85,10 @@ class Requester(Client):
             if isinstance(outcome, Block):
                 self._block_after_job(unfinished, outcome)
                 return
+            if isinstance(outcome, Again):
+                outcome.route, outcome.original, outcome.spent_ns = unfinished.route, argv, unfinished.spent_ns
+                self.wait(outcome)
+                return
             if state.on_executed is not None and self.used_store:
                 state.on_executed(session, argv)
         if isinstance(outcome, Exception):
@@ -80,6 +103,13 @@ class Requester(Client):
         self.wait(block)
         for key in block.keys if block.names is None else ():  # they may have changed since its snapshot
             self.state.wake(self.session.call.db, key)
+
+    def cancel_read(self) -> None:
+        """If a read is running as a job, end it with an error, because its client has probably gone."""
+        blocked = self.session.blocked
+        if isinstance(blocked, Suspended) and not (blocked.job.writes or blocked.route.blocking or blocked.job.done):
+            reached("a read is cancelled after the end of its client's input")
+            blocked.job.abort(KvError(Fault.BAD_REQUEST, READ_CANCELLED))
 
     def cancel(self) -> None:
         """End the request that waits, without a reply or an effect."""

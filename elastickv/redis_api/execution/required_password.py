@@ -124,5 +124,4 @@ class RequiredPassword:
 
     async def _apply(self, digests: bytes, node: str) -> None:
         state = self._state
-        await state.jobs.wait_for_turn()
-        await state.store.execute(lambda _: state.users.require_passwords(digests, node))
+        await state.scheduler.execute(lambda _: state.users.require_passwords(digests, node))

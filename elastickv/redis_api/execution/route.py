@@ -18,6 +18,15 @@ _MAX_SPELLINGS: Final = 8192
 """Spellings of command names (GET, get, Get) that are remembered."""
 _NO_JOB: Final[int] = (Flag.FAST | Flag.AT_ONCE | Flag.LOCAL).value
 _NOT_PLAIN: Final[int] = (Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG).value
+_REMOVALS: Final = frozenset(
+    """
+    del delex delifeq getdel unlink flushall flushdb swapdb migrate function|delete function|flush hdel hgetdel
+    lpop rpop lmpop blpop brpop blmpop lrem ltrim srem spop zrem zremrangebylex zremrangebyrank zremrangebyscore
+    zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop xack xackdel xdel xdelex xtrim xgroup|delconsumer xgroup|destroy
+    json.del json.forget json.clear json.arrpop json.arrtrim ft.dropindex ft.aliasdel
+    """.split()  # noqa: SIM905  # a list would take one line for each name
+)
+"""The writes that never make the data larger. Only these work when the reserve of the disk is low."""
 
 
 class Route(CommandStats):
@@ -41,6 +50,7 @@ class Route(CommandStats):
         "irreversible",
         "job",
         "local",
+        "may_grow",
         "no_auth",
         "plain",
         "pushes",
@@ -74,6 +84,8 @@ class Route(CommandStats):
         self.replicates = self.write or Flag.MAY_REPLICATE in flags
         """CLIENT PAUSE WRITE delays it."""
         self.deny_oom = Flag.DENYOOM in flags
+        self.may_grow = self.deny_oom or (self.write and command.name not in _REMOVALS)
+        """The command adds data or, like EXPIRE and RENAME, may make the data a little larger."""
         self.executes_queue = command.name in ("exec", "elastickv.exec")
         self.pushes = Flag.HAND_OVER in flags and Flag.BLOCKING not in flags
         self.awaits_copy = Flag.AWAIT_COPY in flags
@@ -156,6 +168,8 @@ class Routes:
         self._spelled: dict[bytes, Route] = {}
         self.growth_refused: RedisError | None = None
         """The error for commands that add data, when maxmemory is exceeded or the disk is full; else None."""
+        self.only_removals = False
+        """All commands that `may_grow` get that error (`View.reserve_is_low`)."""
         self.has_modules = False
         """The setting json-and-search."""
         self._of_modules: list[Route] = []
@@ -196,18 +210,22 @@ class Routes:
     def _remember(self, spelling: bytes, route: Route) -> None:
         if len(self._spelled) < _MAX_SPELLINGS:
             self._spelled[spelling] = route
-            if route.plain and not (route.deny_oom and self.growth_refused):
+            if route.plain and not self.is_refused(route):
                 self.plain[spelling] = route
                 if route.reads_keys or route.searches:
                     self.readable[spelling] = route
 
-    def refuse_growth(self, refused: RedisError | None) -> None:
+    def is_refused(self, route: Route) -> bool:
+        """Return whether a command gets the error `growth_refused`."""
+        return self.growth_refused is not None and (route.may_grow if self.only_removals else route.deny_oom)
+
+    def refuse_growth(self, refused: RedisError | None, *, only_removals: bool = False) -> None:
         """Refuse commands that add data with this error (maxmemory, a full disk); None ends that. The hot loop does not
         run them meanwhile, so that `Router.perform` refuses them."""
-        self.growth_refused = refused
+        self.growth_refused, self.only_removals = refused, only_removals
         for spelling, route in self._spelled.items():
-            if route.plain and route.deny_oom:
-                if refused:
+            if route.plain and route.may_grow:
+                if self.is_refused(route):
                     self.plain.pop(spelling, None)
                 else:
                     self.plain[spelling] = route

@@ -20,6 +20,7 @@ from elastickv.redis_api.acl.permits import Permits
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
+from elastickv.redis_api.codecs.resp import encode_in_steps
 from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.link import Link
 from elastickv.redis_api.execution.older_follower import OlderFollower
@@ -37,6 +38,7 @@ from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 
 GLIDE: Final = b"Glide"
+VALKEY_CLIENT: Final = b"valkey"
 
 
 class Call:
@@ -115,6 +117,10 @@ class Call:
         if len(keys) > THRESHOLDS.watched_singly:
             database = self.db
             block.names = {database.watch_name(database.physical(key)) for key in self.view.paced(keys)}
+            if self.session.forwarded_from:
+                for part in encode_in_steps(block.argv):
+                    block.encoded.append(part)
+                    self.view.pause()
         return block
 
     def will_reply(self, size: int) -> None:
@@ -149,7 +155,7 @@ class Unfinished:
 class Block(Unfinished):
     """The client waits for keys. The command runs again when one of them changes."""
 
-    __slots__ = ("again_ms", "any_change", "argv", "confirmed", "keys", "kind", "names", "timeout_ms")
+    __slots__ = ("again_ms", "any_change", "argv", "confirmed", "encoded", "keys", "kind", "names", "timeout_ms")
 
     def __init__(self, keys: Sequence[bytes], kind: RecordType | None, timeout_ms: int, argv: list[bytes]) -> None:
         self.keys = keys
@@ -164,6 +170,8 @@ class Block(Unfinished):
         """Unless 0, the command runs again after this time, also without a change."""
         self.argv = argv
         """The command that runs again; it may differ from what the client sent."""
+        self.encoded: list[bytes] = []
+        """`argv` for the client's own node, if it is so long that the job has encoded it."""
         self.confirmed = False
         """What the command has read to make `argv` was committed and up to date, so it holds for the next leader."""
 
@@ -189,6 +197,15 @@ class Later(Unfinished):
 
     def __init__(self, coroutine: Coroutine[Any, Any, object]) -> None:
         self.coroutine = coroutine
+
+
+class Again(Unfinished):
+    """The command has changed nothing, and is executed again after background work. Not while `session.in_exec`."""
+
+    __slots__ = ("prepare",)
+
+    def __init__(self, prepare: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        self.prepare = prepare
 
 
 Settings = tuple[Database, int, bytes, bool, bytes, bytes, bytes, bool, bool]
@@ -467,6 +484,11 @@ class Session:
     def uses_glide(self) -> bool:
         """Valkey GLIDE needs the replies of searches as arrays, also in RESP3."""
         return self.library_name.startswith(GLIDE)
+
+    @property
+    def uses_valkey_client(self) -> bool:
+        """Whether the library is GLIDE, or has a name such as valkey-py. Those expect valkey-search's errors."""
+        return self.uses_glide or VALKEY_CLIENT in self.library_name
 
     @property
     def in_subscribed_mode(self) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final, Protocol
@@ -13,6 +13,7 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Leader, Store
+from elastickv.kv.scheduler import Scheduler
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.acl.audit import AuditLog
@@ -144,7 +145,6 @@ class ServerState:
         clock: Clock,
         routes: Routes,
         make_scripts: Callable[[ServerState], ScriptHost],
-        evict_soon: Callable[[], None],
     ) -> None:
         self.settings = settings
         self.facts = facts
@@ -163,6 +163,7 @@ class ServerState:
         self.clients_memory = store.budget.setting
         """maxmemory-clients: bytes, or a percentage of maxmemory as a negative number; 0 for no limit."""
         self.jobs = Jobs(store, clock)
+        self.scheduler = Scheduler(store, self.jobs)
         self.on_job_ended: Callable[[], None] = lambda: None
         """Called when a job has ended for which other clients may have waited."""
         self.deferred: deque[Callable[[], None]] = deque()
@@ -183,13 +184,13 @@ class ServerState:
         """Runs the commands again that are blocked on a key, although it has not changed (see `blocking`)."""
         self.notifier = Notifier(databases, lambda: self.outgoing)
         self.pubsub.tracked_changed = lambda: self.notifier.track(self.pubsub.tracked)
-        self.memory = MemoryLimit(store, databases, self.update_growth_refusal, evict_soon)
+        self.memory = MemoryLimit(store, databases, self.update_growth_refusal)
         self.shared = SharedSettings(store)
         self.indexes = Indexes(databases)
+        self.shrink_index: Callable[[bytes], Coroutine[Any, Any, None]]
+        """Deletes most documents of the index with this prefix. Set by `search.upkeep.dropping`."""
         self.search_cache = Cache()
         self.cursors = Cursors(facts.id, clock, store.budget)
-        self.sealing_is_behind = False
-        """Writes must wait, because an index has too many rows that are not sealed (`index_upkeep`)."""
         self.started_at = clock.monotonic()
         self.port = settings.address.port
         """The port of the listener; it differs from the settings when they say 0."""
@@ -230,12 +231,14 @@ class ServerState:
 
     def update_growth_refusal(self) -> None:
         """Refuse commands that add data while maxmemory is exceeded or the leader's disk is full."""
+        is_full = self.store.serving and bool(self.view.full)  # a follower forwards commands to the leader
+        only_removals = is_full and self.view.reserve_is_low
         refused = None
-        if self.memory.exceeded:
+        if self.memory.exceeded and not only_removals:
             refused = OUT_OF_MEMORY
-        elif self.store.serving and self.view.full:  # a follower forwards commands to the leader, which refuses them
+        elif is_full:
             refused = from_fault(KvError(Fault.DISK_FULL, self.view.full))
-        self.routes.refuse_growth(refused)
+        self.routes.refuse_growth(refused, only_removals=only_removals)
 
     def take_outgoing(self) -> list[Event]:
         """Remove and return the messages of the commands that were just executed. The caller must publish them."""
@@ -247,6 +250,11 @@ class ServerState:
         self.logs.settings_changed()
         self.limits.settings_changed()
         self.single_command_bytes = min(THRESHOLDS.single_command_bytes, self.logs.large_requests.least - 1)
+
+    @property
+    def sealing_is_behind(self) -> bool:
+        """Whether writes wait, because too many rows of search indexes are not sealed."""
+        return any(chore.holds_writers for chore in self.scheduler.chores if chore.name == "sealing")
 
     @property
     def versions(self) -> Versions:

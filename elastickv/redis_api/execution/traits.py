@@ -25,4 +25,4 @@ def traits_of(state: ServerState, route: Route, argv: list[bytes]) -> Traits:
         if flags is not None:
             reads = route.readonly or b"no-writes" in flags
             return Traits(writes=not reads, grows=not (reads or b"allow-oom" in flags))
-    return Traits(writes=route.replicates, grows=route.deny_oom)
+    return Traits(writes=route.replicates, grows=route.may_grow if state.routes.only_removals else route.deny_oom)

@@ -135,8 +135,10 @@ class Bridge:
         if route.replicates:
             if self.read_only:
                 raise _READ_ONLY
-            refused = self._state.routes.growth_refused
-            if refused is not None and route.deny_oom and not (self.wrote or self.allow_oom):
+            routes = self._state.routes
+            refused = routes.growth_refused
+            is_exempt = (self.wrote or self.allow_oom) and not routes.only_removals
+            if refused is not None and routes.is_refused(route) and not is_exempt:
                 job, full = self._state.jobs.writer, self._state.view.full
                 if full and job is not None:  # with pcall, the script would go on to its deletions
                     job.abort(KvError(Fault.DISK_FULL, full))

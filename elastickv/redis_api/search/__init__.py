@@ -2,11 +2,14 @@
 
 Each package imports only those below it:
 
+commands     the commands that begin with FT
+upkeep       the leader's background work: backfills, sealing and the merge policy
 aggregation  the steps of FT.AGGREGATE, and its cursors
-execution    finds, scores and orders the documents that match a query
+execution    the searcher, which finds, scores and orders the documents that match a query
 segments     the immutable, searchable form of many rows
 rows         what a write adds to its own log entry; the records of an index
-query        parses queries, and splits texts into words
+query        the query parser
+analysis     the tokenizer and the stemmer
 schema       the definitions of indexes
 
 Only `execution` and `segments` import numpy. Code outside of them gets them from `loading`.

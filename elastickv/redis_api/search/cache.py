@@ -32,6 +32,14 @@ class Cache:
         self._entries.move_to_end(key)
         return entry[0]
 
+    def discard(self, key: Hashable) -> None:
+        entry = self._entries.pop(key, None)
+        self.size_bytes -= 0 if entry is None else entry[1]
+
+    def clear(self) -> None:
+        self._entries.clear()
+        self.size_bytes = 0
+
     def put(self, key: Hashable, value: object, size_bytes: int, version: object = None) -> None:
         """This replaces another version of the same key."""
         former = self._entries.pop(key, None)

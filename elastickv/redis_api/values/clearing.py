@@ -91,8 +91,20 @@ class Clearing:
     @property
     def overdue(self) -> bool:
         """Whether the last step of expiry may have left keys or fields whose deadline has passed."""
-        now = u64(self._view.now_ms + 1)
-        return self.due_from < EXPIRY + now or self.fields_due_from < FIELD_EXPIRY + now
+        return self.may_be_due(self._view.now_ms)
+
+    def may_be_due(self, now_ms: int) -> bool:
+        after = u64(now_ms + 1)
+        return self.due_from < EXPIRY + after or self.fields_due_from < FIELD_EXPIRY + after
+
+    def overdue_ms(self, now_ms: int) -> int:
+        """Return how long ago the oldest key or field has expired that is not removed yet; 0 if there is none."""
+        oldest = now_ms
+        for index, start in ((EXPIRY, self.due_from), (FIELD_EXPIRY, self.fields_due_from)):
+            if start < index + u64(oldest):
+                for key, _ in islice(self._view.scan(start, index + u64(oldest)), 1):
+                    oldest = read_u64(key, len(index))
+        return now_ms - oldest
 
     def drop(self, incarnation: bytes) -> None:
         """Mark the elements of this incarnation for removal, because no key refers to them any more."""

@@ -53,7 +53,7 @@ from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing, due_entrie
 from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, copy_elements, folded, incarnation_of
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
-from elastickv.redis_api.values.indexing import Indexing
+from elastickv.redis_api.values.indexing import ONLY_DEADLINE, Indexing
 from elastickv.redis_api.values.records import (
     CHUNKED,
     EDITED,
@@ -501,7 +501,10 @@ class Database:
             self._index(expiry_key(deadline, physical))
         else:
             self.view.put(physical, b"".join((bytes((raw[0] & ~HAS_DEADLINE,)), rest)))
+        is_only_change = not self.databases.unindexed
         self.changed(physical)
+        if is_only_change:
+            self.note_edit(ONLY_DEADLINE)
 
     def delete(self, key: bytes) -> bool:
         """Remove the key. Returns whether it existed and had not expired."""
@@ -615,6 +618,13 @@ class Database:
             databases.touch(self.watch_name(physical))
         if self.indexed_prefixes and self.may_be_indexed(physical, HASH_END):
             databases.unindexed[physical] = self
+            databases.edited = None
+
+    def note_edit(self, edited: object) -> None:
+        """Tell search indexes that the command has changed only this part of one existing key: the JSON path, the list
+        of hash fields, or ONLY_DEADLINE. Call this after the change."""
+        if len(self.databases.unindexed) == 1:
+            self.databases.edited = edited
 
     def touch_all(self) -> None:
         """All keys changed: call back the clients that watch an existing key of this database."""
@@ -676,6 +686,8 @@ class Databases:
         self.indexing = Indexing()
         self.unindexed: dict[bytes, Database] = {}
         """The physical keys that search indexes may cover, and that the present command has changed."""
+        self.edited: object = None
+        """What has changed of the only one of these keys; None if anything may have (`Database.note_edit`)."""
 
     def new_incarnation(self) -> bytes:
         """A new ID for the elements of a split collection, which no leader has used before.
@@ -770,7 +782,7 @@ class Databases:
         """Remove at most `limit` keys whose deadline has passed. Returns how many were removed."""
         view, clearing = self.view, self.clearing
         end = EXPIRY + u64(view.now_ms + 1)
-        if clearing.due_from >= end or self.in_job:
+        if clearing.due_from >= end:
             return 0
         # No scan is needed before the next deadline. Scans are expensive while there are many writes.
         due, clearing.due_from = due_entries(view, EXPIRY, clearing.due_from, end, limit)
@@ -809,8 +821,7 @@ class Databases:
         return len(due)
 
     def purge(self, limit: int) -> int:
-        """`Clearing.purge`, unless a job has the data to itself."""
-        return 0 if self.in_job else self.clearing.purge(limit)
+        return self.clearing.purge(limit)
 
     def flush(self, numbers: Iterable[int]) -> None:
         """Empty these databases, and drop their search indexes. The old generations are purged in the background."""

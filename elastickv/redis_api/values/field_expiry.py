@@ -36,7 +36,9 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
     """
     view, clearing = databases.view, databases.clearing
     end = FIELD_EXPIRY + u64(view.now_ms + 1)
-    if clearing.fields_due_from >= end or databases.in_job:
+    if clearing.fields_due_from >= end:
+        return 0
+    if view.reserve_is_low and databases.indexing.prefixes:  # a hash that loses a field gets a new row
         return 0
     due, clearing.fields_due_from = due_entries(view, FIELD_EXPIRY, clearing.fields_due_from, end, most_hashes)
     by_prefix = {database.prefix: database for database in databases.numbered}

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from mypy_extensions import mypyc_attr
+
+ONLY_DEADLINE: Final = object()
+"""For `Database.note_edit`: nothing but the deadline of the key has changed."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -26,5 +29,5 @@ class Indexing:
         """Drop the indexes of a database that is flushed."""
 
     def reclaimable_bytes(self) -> int:
-        """The bytes of indexes that merges are going to free, so that no key needs to be evicted for them."""
+        """The bytes of indexes that sealing and merging can free, so that no key needs to be evicted for them."""
         return 0

@@ -11,8 +11,6 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any, Final
 
-from mypy_extensions import mypyc_attr
-
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs import rdb
@@ -32,7 +30,6 @@ _MOST_FRAME_BYTES: Final = 16
 """The type, the count and the footer of a payload."""
 
 
-@mypyc_attr(allow_interpreted_subclasses=True)
 class Kind:
     def __init__(
         self,
@@ -172,6 +169,10 @@ class Kind:
     def count_request(self, key: bytes) -> list[bytes]:
         """The command that returns how many elements the `pieces` have added."""
         return [self.length_command, key]
+
+    def rounded_number(self, value: Encoded) -> str:
+        """Return a number in the value that this server would round, or "". Only types with `edits` are asked."""
+        return ""
 
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
         """Whether two servers that have executed the same commands may have these values."""

@@ -24,6 +24,17 @@ class Piece(NamedTuple):
     """Why, if it does."""
 
 
+class Edit(NamedTuple):
+    """A command in a replication stream that changes one key, which is its first argument."""
+
+    command: list[bytes]
+    is_plain: bool
+    """Whether it has the same effect on every server. Otherwise the key must be copied again."""
+    replaces_value: bool = False
+    placeholder: list[bytes] | None = None
+    """If the command may create the key: a command that creates it with any value, unless it exists."""
+
+
 class Following(NamedTuple):
     """The commands of a type that cannot simply be taken from the replication stream of another server."""
 
@@ -38,6 +49,8 @@ class Following(NamedTuple):
     does a limited amount of work, and returns how many keys are done, and the cursor within the next one."""
     rewritten_from_valkey: Mapping[bytes, Callable[[list[bytes]], list[list[bytes]]]] = {}
     """Like `rewritten`, for commands that have another effect in Valkey."""
+    edits: Callable[[list[bytes]], list[Edit]] | None = None
+    """For a type whose commands differ between servers. Returns nothing for the commands of other types."""
 
 
 class Encoded(NamedTuple):

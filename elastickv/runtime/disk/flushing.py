@@ -46,8 +46,11 @@ _log = logging.getLogger(__name__)
 
 _SPACE_CHECK_SECONDS = 0.5
 _SPACE_CHECK_BYTES = 2 << 20
-"""The free space is also checked after this much new data: fast writes can fill the reserve in half a second."""
+"""The free space is also checked after so much new data or less: fast writes can fill the reserve in half a second."""
+_SPARE_SHARE = 16
+"""Near the limit, the free space is checked each time new data have taken 1/16 of the room above twice the reserve."""
 _INTERVAL_WHEN_SCARCE = 0.5
+_KEPT_ALLOWANCES = 3
 _RETRY_SECONDS = 1.0
 _LONGEST_PAUSE_SECONDS = 0.02
 _MOST_STEPS = 4
@@ -90,6 +93,7 @@ class Flushing:
         self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
         self._space_checked_bytes = 0
+        self._space_check_bytes = 0
 
     @property
     def flushes(self) -> int:
@@ -113,12 +117,8 @@ class Flushing:
         """Start a flush when one is due, and check the free space regularly."""
         self._starting = False
         replica = self._replica
-        if (
-            now - self._space_checked_at >= _SPACE_CHECK_SECONDS
-            or self._truncation.logged_bytes - self._space_checked_bytes >= _SPACE_CHECK_BYTES
-        ):
+        if now - self._space_checked_at >= _SPACE_CHECK_SECONDS:
             self._space_checked_at = now
-            self._space_checked_bytes = self._truncation.logged_bytes
             self.check_space()
             self._truncate_log_if_idle()
         replica.view.buffer.free_some()
@@ -138,9 +138,10 @@ class Flushing:
         interval = (
             min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self._reserve.scarce else settings.flush_interval
         )
-        since = self._unflushed_since
+        since, allowance = self._unflushed_since, self._reserve.allowance
         if (
             applied.size_bytes >= self.buffering.layer_bytes
+            or (allowance is not None and (2 * applied.size_bytes >= allowance or replica.view.overloaded))
             or now - since >= interval
             or self.buffering.expired(now, since)
         ):
@@ -223,7 +224,7 @@ class Flushing:
     async def _write_blocks(self, blocks: list[Block]) -> None:
         """Move blocks from the buffer to the state. The list is emptied, so that they are freed one by one."""
         replica = self._replica
-        commits = deque(commits_of(blocks, replica.settings.flush_chunk_keys))
+        commits = deque(commits_of(blocks, self._reserve.commit_keys))
         blocks.clear()
         while commits:
             batch = WriteBatch(replica.engine.applied())
@@ -252,6 +253,7 @@ class Flushing:
             self.writing_since = None
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
+        self._reserve.after_commit()
         if pause:
             await self._pause(began)
 
@@ -259,6 +261,7 @@ class Flushing:
         """Leave the clients as much time as a step has taken, unless the next flush is due already."""
         replica = self._replica
         hurry = replica.stopping or replica.view.applied.size_bytes >= self.buffering.layer_bytes
+        hurry = hurry or self._reserve.scarce  # writers wait for this flush
         await asyncio.sleep(0 if hurry else min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
 
     async def _write(self, mark: Applied) -> None:
@@ -286,11 +289,11 @@ class Flushing:
         The keys are sorted in short steps on the event loop. A thread that sorts keeps the interpreter lock, for which
         the event loop would wait 5 ms after each of its system calls."""
         replica = self._replica
-        frozen, before, size = replica.view.frozen, replica.engine.applied(), replica.settings.flush_chunk_keys
+        frozen, before, size = replica.view.frozen, replica.engine.applied(), self._reserve.commit_keys
         assert frozen is not None
         pieces: list[list[bytes]] = []
         began = replica.clock.monotonic()
-        for piece in sorted_pieces(frozen.puts, size):
+        for piece in sorted_pieces(frozen.puts, replica.settings.flush_chunk_keys):
             pieces.append(piece)
             await self._pause(began)
             began = replica.clock.monotonic()
@@ -304,7 +307,7 @@ class Flushing:
         return chunks
 
     async def _compact(self) -> None:
-        """Return the space of deleted data to a file system on which the state cannot use it again."""
+        """Return the space of deleted data to the file system, if the state cannot use it or the log needs it."""
         engine = self._replica.engine
         try:
             if measure(self._replica).worth_compacting:
@@ -328,12 +331,16 @@ class Flushing:
     def _handle_result(self, end: Point, error: Exception | None) -> None:
         replica = self._replica
         if error is None:
+            self._reserve.state_written()
             replica.view.frozen = None
             replica.view.applied.gaps.clear()  # they cost every write a little, and most deleted keys are gone now
+            # While space is scarce, flushes are so frequent that a follower may still lack the entries of the last one.
+            allowance, logged_bytes = self._reserve.allowance or 0, end.logged_bytes - self.buffering.end.logged_bytes
+            keeps_entries, flushed_before = logged_bytes < _KEPT_ALLOWANCES * allowance, self.flushed_index
             self.flushed_index = replica.engine.applied().index
             self.buffering.reached(end, self.flushed_index)
             self.durations.observe(int((replica.clock.monotonic() - self._began_at) * 1e9))
-            self._truncation.truncate_if_due(self.flushed_index)
+            self._truncation.truncate_if_due(flushed_before if keeps_entries else self.flushed_index)
         elif isinstance(error, _TimeToStop):
             _log.info(
                 "the state is not written completely, to stop in time; the next start reads the rest from the log"
@@ -382,6 +389,7 @@ class Flushing:
         """Note that a snapshot replaced the state."""
         self.flushed_index = self.written_index = index
         self._unflushed_since = None
+        self._reserve.state_written()
         self._truncation.restored(index)
         self.buffering.reached(Point(self._replica.engine.applied(), self._truncation.logged_bytes), index)
 
@@ -392,6 +400,8 @@ class Flushing:
         self._truncation.note_applied(index, size_bytes)
         if self._starting:
             self._take_replayed()
+        if self._truncation.logged_bytes - self._space_checked_bytes >= self._space_check_bytes:
+            self.check_space()
 
     def _take_replayed(self) -> None:
         replica = self._replica
@@ -415,10 +425,13 @@ class Flushing:
 
     def check_space(self) -> None:
         """Adapt to the free space, and repeat a flush that has failed if it may succeed now."""
+        self._space_checked_bytes = self._truncation.logged_bytes
         reserve, space = self._reserve, self._reserve.check()
         if space is None:
             return
         self.buffering.adapt(space)
+        spare = min(room.free - 2 * room.reserve for room in space.rooms)
+        self._space_check_bytes = min(_SPACE_CHECK_BYTES, max(space.allowance, spare // _SPARE_SHARE))
         has_room = reserve.broken or space.tightest.free >= space.tightest.reserve
         if reserve.problem and has_room and not self.busy and self._replica.view.frozen is not None:
             self._retry_at = 0.0

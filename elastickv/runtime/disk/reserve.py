@@ -2,9 +2,11 @@
 
 | free space (`space`) | what the node does |
 |---|---|
-| less than twice the reserve | It flushes sooner, keeps no log entries for slow followers, and ends backups. |
+| less than twice the reserve | It flushes often, which writes wait for, keeps no spare log entries, and ends backups. |
 | less than 1.25 times the reserve | It ends the snapshots that it sends. |
 | less than the reserve | It reports a problem. A leader refuses requests that add data, and hands over (`faults`). |
+| a quarter less than that | A leader also refuses EXPIRE and all else that does not remove data. |
+| half of the reserve, outside of the state | It ends long reads, such as KEYS, whenever the file of the state grows. |
 | none | The log writer waits, so the node acknowledges no further entries. |
 
 Reads, requests that remove data and flushes always continue, and a follower writes its log as long as it can.
@@ -13,11 +15,14 @@ Reads, requests that remove data and flushes always continue, and a follower wri
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from enum import Enum
 from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
+from elastickv.kv.view import MOST_BUFFERED
+from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
 from elastickv.runtime.replica import Replica
@@ -30,6 +35,7 @@ _GROWTH_BYTES: Final = 1 << 20
 """A reader of an old state does no harm while the file of the state has grown by less."""
 _LAST_BYTES: Final = 8 << 20
 """A file system may refuse writes while it still reports so much as free."""
+_MAX_HALVINGS: Final = 8
 
 
 class Reader(Enum):
@@ -51,6 +57,13 @@ class Reserve:
         """Whether the problem is an error of the disk, and not a lack of space."""
         self.scarce = False
         """Whether less than twice the reserve is free."""
+        self.allowance: int | None = None
+        self.commit_keys = replica.settings.flush_chunk_keys
+        """See `DiskSpace`. They only apply while the space is scarce."""
+        self._free_when_full = 0
+        """The most of the reserve that the state had since the disk is full."""
+        self._failed_flushes = 0
+        """In a row. Each halves the next commits, which then need fewer new pages."""
         self.free_and_total: tuple[int, int] | None = None
         """The free space and the size of the fullest file system in bytes, when they were checked last."""
         self.state_bytes = replica.engine.size_bytes()
@@ -76,6 +89,7 @@ class Reserve:
         self.state_bytes, self.reclaimable_bytes = space.state_bytes, space.reclaimable_bytes
         self.scarce = space.scarce
         self.free_and_total = max(room.free, 0), room.total
+        self._limit_writes(space)
         write_is_overdue = bool(self._log_problem) or replica.view.frozen is not None
         if self.broken and write_is_overdue:
             return space
@@ -85,7 +99,40 @@ class Reserve:
             _log.warning("the disk works again" if self.broken else "there is enough disk space again")
             self.broken = False
             self._set_problem(NO_PROBLEM)
+        self._set_low(self._is_low(space))
         return space
+
+    def _is_low(self, space: DiskSpace) -> bool:
+        """Whether the writes that a full disk permits have taken their quarter of what was left of the reserve.
+
+        They get no second quarter after a few deletes, because the file of the state stays as large as it is."""
+        of_state = space.rooms[0]
+        if not self.problem:
+            self._free_when_full = 0
+            return False
+        self._free_when_full = min(max(self._free_when_full, of_state.free), of_state.reserve)
+        is_used_up = of_state.free < self._free_when_full * 3 // 4 or space.only_deletions_fit
+        return is_used_up or self._failed_flushes > 0 or self._replica.view.reserve_is_low
+
+    def _limit_writes(self, space: DiskSpace) -> None:
+        """Bound the space that permitted writes take until their flush has ended."""
+        replica = self._replica
+        usual_keys = replica.settings.flush_chunk_keys
+        self.allowance = self._executor.disk_allowance = space.allowance if space.scarce else None
+        keys = min(usual_keys, space.commit_keys) if space.scarce else usual_keys
+        self.commit_keys = max(keys >> min(self._failed_flushes, _MAX_HALVINGS), 1)
+        replica.log.limit_files(self.allowance)
+        replica.view.spare_bytes = max(space.rooms[0].free, 0) // 2 if space.scarce else MOST_BUFFERED
+        self._executor.check_load()
+
+    def _set_low(self, is_low: bool) -> None:
+        view = self._replica.view
+        if is_low != view.reserve_is_low:
+            if is_low:
+                reached("only removals may use the rest of the reserve")
+            view.reserve_is_low = is_low
+            for hook in self._executor.hooks.on_full:
+                hook()
 
     # readers of an old state
 
@@ -114,6 +161,16 @@ class Reserve:
         """Whether a backup, an RDB file or a comparison must end."""
         return bool(self.why_reader_must_end(Reader.COPY, size_before))
 
+    def after_commit(self) -> None:
+        """End the long reads before the next commit, if their pages may have made the file grow into the reserve."""
+        if not self.scarce:
+            return
+        with suppress(OSError):  # `check` reports it
+            size_before, self.state_bytes = self.state_bytes, self._replica.engine.size_bytes()
+            if self.state_bytes > size_before and (room := unallocated(self._replica)).free < room.reserve // 2:
+                for hook in self._executor.hooks.on_no_space_for_reads:
+                    hook()
+
     def why_snapshot_must_not_be_repeated(self) -> str:
         """Each transfer that is ended for lack of space leaves a larger file, and the log needs half of the reserve.
         Raises OSError."""
@@ -124,13 +181,20 @@ class Reserve:
 
     def state_refused(self, error: KvError) -> None:
         """Refuse requests that add data, because a flush has failed."""
+        self._failed_flushes += 1
+        self._executor.flush_fails = True
         self._refuse_data(error.message, broken=shows_broken_disk(error, may_be_short_write=self._state_cannot_grow()))
+
+    def state_written(self) -> None:
+        self._failed_flushes = 0
+        self._executor.flush_fails = False
 
     def log_refused(self, error: KvError) -> None:
         """Refuse all writes, because the Raft log cannot be written. The log writer tries again by itself."""
         self._log_problem = error.message
         self._executor.refusal = KvError(Fault.DISK_FULL, error.message)
         self._refuse_data(error.message, broken=shows_broken_disk(error))
+        self._executor.check_load()
 
     def log_recovered(self) -> None:
         """Accept writes again, because the Raft log can be written."""

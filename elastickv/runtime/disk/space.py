@@ -16,6 +16,10 @@ from elastickv.storage.lmdb_env import DATA_FILE
 
 _SMALL_FILES_BYTES = 1 << 20
 """The reserve of a file system that contains neither the state nor the log, but files such as identity.json."""
+_LOG_SHARE = 4
+_ALLOWANCE_SHARE = 16
+"""Fractions of the reserve."""
+_PAGE_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,13 +38,24 @@ class Room:
 @dataclass(frozen=True, slots=True)
 class DiskSpace:
     rooms: tuple[Room, ...]
+    """The first is that of the state."""
     scarce: bool
     """Less than twice the reserve is free, or less than the reserve for the log."""
     state_bytes: int
     reclaimable_bytes: int
     """The free pages in the file of the state."""
     worth_compacting: bool
-    """The free pages of the state are of no use, and a compact copy that replaces it fits beside it."""
+    """The free pages of the state are of no use or the log needs them, and a compact copy fits beside the state."""
+    only_deletions_fit: bool
+    """The state or the log has less than a quarter of the reserve."""
+    allowance: int
+    """How many bytes may wait for a flush while the space is `scarce`. They take space in the log, and then new pages
+    in the state, because LMDB never overwrites a page that is in use."""
+
+    @property
+    def commit_keys(self) -> int:
+        """How many keys one commit of the state may change while the space is `scarce`. Each may need a new page."""
+        return max(1, self.allowance // (2 * _PAGE_BYTES))
 
     @property
     def ample(self) -> bool:
@@ -99,12 +114,18 @@ def measure(replica: Replica) -> DiskSpace:
     of_state = room(state_disk, (unused if in_place else 0) - unflushed)
     of_log = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
     rooms = [of_state]
-    # A shared file system has one reserve. Half of it must be outside of the file of the state, for the log.
-    if log_disk != state_disk or of_log.free < of_log.reserve // 2:
+    # A shared file system has one reserve. A part of it must be outside of the file of the state, for the log.
+    log_lacks_room = of_log.free < of_log.reserve // _LOG_SHARE
+    if log_disk != state_disk or log_lacks_room:
         rooms.append(of_log)
     scarce = of_log.free < of_log.reserve or any(one.free < 2 * one.reserve for one in rooms)
     if directory.path not in (state_disk, log_disk):
         disk = directory.path
         rooms.append(Room(disk, free[disk], total[disk], min(of_state.reserve, _SMALL_FILES_BYTES)))
-    worth_compacting = not in_place and unused > max(used, of_state.reserve // 4) and 2 * used < free[state_disk]
-    return DiskSpace(tuple(rooms), scarce, size, unused, worth_compacting)
+    pages_are_wasted = not in_place or (log_disk == state_disk and of_log.free < of_log.reserve // 2)
+    worth_compacting = pages_are_wasted and unused > max(used, of_state.reserve // 4) and 2 * used < free[state_disk]
+    only_deletions_fit = log_lacks_room or of_state.free < of_state.reserve // _LOG_SHARE
+    allowance = min(of_state.reserve, of_log.reserve, max(of_log.free, 0)) // _ALLOWANCE_SHARE
+    return DiskSpace(
+        tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, max(allowance, _PAGE_BYTES)
+    )

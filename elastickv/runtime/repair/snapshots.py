@@ -127,7 +127,8 @@ class Snapshots:
             if not taken.closed and (reason := self._reason_to_end(taken, now)):
                 self._close(taken, reason)
         if self._delivered:
-            self._delivered = {peer: one for peer, one in self._delivered.items() if now - one[1] < _KEEP_SECONDS}
+            seconds = 0 if self._reserve.problem else _KEEP_SECONDS  # the kept entries would use up the reserve
+            self._delivered = {peer: one for peer, one in self._delivered.items() if now - one[1] < seconds}
             self._keep_entries()
 
     def _reason_to_end(self, taken: _Taken, now: float) -> str:

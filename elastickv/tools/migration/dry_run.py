@@ -18,6 +18,7 @@ from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.pieces import Pieces
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Function, Key, LargeKey, RdbReader, Refused
+from elastickv.tools.migration.rounding import Rounding
 from elastickv.tools.migration.source import Server, Shards
 from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.turned_off import TurnedOff
@@ -66,6 +67,8 @@ def dry_run(
                 progress(f"{examination.keys} keys examined")
         for warning in reader.warnings(indexes is not None and indexes.are_copied):
             show(warning)
+    for warning in examination.rounding.warnings():
+        show(warning)
     examination.ask_whether_keys_exist()
     if examination.problems:
         raise TransferError(f"{examination.keys} keys examined; problems: {examination.problems}; nothing was written")
@@ -76,6 +79,7 @@ class _Examination:
     def __init__(self, cluster: redis.Redis, show: Show, *, replace: bool) -> None:
         self._cluster, self._show, self._replace = cluster, show, replace
         self.keys = self.problems = 0
+        self.rounding = Rounding()
         most = most_bytes(cluster)
         if most is None:
             show("warning: the cluster does not tell its --raftMaxEntryBytes, so the default is assumed")
@@ -112,6 +116,7 @@ class _Examination:
                 self._types.add(key.type)
                 if problem := self._turned_off.problem(key.database, key.name, key.type):
                     self.problem(problem)
+            self.rounding.note(key)
             if cause := self._cause(key if isinstance(key, LargeKey) else LargeKey.of(key)):
                 self.problem(f"the key {key_text(key.name)} of database {key.database} would not fit: {cause}")
             if key.database != self._database or len(self._names) >= _KEYS_PER_BATCH:

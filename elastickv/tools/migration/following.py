@@ -2,21 +2,30 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from itertools import chain
+from itertools import chain, groupby
+from operator import itemgetter
+from typing import Final
 
 import redis
 
 from elastickv.tools.frame import Show
+from elastickv.tools.migration import rdb_file
+from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.forwarding import Forwarding
 from elastickv.tools.migration.progress import Progress
+from elastickv.tools.migration.rdb_file import Key, LargeKey
 from elastickv.tools.migration.source import Server, Shards, ShardsChanged
 from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.writing import KeyWriter
+
+_KEYS_PER_BATCH: Final = 50
 
 
 class Follower:
@@ -99,7 +108,11 @@ class Following:
         self.shards = shards
         self._indexes = indexes
         self._show = show
+        self._cluster = cluster
         writer = KeyWriter(cluster, replace=replace, postpone_expiry=True)
+        self._replacing = KeyWriter(cluster, replace=True, postpone_expiry=True)
+        self.rounding = self._replacing.rounding = writer.rounding
+        self.copied_again = 0
         several = len(shards.servers) > 1
         self.followers = [Follower(server, cluster, writer, one_of_several=several) for server in shards.servers]
 
@@ -131,6 +144,8 @@ class Following:
             if due:
                 try:
                     self.shards.check()
+                    for follower in self.followers:
+                        self._copy_again_and_go_on(follower)
                     behind = self._behind({each: each.position() for each in self.followers})
                 except ShardsChanged:
                     raise
@@ -138,6 +153,48 @@ class Following:
                     self._show(f"it is not known whether changes are missing: {error}")
                 else:
                     self._show(f"{behind} bytes of changes are missing" if behind else "up to date")
+
+    def _copy_again_and_go_on(self, follower: Follower) -> None:
+        if follower.forwarding.stale.keys:
+            follower.forwarding.limit(0)
+            try:
+                self.copy_again(follower)
+            finally:
+                follower.forwarding.limit(math.inf)
+
+    def copy_again(self, follower: Follower, *, in_step: bool = True) -> None:
+        """Fetch the stale keys. The follower must be held by `limit`, and advances to where each value was read.
+
+        Without `in_step`, it stays where it is, and the keys may get newer values than the others have."""
+        server, stale = follower.server, follower.forwarding.stale
+        keys = sorted(stale.keys.copy())
+        exact_expiry = bool(keys) and server.has_exact_expiry()
+        for start in range(0, len(keys), _KEYS_PER_BATCH):
+            with server.asking("DUMP, which copies an edited JSON document again,"):
+                observed = server.observe(
+                    keys[start : start + _KEYS_PER_BATCH], exact_expiry=exact_expiry, with_missing=True
+                )
+            for offset, group in groupby(observed, itemgetter(0)):
+                if in_step:
+                    self.advance({follower: offset})
+                values = [key for _, key in group]
+                self._replace(values if exact_expiry else list(map(_with_expiry_time, values)))
+                stale.keys.difference_update([(key.database, key.name) for key in values])
+
+    def _replace(self, keys: list[Key]) -> None:
+        """A key without a payload is deleted."""
+        for key in keys:
+            if not key.payload:
+                ask(self._cluster, key.database, [("UNLINK", key.name)])
+        large = (LargeKey.of(key) if len(key.payload) > rdb_file.LARGE_BYTES else key for key in keys if key.payload)
+        deque(self._replacing.write(large), maxlen=0)
+        self.copied_again += len(keys)
+
+    def advance(self, offsets: dict[Follower, int]) -> None:
+        """Let the cluster execute the streams up to these offsets, and no further."""
+        for follower, offset in offsets.items():
+            follower.forwarding.limit(offset)
+        self.reach(offsets)
 
     def reach(self, offsets: dict[Follower, int]) -> None:
         """Wait until the cluster has executed the streams up to these offsets.
@@ -166,3 +223,8 @@ class Following:
                 return
             yield progress.due()
             time.sleep(pause)
+
+
+def _with_expiry_time(key: Key) -> Key:
+    """Turn the TTL of an older server into a time."""
+    return key._replace(expires_ms=key.expires_ms and key.expires_ms + time.time_ns() // 1_000_000)

@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.expiry import with_postponed_expiry
+from elastickv.tools.migration.stale_keys import StaleKeys
 from elastickv.tools.migration.translation import for_clients, is_harmless
 
 _NOT_FORWARDED: Final = (b"PING", b"REPLCONF", b"PFDEBUG")
@@ -55,6 +56,7 @@ class Forwarding:
         self._database = 0
         self.index_changes: deque[IndexChange] = deque()
         """The commands that have changed search indexes in the source. Another thread takes them."""
+        self.stale = StaleKeys()
         self.failure = ""
         """Why a command has failed. The data differ from then on."""
         self.offset = offset
@@ -86,7 +88,8 @@ class Forwarding:
                         self._changed.wait()
                 if self._stopped or self.failure:
                     return
-                translated = for_clients(self._translated(words), from_valkey=from_valkey)
+                replayed = self.stale.replayed(self._database, self._translated(words)) or [[b"PING"]]
+                translated = [each for command in replayed for each in for_clients(command, from_valkey=from_valkey)]
                 connection.send_packed_command([encode_command(with_postponed_expiry(each)) for each in translated])
                 for _ in translated[1:]:
                     self._sent.put((words[:2], start))

@@ -33,7 +33,7 @@ def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) 
         for done in writer.write(contents.noting(reader.items())):
             progress(f"{done} keys copied")
         _check_end(file)
-    for warning in reader.warnings():
+    for warning in reader.warnings() + writer.rounding.warnings():
         show(warning)
     comparison = Comparison("the file", "the cluster")
     found = Counter({database: count.keys for database, count in census(cluster).counts.items()})

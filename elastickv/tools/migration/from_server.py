@@ -83,21 +83,22 @@ def _run(cluster: redis.Redis, following: Following, before: Census, show: Show,
             follower.forwarding.limit(0)
         progress = Progress(show)
         for follower in following.followers:
+            following.copy_again(follower)
             _compare_values(cluster, following, follower, comparison, progress)
         _compare_counts(cluster, following, before, comparison)
+        for follower in following.followers:  # only clients that still write leave stale keys now
+            following.copy_again(follower, in_step=False)
         following.shards.check()
         following.update_indexes()
     except TransferError as error:
         raise following.shards.explain(error) from None
+    if following.copied_again:
+        show(f"{following.copied_again} times, a JSON document was copied again after an edit")
+    for warning in following.rounding.warnings():
+        show(warning)
     comparison.conclude(show)
     if any(follower.forwarding.last_write > goal for follower, goal in goals.items()):
         show("warning: clients still write to the source, and their further changes are not copied")
-
-
-def _advance(following: Following, offsets: dict[Follower, int]) -> None:
-    for follower, offset in offsets.items():
-        follower.forwarding.limit(offset)
-    following.reach(offsets)
 
 
 def _compare_values(
@@ -105,8 +106,7 @@ def _compare_values(
 ) -> None:
     server = follower.server
     info = server.info()
-    # Older servers have no PEXPIRETIME, and they replicate TTLs instead of times.
-    exact_expiry = int(str(info["redis_version"]).partition(".")[0]) >= 7
+    exact_expiry = server.has_exact_expiry()
     with server.asking("the comparison") as client:
         try:
             chosen = sample(client, counts_in(info), len(following.followers))
@@ -119,9 +119,10 @@ def _compare_values(
     groups: dict[tuple[int, int], list[Key]] = defaultdict(list)
     for offset, key in observed:
         groups[offset, key.database].append(key)
-    for number, ((offset, database), keys) in enumerate(sorted(groups.items())):
+    for number, ((offset, database), observed_keys) in enumerate(sorted(groups.items())):
         progress(f"comparing the values of {server}: {100 * number // len(groups)} %")
-        _advance(following, {follower: offset})
+        following.advance({follower: offset})
+        keys = [key for key in observed_keys if (database, key.name) not in follower.forwarding.stale.keys]
         for key, copy in zip(keys, read(cluster, database, [key.name for key in keys]), strict=True):
             expires_ms = postponed(key.expires_ms)
             if not exact_expiry and expires_ms and copy and copy.expires_ms:
@@ -135,13 +136,15 @@ def _compare_counts(cluster: redis.Redis, following: Following, before: Census, 
         with follower.server.asking("FUNCTION LIST") as client, suppress(redis.ResponseError):  # only since Redis 7
             code += libraries(client)
     infos = {follower: follower.server.info() for follower in following.followers}
-    _advance(following, {follower: info["master_repl_offset"] for follower, info in infos.items()})
+    following.advance({follower: info["master_repl_offset"] for follower, info in infos.items()})
     wanted: Counter[int] = Counter()
     for info in infos.values():
         wanted.update({database: count.keys for database, count in counts_in(info).items()})
     found = Counter({database: count.keys for database, count in census(cluster).counts.items()})
     for database in sorted(wanted | found):
         excuse = ""
+        if any(number == database for each in following.followers for number, _ in each.forwarding.stale.keys):
+            excuse = "clients are still editing JSON documents" if found[database] > wanted[database] else ""
         if database in before.counts and found[database] > wanted[database]:
             excuse = f"it had {before.counts[database].keys} before the import"
         comparison.counts(database, wanted[database], found[database], excuse)

@@ -11,6 +11,7 @@ import io
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from enum import IntEnum
+from functools import cache
 from typing import IO, Final, NamedTuple, TypeAlias
 
 from elastickv.redis_api.codecs import rdb, rdb_foreign
@@ -244,6 +245,11 @@ class RdbReader:
 
     def _key(self, kind: int, expires_ms: int, refused: str) -> Key | LargeKey | Refused | None:
         reader, database = self._reader, self._database
+        if kind not in _known_types(reader.valkey) and not rdb_foreign.is_foreign(kind, reader):
+            raise ValueError(
+                f"the RDB file has the unknown type or opcode {kind} {self._place()}; it is damaged, or comes from a "
+                "product with codes of its own, such as Redis Enterprise"
+            )
         name = self._name = reader.string()
         item: Key | LargeKey | Refused | None
         if rdb_foreign.is_foreign(kind, reader):
@@ -312,3 +318,8 @@ class RdbWriter:
     def _write(self, data: bytes) -> None:
         self._crc = crc64(data, self._crc)
         self._target(data)
+
+
+@cache
+def _known_types(valkey: bool) -> frozenset[int]:
+    return frozenset(number for kind in KINDS.values() for number in kind.forms(valkey))

@@ -12,11 +12,12 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from elastickv.config.tls_client import STRICT_CHECKS
+from elastickv.config.tls_client import strict_checks
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.rdb_file import Key
 from elastickv.tools.migration.replication import Replication
 
+STRICT_CHECKS: Final = strict_checks()
 _LONGEST_CHAIN: Final = 10
 """Of replicas of replicas."""
 
@@ -86,6 +87,10 @@ class Server:
             info = client.info()
         return {"master_replid": info.get("run_id"), **info}  # before Redis 4, the ID of the server names its stream
 
+    def has_exact_expiry(self) -> bool:
+        """Servers before Redis 7 have no PEXPIRETIME, and they replicate TTLs instead of times."""
+        return int(str(self.info()["redis_version"]).partition(".")[0]) >= 7
+
     def primary(self) -> Server | None:
         """Return the server that takes the writes, which may be this one. None if it cannot be asked."""
         server, info = self, self.info()
@@ -102,10 +107,13 @@ class Server:
                     server.close()
         return None
 
-    def observe(self, keys: list[tuple[int, bytes]], *, exact_expiry: bool) -> list[tuple[int, Key]]:
+    def observe(
+        self, keys: list[tuple[int, bytes]], *, exact_expiry: bool, with_missing: bool = False
+    ) -> list[tuple[int, Key]]:
         """Return the keys that exist, each with the offset in the replication stream at which it had this value.
 
-        Without `exact_expiry`, `expires_ms` is a TTL. Raises redis.RedisError.
+        With `with_missing`, the other keys are returned with an empty payload. Without `exact_expiry`, `expires_ms` is
+        a TTL. Raises redis.RedisError.
         """
         # One transaction for each key, because a Redis Cluster refuses keys of several slots.
         pipeline = self.client.pipeline(transaction=False)
@@ -122,9 +130,9 @@ class Server:
             raise error
         found = []
         for (database, name), (info, expires_ms, payload) in zip(keys, answers[5::6], strict=True):
-            if payload is not None:
+            if payload is not None or with_missing:
                 offset = self.client.response_callbacks["INFO"](info)["master_repl_offset"]
-                found.append((offset, Key(database, name, payload, max(expires_ms, 0))))
+                found.append((offset, Key(database, name, payload or b"", max(expires_ms, 0))))
         return found
 
 

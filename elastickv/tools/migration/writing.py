@@ -11,6 +11,7 @@ from typing import Any, Final
 import redis
 
 from elastickv.redis_api.codecs import rdb, rdb_foreign
+from elastickv.redis_api.values import rdb_values
 from elastickv.redis_api.values.pieces import PIECE_BYTES
 from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.migration.databases import ask, most_bytes
@@ -18,6 +19,7 @@ from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.expiry import postponed, with_postponed_fields
 from elastickv.tools.migration.pieces import Command, Pieces
 from elastickv.tools.migration.rdb_file import Function, Item, Key, LargeKey, Refused
+from elastickv.tools.migration.rounding import Rounding
 
 _COMMANDS_PER_BATCH: Final = 500
 _BYTES_PER_BATCH: Final = 4 << 20
@@ -38,6 +40,7 @@ class KeyWriter:
         self._postpone_expiry = postpone_expiry
         self._lifetime_ms = lifetime_ms
         self._lock = threading.Lock()
+        self.rounding = Rounding()
         self.libraries: set[bytes] = set()
         """The code that was loaded. Each shard of a Redis Cluster has the same."""
 
@@ -55,6 +58,7 @@ class KeyWriter:
                 continue
             if isinstance(each, Refused):
                 raise TransferError(str(each))
+            self.rounding.note(each)
             if each.database != database or len(batch) >= _COMMANDS_PER_BATCH or size >= _BYTES_PER_BATCH:
                 self._restore(database, batch)
                 done += len(batch)
@@ -94,9 +98,19 @@ class KeyWriter:
             if not isinstance(answer, Exception):
                 continue
             if _LIMIT not in str(answer):
-                raise not_written(key, answer) from answer
+                raise not_written(key, self._damage_of(key) or answer) from answer
             for _ in self._write_pieces(LargeKey.of(key)):  # it is much larger in the cluster than in the file
                 pass
+
+    def _damage_of(self, key: Key) -> str:
+        """Return what is wrong with a value, of which RESTORE says only "Bad data format"; or ""."""
+        try:
+            rdb_values.restore(key.payload)
+        except rdb.BadFormat as error:
+            return cause_of(error, self._most_bytes) if str(error) else ""
+        except rdb.WrongFooter:  # a newer version, which the cluster's own error explains
+            pass
+        return ""
 
     def _write_pieces(self, key: LargeKey) -> Iterator[None]:
         """Yield after each batch. The expiry time comes last, or later pieces could create the key again without it."""

@@ -1,4 +1,4 @@
-"""A catalogue of products, which a release without search writes as hashes, and a later release indexes.
+"""A catalogue of products, which one release writes as hashes, and a later release indexes.
 
     python -m tests.kit.clients.catalogue write 10.213.67.13
     python -m tests.kit.clients.catalogue index 10.213.67.13

@@ -99,7 +99,12 @@ def checked(path, server):
     return path
 
 
+_NIL = object()
+
+
 def _encoded(reply):
+    if reply is _NIL:
+        return b"$-1\r\n"
     if isinstance(reply, Exception):
         return b"-%b\r\n" % str(reply).encode()
     if isinstance(reply, list):
@@ -137,7 +142,7 @@ class Primary(socketserver.ThreadingTCPServer):
             case [b"EXISTS", name]:
                 return int(name in self.values)
             case [b"DUMP", name]:
-                return self.flavor.payload(self.values[name])
+                return self.flavor.payload(self.values[name]) if name in self.values else _NIL
             case [b"PEXPIRETIME", name]:
                 return self.expiry_times.get(name, -1)
             case [b"MEMORY", _, name]:

@@ -8,6 +8,7 @@
     documents   random fields, indexes and documents
     queries     random queries
     workload    random commands
+    distributions  vectors far from the origin, in clusters, or with unequal norms
 
 Nothing here imports the server's search. What the model leaves open:
 
@@ -15,6 +16,7 @@ Nothing here imports the server's search. What the model leaves open:
 |---|---|
 | Documents with the same score or sort key | They may be in any order. |
 | KNN with a tie for the last place | Any of the tied documents may be returned. |
+| The distance of words in nested queries and in JSON arrays | Not generated for the scorers that use it. |
 | HNSW with a small EF_RUNTIME | K documents that match the filter, in order, with exact distances. |
 | A distance that is within rounding of a radius | The reply is not judged. |
 | An index that was created or altered over existing keys | It may be "still being filled" until it has once answered. |

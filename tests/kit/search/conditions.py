@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
+import re
 from dataclasses import dataclass, field, replace
-from itertools import product
+from itertools import pairwise, product
 
 from tests.kit.search.schemas import Document, Field, Schema
-from tests.kit.search.texts import edits, escaped, fits, stem
+from tests.kit.search.texts import edits, escaped, fits, stem, words_of
 
 METRES = {"m": 1, "km": 1000, "mi": 1609.34, "ft": 0.3048}
 EARTH_RADIUS = 6372797.560856
@@ -48,6 +49,8 @@ class Context:
     distances: dict[str, dict[Document, float]] = field(default_factory=dict)
     """By their names in the reply."""
     terms: list[Node] = field(default_factory=list)
+    word_weight: float = 1
+    """The `$weight` of a single word, which does not apply to its relatives."""
 
     def having(self, field):
         """The documents in which a condition on this field may hold."""
@@ -59,15 +62,26 @@ class Context:
         return [(field, words) for field in self.fields for words in document.words.get(field, ())]
 
     def score(self, frequency, document, having):
-        """What a word adds that so many documents have."""
+        """Return what a term adds that so many documents have. A filter is a term for which `having` is None."""
         total = len(self.documents)
+        average_length = sum(one.length for one in self.documents) / total
         if self.scorer == "DISMAX":
             return frequency
-        if self.scorer.startswith("TFIDF"):
-            return frequency / document.length * math.log2(1 + total / having)
-        relative_length = document.length * total / sum(one.length for one in self.documents)
-        rarity = math.log(1 + (total - having + 0.5) / (having + 0.5))
-        return rarity * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * relative_length))
+        if self.scorer in ("TFIDF", "TFIDF.DOCNORM", "BM25"):
+            idf = 1 if having is None else int(math.log2(1 + (total + 1) / having))
+            if self.scorer == "BM25":
+                return idf * frequency / (frequency + 0.6 * (1 + average_length))
+            norm = document.highest_frequency(self.schema.language) if self.scorer == "TFIDF" else document.length
+            return idf * frequency / (norm or 1)
+        idf = 0 if having is None else math.log(1 + (total - having + 0.5) / (having + 0.5))
+        return idf * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * document.length / (average_length or 1)))
+
+    def of_filter(self, documents):
+        return {document: self.score(1, document, None) for document in documents}
+
+    def united(self, alternatives):
+        combine = max if self.scorer == "DISMAX" else sum
+        return {one: combine(each.get(one, 0) for each in alternatives) for some in alternatives for one in some}
 
 
 class Node:
@@ -90,14 +104,27 @@ class Term(Node):
     def accepts(self, word, field, context):
         raise NotImplementedError
 
+    def weighers(self, context):
+        """Return a function for each term that is scored. It returns what a word in a field adds to the frequency."""
+        return [lambda word, field: field.weight * bool(self.accepts(word, field, context))]
+
     def find(self, context):
         context.terms.append(self)
-        frequencies = {}
-        for document in context.documents:
-            texts = context.texts(document)
-            if weights := [one.weight for one, words in texts for word in words if self.accepts(word, one, context)]:
-                frequencies[document] = sum(weights)
-        return {one: context.score(frequency, one, len(frequencies)) for one, frequency in frequencies.items()}
+        typed, *relatives = (self._scores(weigh, context) for weigh in self.weighers(context))
+        return context.united([{one: score * context.word_weight for one, score in typed.items()}, *relatives])
+
+    def _scores(self, weigh, context):
+        """Frequencies count all TEXT fields, also those that are not searched."""
+
+        def frequency(document, fields):
+            return sum(weigh(word, one) for one in fields for words in document.words.get(one, ()) for word in words)
+
+        having = {one: total for one in context.documents if (total := frequency(one, context.schema.fields))}
+        return {
+            one: context.score(total, one, len(having))
+            for one, total in having.items()
+            if frequency(one, context.fields)
+        }
 
 
 @dataclass
@@ -109,12 +136,34 @@ class Word(Term):
         return writer.parameter(self.word) if self.as_parameter else escaped(self.word)
 
     def accepts(self, word, field, context):
-        if context.verbatim or "NOSTEM" in field.flags:
-            return word == self.word.lower()
-        return stem(word, context.schema.language) == stem(self.word.lower(), context.schema.language)
+        return any(weigh(word, field) for weigh in self.weighers(context))
+
+    def weighers(self, context):
+        typed, language = self.word.lower(), context.schema.language
+        exact = [lambda word, field: field.weight * (word == typed)]
+        if context.verbatim or not any(field.has_stems for field in context.fields if field in context.schema.fields):
+            return exact
+        bare = stem(typed, language)
+        return [
+            *exact,
+            lambda word, field: field.inflected_weight * (field.has_stems and stem(word, language) == bare != word),
+            lambda word, field: field.weight * (word == bare != typed),
+        ]
 
     def find(self, context):
-        return None if self.word.lower() in context.schema.stop_words else super().find(context)
+        if self.word.lower() not in context.schema.stop_words:
+            return super().find(context)
+        return _with_stop_words([self.word], context) if self.as_parameter else None
+
+
+def _with_stop_words(phrase, context):
+    wanted = [word.lower() for word in phrase]
+
+    def has_phrase(document):
+        texts = [words_of(text) for one in context.fields if one in document.words for text in document.values[one]]
+        return any(words[at : at + len(wanted)] == wanted for words in texts for at in range(len(words)))
+
+    return dict.fromkeys(filter(has_phrase, context.documents), 0)
 
 
 @dataclass
@@ -187,7 +236,10 @@ class Phrase(Node):
         return '"' + " ".join(map(escaped, self.words)) + '"'
 
     def find(self, context):
-        return Near(list(map(Word, self.words)), 0, True).find(replace(context, verbatim=True))
+        found = Near(list(map(Word, self.words)), 0, True).find(replace(context, verbatim=True))
+        if not {self.words[0].lower(), self.words[-1].lower()} & context.schema.stop_words:
+            return found
+        return {one: found[one] if found else 0 for one in _with_stop_words(self.words, context)}
 
 
 # -- conditions on one field ------------------------------------------------------------------------------------------
@@ -201,7 +253,7 @@ class Condition(Node):
         raise NotImplementedError
 
     def find(self, context):
-        return {document: 0 for document in context.having(self.field) if self.holds(document)}
+        return context.of_filter(filter(self.holds, context.having(self.field)))
 
 
 @dataclass
@@ -218,9 +270,14 @@ class Tags(Condition):
 
         return f"@{self.field.name}:{{{' | '.join(map(shown, self.tags))}}}"
 
-    def holds(self, document):
-        wanted = self.tags if "CASESENSITIVE" in self.field.flags else [tag.lower() for tag in self.tags]
-        return any(fits(pattern, tag) for pattern in wanted for tag in document.tags(self.field))
+    def find(self, context):
+        documents, found = context.having(self.field), []
+        if self.field in context.schema.fields:
+            context.terms.append(self)
+        for pattern in set(self.tags if "CASESENSITIVE" in self.field.flags else map(str.lower, self.tags)):
+            having = [one for one in documents if any(fits(pattern, tag) for tag in one.tags(self.field))]
+            found.append({one: context.score(1, one, len(having)) for one in having})
+        return context.united(found)
 
 
 @dataclass
@@ -296,7 +353,7 @@ class VectorRange(Condition):
         return distance is not None and _within(distance, self.radius)
 
     def find(self, context):
-        found = super().find(context)
+        found = super().find(replace(context, dialect=2))  # each dialect refuses an unknown vector field
         if self.name:
             context.distances[self.name] = {one: one.distance(self.field, self.vector) for one in found}
         return found
@@ -318,7 +375,7 @@ class Everything(Node):
         return "*"
 
     def find(self, context):
-        return dict.fromkeys(context.documents, 0)
+        return context.of_filter(context.documents)
 
 
 @dataclass
@@ -349,10 +406,8 @@ class Any(Several):
         return " | ".join(one.text(writer) if isinstance(one, bare) else one.operand(writer) for one in self.children)
 
     def find(self, context):
-        found, combine = self._of_children(context), max if context.scorer == "DISMAX" else sum
-        if not found:
-            return None
-        return {one: combine(each.get(one, 0) for each in found) for some in found for one in some}
+        found = self._of_children(context)
+        return context.united(found) if found else None
 
 
 @dataclass
@@ -368,8 +423,11 @@ class Prefixed(Node):
         child = self.child
         are_words = isinstance(child, All) and all(type(one) is Word and not one.as_parameter for one in child.children)
         if writer.dialect == 1 and are_words:
-            return self.prefix() + child.text(writer)
-        return self.prefix() + (f"({child.text(writer)})" if isinstance(child, Prefixed) else child.operand(writer))
+            text = child.text(writer)
+        else:
+            text = f"({child.text(writer)})" if isinstance(child, Prefixed) else child.operand(writer)
+        is_number = self.prefix() == "-" and re.match(r"\d+\b", text)
+        return self.prefix() + (f"({text})" if is_number else text)
 
     def operand(self, writer):
         return self.text(writer) if writer.dialect == 2 else f"({self.text(writer)})"
@@ -413,5 +471,27 @@ class Weighted(Node):
         return f"(({self.child.text(writer)})=>{{$weight: {self.weight}}})"
 
     def find(self, context):
+        if _is_single_word(self.child, context):
+            return self.child.find(replace(context, word_weight=context.word_weight * self.weight))
         found = self.child.find(context)
         return found and {one: score * self.weight for one, score in found.items()}
+
+
+def _is_single_word(node, context):
+    if isinstance(node, Several | Near):
+        parts = node.words if isinstance(node, Near) else node.children
+        kept = [part for part in parts if part.find(context) is not None]
+        return len(kept) == 1 and _is_single_word(kept[0], context)
+    return _is_single_word(node.child, context) if isinstance(node, InFields | Weighted) else isinstance(node, Word)
+
+
+def spread(root, document, context):
+    """Return the divisor of TFIDF for words that are far apart. The root has no deeper words than its children."""
+    terms = [child for child in root.children if isinstance(child, Term)] if isinstance(root, Several) else []
+    words = [(one, word) for one in context.schema.fields for text in document.words.get(one, ()) for word in text]
+    places = [
+        [at for at, (one, word) in enumerate(words) if one in context.fields and term.accepts(word, one, context)]
+        for term in terms
+    ]
+    distances = [min(abs(x - y) for x, y in product(*pair)) for pair in pairwise(filter(None, places))]
+    return max(1, math.isqrt(sum(distance**2 for distance in distances)))

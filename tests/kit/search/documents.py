@@ -49,13 +49,14 @@ class Documents:
         self.fields = [self._field(f"{type[0].lower()}{number}", type) for number, type in enumerate(types)]
         if self.fields[0].type == "TEXT" and rng.random() < 0.2:
             self.fields.append(replace(self._field("whole", "TAG"), source=self.fields[0].source, steps=""))
-        self.spare = self._field("spare", rng.choice(["TAG", "NUMERIC"]))
+        self.spare = self._field("spare", rng.choice(["TAG", "NUMERIC", "TEXT", "TEXT", "VECTOR"]))
         """FT.ALTER adds it."""
         self._of_source = {field.source: field for field in reversed([*self.fields, self.spare])}
         self.stored = list(self._of_source.values())
         """One field for each member of a document."""
         self._wrong_share = rng.choice([0, 0.01, 0.04])
         self._vectors = {}
+        self.has_json = False
 
     def _field(self, name, type):
         rng = self._rng
@@ -73,11 +74,11 @@ class Documents:
                 field,
                 algorithm=rng.choice(["FLAT", "HNSW"]),
                 number_type=rng.choice(["FLOAT32", *NUMBER_FORMATS]),
-                dimensions=rng.choice([1, 2, 3, 5, 9]),
+                dimensions=rng.choice([1, 2, 3, 9, 17, 17, 40]),
                 metric=rng.choice(["L2", "IP", "COSINE"]),
             )
         if type == "TEXT":
-            return replace(field, weight=rng.choice([1, 1, 2, 0.5]))
+            return replace(field, weight=rng.choice([1, 1, 1, 2, 0.5, 10]))
         return replace(field, separator=rng.choice(["", "", ";", ","])) if type == "TAG" else field
 
     def schema(self, on_json, prefixes):
@@ -169,6 +170,7 @@ class Documents:
         return [word for pair in pairs for word in pair]
 
     def json(self):
+        self.has_json = True
         return dumps({field.source: self.in_json(field) for field in self.some_fields()})
 
 

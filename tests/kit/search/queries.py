@@ -4,7 +4,7 @@ from math import inf
 
 from tests.kit.search import conditions as nodes
 from tests.kit.search.documents import NUMBERS
-from tests.kit.search.searches import EXACT_EF_RUNTIME, Count, Nearest, Page, Query, Search
+from tests.kit.search.searches import EXACT_EF_RUNTIME, WITH_SPREAD, Count, Nearest, Page, Query, Search
 
 SCORERS = ("BM25", "BM25STD", "BM25STD.NORM", "BM25STD.TANH", "TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE")
 
@@ -78,8 +78,9 @@ class Queries:
 
     def _leaf(self):
         spare = self._documents.spare
-        if "NOINDEX" not in spare.flags and self._chance(0.04):
-            return self._tags(spare) if spare.type == "TAG" else self._range(spare)
+        makers = {"TAG": self._tags, "NUMERIC": self._range, "VECTOR": self._vector_range}
+        if "NOINDEX" not in spare.flags and spare.type in makers and self._chance(0.04):
+            return makers[spare.type](spare)
         if not self._indexed or self._chance(0.45 if self._of_type("TEXT") else 0.03):
             return self._term()
         return self._condition(self._rng.choice(self._indexed))
@@ -111,8 +112,12 @@ class Queries:
 
     def search(self, index):
         rng, vectors = self._rng, self._of_type("VECTOR")
+        with_signs = [field for field in vectors if field.algorithm == "HNSW" and field.dimensions > 16]
+        if with_signs and self._chance(0.2):  # only a KNN for few of many documents uses the signs
+            nearest = Nearest(with_signs[0], self._documents.vector(with_signs[0]), 2)
+            return Search(index, Query(nodes.Everything(), nearest=nearest), self._page([nearest.distance_name]))
         field = rng.choice(vectors) if vectors and self._chance(0.3) else None
-        query, distances = self._query(0.4 if field else 0.15), []
+        query, distances, near = self._query(0.4 if field else 0.15), [], None
         self._restrict(query)
         if field and self._chance(0.75):
             ef_runtime = rng.choice([0, 1, EXACT_EF_RUNTIME]) if field.algorithm == "HNSW" else 0
@@ -124,7 +129,20 @@ class Queries:
             query.root = near if isinstance(query.root, nodes.Everything) else nodes.All([query.root, near])
         if self._chance(0.3):
             query.scorer = rng.choice([one for one in SCORERS if not (query.nearest and one == "BM25STD.NORM")])
+        if query.scorer in WITH_SPREAD:
+            self._flatten(query, near)
         return Search(index, query, self._page(distances))
+
+    def _flatten(self, query, near):
+        """Give the query a form for which the model knows the distances of words. Those of several texts are open."""
+        has_one_text = not self._documents.has_json
+        words = [nodes.Word(self._documents.word()) for _ in range(self._rng.randint(1, 3) if has_one_text else 1)]
+        others = [self._condition(field) for field in self._of_type("TAG", "NUMERIC") if self._chance(0.2)]
+        query.root = self._rng.choice([nodes.All, nodes.Any])(words + others)
+        if near:
+            query.root = nodes.All([*query.root.children, near])
+        if len(words) > 1:
+            query.filters, query.in_keys = [], []
 
     def _page(self, distances):
         rng, fields = self._rng, self._documents.fields

@@ -3,10 +3,12 @@
 import json
 import math
 import struct
+from collections import Counter
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import chain
 
-from tests.kit.search.texts import STOP_WORDS, words_of
+from tests.kit.search.texts import STOP_WORDS, stem, words_of
 
 NUMBER_FORMATS = {"FLOAT32": "f", "FLOAT64": "d", "FLOAT16": "e", "BFLOAT16": "f", "INT8": "b", "UINT8": "B"}
 
@@ -30,6 +32,14 @@ class Field:
     number_type: str = ""
     dimensions: int = 0
     metric: str = ""
+
+    @property
+    def has_stems(self):
+        return self.type == "TEXT" and not {"NOSTEM", "NOINDEX"} & {*self.flags}
+
+    @property
+    def inflected_weight(self):
+        return max(min(self.weight, 1), self.weight // 5)
 
     def words(self, on_json):
         identifier = f"$.{self.source}{self.steps}" if on_json else self.source
@@ -100,8 +110,18 @@ class Document:
             if field.type == "TEXT" and "NOINDEX" not in field.flags
         }
         """The words of each text."""
-        self.length = sum(len(words) for texts in self.words.values() for words in texts)
+        self.length = sum(field.weight * len(words) for field, texts in self.words.items() for words in texts)
         self._default_separator = "" if schema.on_json else ","
+
+    def highest_frequency(self, language):
+        """Return the weighted frequency of the commonest word, or of the inflected forms of one stem."""
+        frequencies = Counter()
+        for field, texts in self.words.items():
+            for word in chain(*texts):
+                frequencies[word] += field.weight
+                if field.has_stems and stem(word, language) != word:
+                    frequencies["inflected", stem(word, language)] += field.inflected_weight
+        return max(frequencies.values(), default=0)
 
     def tags(self, field):
         separator = field.separator or self._default_separator

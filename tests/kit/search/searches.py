@@ -9,11 +9,13 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 from tests.kit.clients.resp import words
-from tests.kit.search.conditions import Circle, Context, Everything, Node, Range, Refusal, Writer, is_close
+from tests.kit.search.conditions import Circle, Context, Everything, Node, Range, Refusal, Writer, is_close, spread
 from tests.kit.search.schemas import Field
 
 EXACT_EF_RUNTIME = 1000
 """More candidates than any test has documents."""
+WITH_SPREAD = ("TFIDF", "TFIDF.DOCNORM", "BM25")
+"""These scorers divide by the distance of the words."""
 
 
 class Mismatch(AssertionError):
@@ -77,7 +79,7 @@ class Query:
         context = Context(schema, documents, self.dialect, self.scorer, self.verbatim, fields)
         found = self.root.find(context) or {}
         found = {
-            one: score
+            one: score + sum(context.score(1, one, None) for _ in self.filters)
             for one, score in found.items()
             if all(each.holds(one) for each in self.filters) and (not self.in_keys or one.key in self.in_keys)
         }
@@ -85,9 +87,13 @@ class Query:
             distances = {one: one.distance(nearest.field, nearest.vector) for one in found}
             context.distances[nearest.distance_name] = distances
             found = {one: score for one, score in found.items() if distances[one] is not None}
-        if not context.terms or self.scorer == "DOCSCORE":
+        has_text = any(one.type == "TEXT" and "NOINDEX" not in one.flags for one in schema.fields)
+        scores_filters = self.scorer in (*WITH_SPREAD, "DISMAX")
+        if not has_text or not (context.terms or scores_filters) or self.scorer == "DOCSCORE":
             return dict.fromkeys(found, schema.score), context.distances
         scores = {one: schema.score * score for one, score in found.items()}
+        if self.scorer in WITH_SPREAD:
+            scores = {one: score / spread(self.root, one, context) for one, score in scores.items()}
         if self.scorer == "BM25STD.NORM":
             best = max(scores.values(), default=0)
             scores = {one: score / best if best else 0 for one, score in scores.items()}

@@ -3,6 +3,9 @@
 _CHOICES = {
     "block_rows": (1, 2, 3, 3, 5, 5, 5, 8, 8, 13),
     "block_row_bytes": (400, 2000, None, None),
+    "large_row_bytes": (1, 1, 100, None),
+    "open_block_ns": (1_000_000, None, None, None),
+    "deleted_data_ns": (10_000_000, None, None, None),
     "recent_rows": (1, 2, 4, None),
     "unsealed_blocks": (1, 2, 4, None),
     "unmerged_segments": (1, 2, None),
@@ -16,6 +19,8 @@ _CHOICES = {
     "text_piece_bytes": (1, 16, None, None),
     "vector_piece_numbers": (1, 16, None),
     "code_page_bytes": (1, 32, None),
+    "centre_rows": (1, 4, 4, None),
+    "cluster_vectors": (1, 1, 2, None),
     "signed_vectors": (1, 1, 4, None),
     "candidates_per_result": (1, 1, 2, None),
     "filled_documents": (1, 1, 2, 4, None),

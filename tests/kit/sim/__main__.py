@@ -10,6 +10,7 @@ python -m tests.kit.sim --founding --seeds 1000                  several nodes h
 python -m tests.kit.sim --damage --seeds 1000                    like --server, and one state must be repaired
 python -m tests.kit.sim --failing --seeds 20000                  like --server, and one operation of one node fails
 python -m tests.kit.sim --search --seeds 10000                   indexes; the faults of --server, --damage, --failing
+python -m tests.kit.sim --pressure --seeds 2000                  a lasting load; limits hold, and work gets done
 """
 
 from __future__ import annotations
@@ -44,6 +45,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--damage", dest="kind", action="store_const", const="damage", help="test damaged states")
     kinds.add_argument("--failing", dest="kind", action="store_const", const="failing", help="test error paths")
     kinds.add_argument("--search", dest="kind", action="store_const", const="search", help="test search indexes")
+    kinds.add_argument("--pressure", dest="kind", action="store_const", const="pressure", help="test lasting loads")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if IS_COMPILED and options.kind in ("failing", "search"):

@@ -79,9 +79,7 @@ class SimDirectory(DataDirectory):
     node: SimNode
 
     def space(self) -> tuple[int, int]:
-        if self.node.disk_full:
-            return 0, DISK_BYTES
-        return RESERVE_BYTES // 2 if self.node.scarce_since else DISK_BYTES // 2, DISK_BYTES
+        return self.node.space()
 
 
 class SimReplica(Replica):
@@ -352,6 +350,12 @@ class SimNode:
             self.loop.create_task(hand_over())
 
     # -- disk ---------------------------------------------------------------------------------------------------------
+
+    def space(self) -> tuple[int, int]:
+        """Return the free and the total bytes of the disk."""
+        if self.disk_full:
+            return 0, DISK_BYTES
+        return RESERVE_BYTES // 2 if self.scarce_since else DISK_BYTES // 2, DISK_BYTES
 
     def new_disk(self) -> None:
         """Replace the disk of a stopped process with an empty one."""

@@ -22,6 +22,7 @@ from tests.kit.sim.failing.cluster import FailingCluster
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
 from tests.kit.sim.links.cluster import LinksCluster
+from tests.kit.sim.pressure.cluster import PressureCluster
 from tests.kit.sim.search.clusters import search_cluster
 from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.violation import Violation
@@ -36,6 +37,7 @@ KINDS = {
     "damage": DamageCluster,
     "failing": FailingCluster,
     "search": search_cluster,
+    "pressure": PressureCluster,
 }
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""

@@ -1,5 +1,8 @@
 """What the JSON commands answer and refuse. `test_model` has random calls of all of them."""
 
+import json
+import re
+
 import pytest
 
 from tests.kit.clients.resp import words
@@ -125,6 +128,17 @@ def test_the_limits_of_regular_expressions_are_those_of_the_manual(redis):
     redis.run("JSON.SET", "key", "$", f'["{"x" * 100_000}"]')
     assert redis.run("JSON.GET", "key", "$[?(@ =~ '^error \\d+')]") == b"[]"
     assert b"at most 3336 bytes" in redis.error("JSON.GET", "key", "$[?(@ =~ '^\\pL+$')]")
+
+
+@pytest.mark.parametrize(
+    "pattern",
+    [r"^\w{2,30}$", r"\W", r"^[\w-]+$", r"[^\w ]", r"^\d+$", r"^\D+$", r"\s", r"^[\S]+$", r"^[\W\d]+$", r"\\w"],
+)
+def test_the_classes_of_a_regular_expression_know_unicode(redis, pattern):
+    texts = ["Zoë", "Ada", "a-é", "١٢٣", "12", "a\xa0b", "a b", "€5", "中文", "é\\w"]
+    redis.run("JSON.SET", "key", "$", json.dumps(texts))
+    found = redis.run("JSON.GET", "key", f"$[?(@ =~ {json.dumps(pattern)})]")
+    assert json.loads(found) == [text for text in texts if re.search(pattern, text)]
 
 
 def test_a_regular_expression_cannot_take_long(redis):

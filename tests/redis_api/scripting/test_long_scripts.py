@@ -238,8 +238,9 @@ async def test_keys_do_not_expire_during_a_script(node: RedisNode) -> None:
     _, task = await run(node, "EVAL", counting(8_000_000), 1, "k")
     node.store.clock.advance(5)
     node.store.view.now_ms = node.store.clock.wall_ms()
-    assert node.databases.expire_due(10) == 0
+    expiry = asyncio.create_task(node.server.housekeeping.expire(10))
     assert await task == b"6"
+    assert await expiry == 0, "it has waited for the script, whose SET has removed the TTL"
 
 
 async def test_a_script_ends_without_effect_when_leadership_is_lost(node: RedisNode) -> None:

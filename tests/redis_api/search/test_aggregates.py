@@ -66,22 +66,22 @@ STEPS = {
     "SORTBY 2 @year DESC MAX 2 LOAD 1 __key": "year=2011 __key=b3 | year=1999 __key=b2",
     "SORTBY 4 @genre ASC @price DESC LIMIT 2 2": "genre=fiction price=3 | genre=science price=30.5",
     "SORTBY 2 @genre DESC LOAD 1 __key GROUPBY 1 @__key": "__key=b2 | __key=b1 | __key=b3 | __key=b4 | __key=b5",
-    "SORTBY 1 @title MAX 2": "title=a machine | title=Circles",
-    "SORTBY 2 @title @year MAX 2": "title=a machine year=1999 | title=Circles year=2011",
+    "SORTBY 1 @title MAX 2": "title=a machine | title=circles",
+    "SORTBY 2 @title @year MAX 2": "title=a machine year=1999 | title=circles year=2011",
     "LOAD 1 cost SORTBY 1 @cost MAX 2": "cost=10 | cost=3",
     "SORTBY 1 @year MAX 2 SORTBY 1 @price MAX 1": "year=1895 price=8",
     "SORTBY 1 @year FILTER @year>1900 LIMIT 0 1": "year=1999",
-    "LIMIT 0 2 SORTBY 2 @year DESC": "year=1999 | year=1895",
+    "LIMIT 0 2 SORTBY 2 @year DESC": "year=2011 | year=1999",
     "GROUPBY 1 @genre REDUCE COUNT 0 AS n": "genre=fiction n=3 | genre=science n=1 | genre=null n=1",
     "GROUPBY 1 genre REDUCE count 0 AS n GROUPBY 1 @n REDUCE TOLIST 1 genre AS all": (
         "n=3 all=[fiction] | n=1 all=[science]"
     ),
     "GROUPBY 1 @genre REDUCE AVG 1 @price AS p FILTER @p<10": "genre=fiction p=7",
     "GROUPBY 0 REDUCE COUNT 0 REDUCE FIRST_VALUE 4 @title BY @year DESC": (
-        "__generated_aliascount=5 __generated_aliasfirst_valuetitle,by,year,desc=Circles"
+        "__generated_aliascount=5 __generated_aliasfirst_valuetitle,by,year,desc=circles"
     ),
     "LIMIT 0 2 APPLY 'split(@title, \" \")' AS w APPLY split('\"x,x\"') AS x GROUPBY 2 @w @x REDUCE COUNT 0 AS n": (
-        "w=Time x=x n=1 | w=machines x=x n=1 | w=a x=x n=1 | w=machine x=x n=1"
+        "w=time x=x n=1 | w=machines x=x n=1 | w=a x=x n=1 | w=machine x=x n=1"
     ),
     "APPLY @year/0 AS q GROUPBY 1 @q REDUCE COUNT 0 AS n": "q=nan n=4 | q=null n=1",
     "FILTER 0 GROUPBY 0 REDUCE COUNT 0": "",
@@ -109,8 +109,8 @@ REDUCERS = {
     "QUANTILE 2 @price 0.51": "10",
     "QUANTILE 2 @price 1": "30.5",
     "TOLIST 1 @genre": "[fiction,science]",
-    "FIRST_VALUE 1 @title": "Time machines",
-    "FIRST_VALUE 3 @title BY @year": "Zebras",
+    "FIRST_VALUE 1 @title": "time machines",
+    "FIRST_VALUE 3 @title BY @year": "zebras",
     "FIRST_VALUE 4 @year BY @genre DESC": "1999",
     "RANDOM_SAMPLE 2 @year 9": "[1895,1999,2011,950]",
 }
@@ -131,7 +131,7 @@ ERRORS = {
     "GROUPBY 1 @genre SORTBY 1 @year": "Property 'year' not loaded nor in pipeline",
     "GROUPBY 1 @genre LOAD 1 @year": "LOAD must come before the first GROUPBY",
     "SORTBY 1 @__score": "needs ADDSCORES",
-    "APPLY @title+1 AS x": "the operator + needs a number, not the text 'Time machines'",
+    "APPLY @title+1 AS x": "the operator + needs a number, not the text 'time machines'",
     "GROUPBY 1 @genre REDUCE COUNT 0 AS genre": "'genre' specified more than once",
     "GROUPBY 0 REDUCE MEDIAN 1 @year": "REDUCE must be one of COUNT,",
     "GROUPBY 0 REDUCE COLLECT 0": "COLLECT is not supported",
@@ -196,10 +196,10 @@ def test_the_index_sorts_as_the_step_does_and_only_the_first_documents_are_read(
     for name, direction, count in itertools.product(("year", "title"), ("ASC", "DESC"), (1, 7, 70)):
         steps = f"SORTBY 2 @{name} {direction} LIMIT 0 {count} LOAD 1 __key"
         assert rows(client, steps) == rows(client, f"FILTER 1 {steps}")
-    from elastickv.redis_api.search.execution.finding import Found
+    from elastickv.redis_api.search.execution.searcher import Searcher
 
-    opened, content = set(), Found.content
-    monkeypatch.setattr(Found, "content", lambda found, hit: opened.add(hit.key) or content(found, hit))
+    opened, content = set(), Searcher.content
+    monkeypatch.setattr(Searcher, "content", lambda found, hit: opened.add(hit.key) or content(found, hit))
     assert rows(client, "LOAD 1 genre SORTBY 2 @year DESC LIMIT 0 1") == "genre=fiction year=2011"
     assert opened == {b"b3"}
 
@@ -271,3 +271,25 @@ async def test_groups_that_exceed_the_budget_of_clients_end_their_client_only(no
     await eventually(lambda: other.state.jobs.idle and not other.state.budget.crowded)
     assert other.state.budget.shed_count == 1
     assert other.send("PING") == b"+PONG\r\n"
+
+
+@pytest.mark.parametrize(("options", "groups"), [("SORTABLE", 2), ("SORTABLE UNF", 4), ("", 4)])
+def test_a_sortable_field_is_grouped_and_filtered_in_lower_case(options, groups):
+    client = SearchClient.alone()
+    client.do(f"FT.CREATE index SCHEMA country TAG {options}")
+    client.do(*(f"HSET {name} country {name}" for name in ("Peru", "PERU", "peru", "Chile")))
+    assert rows(client, "GROUPBY 1 @country GROUPBY 0 REDUCE COUNT 0 AS n") == f"n={groups}"
+    assert bool(rows(client, """FILTER '@country=="chile"'""")) == (groups == 2)
+    assert rows(client, """LOAD 1 @country FILTER '@country=="Chile"'""") == "country=Chile"
+
+
+def test_a_limit_before_sortby_cuts_the_sorted_groups(client):
+    steps = "GROUPBY 1 @year LIMIT 1 2 SORTBY 2 @year DESC"
+    assert (
+        rows(client, steps) == rows(client, "GROUPBY 1 @year SORTBY 2 @year DESC LIMIT 1 2") == "year=1999 | year=1895"
+    )
+
+
+def test_return_knows_the_names_that_load_knows(client):
+    found = client.do("FT.SEARCH index zebras RETURN 6 __key AS key title AS name")
+    assert found == [1, b"b4", [b"key", b"b4", b"name", b"Zebras"]]

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from elastickv.redis_api.commands.search.cursors import answer_about_cursor
 from elastickv.redis_api.execution.member_questions import SERVICE
 from elastickv.redis_api.search.aggregation import cursors, replies
+from elastickv.redis_api.search.commands.cursors import answer_about_cursor
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clients.searching import SearchClient
@@ -48,6 +48,12 @@ async def test_rows_that_fit_one_page_need_no_cursor(client):
     assert client.do("FT.AGGREGATE index '@n:[3 3]' LOAD 1 n WITHCURSOR") == [[1, [b"n", b"3"]], 0]
     assert client.do("FT.AGGREGATE index '@n:[50 50]' WITHCURSOR") == [[0], 0]
     assert len(client.state.cursors) == 0
+
+
+async def test_a_full_last_page_keeps_its_cursor_for_one_more_read(client):
+    page, cursor = client.do("FT.AGGREGATE index '@n:[3 3]' LOAD 1 n WITHCURSOR COUNT 1")
+    assert page == [1, [b"n", b"3"]]
+    assert client.do(f"FT.CURSOR READ index {cursor}") == [[0], 0]
 
 
 @pytest.mark.parametrize("piece_bytes", [1, 1000])
@@ -130,15 +136,15 @@ async def test_wrong_arguments_take_no_page(client):
 
 
 async def test_the_limits_of_cursors_pages_and_rows(client, monkeypatch):
-    monkeypatch.setattr(cursors, "MOST_CURSORS", 2)
+    monkeypatch.setattr(cursors, "MAX_CURSORS", 2)
     id = client.do(AGGREGATE, AGGREGATE)[1]
     assert "2 open cursors" in client.refusal(AGGREGATE)
-    monkeypatch.setattr(cursors, "MOST_PAGE_ROWS", 4)
+    monkeypatch.setattr(cursors, "MAX_PAGE_ROWS", 4)
     assert numbers(client.do(f"FT.CURSOR DEL index {id}", AGGREGATE)) == [0, 1, 2, 3]
     client.store.clock.advance(301)
     monkeypatch.setattr(cursors, "PAGE_BYTES", 1)
     assert numbers(client.do(AGGREGATE)) == [0]
-    monkeypatch.setattr(replies, "MOST_CURSOR_ROW_BYTES", 9)
+    monkeypatch.setattr(replies, "MAX_CURSOR_ROW_BYTES", 9)
     assert "at most 9 bytes" in client.refusal(AGGREGATE)
 
 

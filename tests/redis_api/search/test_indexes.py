@@ -189,8 +189,13 @@ async def test_an_alias_moves_between_indexes(client):
 async def test_libraries_find_the_errors_that_they_look_for(client):
     assert client.refusal(CREATE) == "Index already exists"
     assert client.refusal("FT.DROPINDEX none") == "Unknown index name"
-    for phrase in ("unknown index name", "no such index", "index not found"):
-        assert phrase in client.refusal("FT.INFO none").lower()
+    assert client.refusal("FT.INFO none") == "Unknown index name"
+    assert client.refusal("FT.SEARCH none *") == client.refusal("FT.AGGREGATE none *") == "none: no such index"
+
+
+async def test_the_libraries_of_valkey_find_its_error_for_a_missing_index(client):
+    client.do("CLIENT SETINFO LIB-NAME valkey-py")
+    assert "not found" in client.refusal("FT.INFO none")
 
 
 async def test_a_failure_names_its_key_and_its_reason(client):
@@ -278,3 +283,13 @@ def test_the_values_of_json_documents(part_bytes, field, document, query):
     client.do(f"FT.CREATE index ON JSON SCHEMA '{path}' AS f {type}", f"JSON.SET d $ '{document}'", "HSET hash a x")
     assert client.keys("*" if query is None else f"@f:{query}") == ("" if query is None else "d")
     assert client.info("hash_indexing_failures") == (query is None)
+
+
+async def test_clients_can_read_ft_info_by_position(client):
+    names = [name.decode() for name in client.run("FT.INFO", "index")[::2]]
+    assert names[:8] == [
+        *("index_name", "index_options", "index_definition", "attributes"),
+        *("num_docs", "max_doc_id", "num_terms", "num_records"),
+    ]
+    assert names.index("cursor_stats") >= 23, "node-redis 4 reads up to the element 47"
+    assert names.index("segments") > names.index("Index Errors")

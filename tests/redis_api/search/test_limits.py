@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from elastickv.redis_api.commands.search import indexes
+from elastickv.redis_api.search.commands import indexes
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient, floats
 
@@ -54,8 +54,8 @@ def test_a_definition_at_a_limit_works_and_a_larger_one_is_refused(client, make,
 
 
 def test_the_indexes_and_aliases_of_all_databases_count_together(client, monkeypatch):
-    monkeypatch.setattr(indexes, "MOST_INDEXES", 2)
-    monkeypatch.setattr(indexes, "MOST_NAMES", 3)
+    monkeypatch.setattr(indexes, "MAX_INDEXES", 2)
+    monkeypatch.setattr(indexes, "MAX_NAMES", 3)
     client.do("SELECT 1", "FT.CREATE second SCHEMA t TAG", "FT.ALIASADD alias second")
     assert "2 indexes at most" in client.refusal("FT.CREATE third SCHEMA t TAG")
     assert "3 indexes and aliases at most" in client.refusal("FT.ALIASADD other second")

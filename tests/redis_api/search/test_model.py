@@ -59,9 +59,8 @@ class Run:
         for _ in range(self.rng.choice([0, 1, 5, 30])):
             await asyncio.sleep(0)
         if self.rng.random() < 0.1:
-            await self.client.state.jobs.wait_for_turn()
             await self.housekeeping.expire(3)
-        await self.client.state.jobs.wait_for_turn()
+        await self.client.state.scheduler.turn()
 
 
 async def compare(seed, keys, steps):

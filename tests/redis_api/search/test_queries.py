@@ -148,8 +148,8 @@ def test_a_wrong_query_is_refused_with_its_reason(client, query, reason):
 
 
 def test_the_score_is_bm25_with_the_weights_of_fields(client):
-    average = (6 + 3 + 4) / 3  # the empty text counts as a word
-    expected = math.log(1 + 1.5 / 2.5) * 2 * 2.2 / (2 + 1.2 * (0.25 + 0.75 * 3 / average))
+    average = (9 + 5 + 8) / 3  # words in titles count twice, and the empty text counts as a word
+    expected = math.log(1 + 1.5 / 2.5) * 2 * 2.2 / (2 + 1.2 * (0.25 + 0.75 * 5 / average))
     _, key, score, *_ = client.run("FT.SEARCH", "index", "red", "WITHSCORES", "NOCONTENT")
     assert (key, float(score)) == (b"b", pytest.approx(expected))
 

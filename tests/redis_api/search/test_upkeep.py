@@ -1,6 +1,7 @@
 """Filling, sealing and merging in the background, also when they are interrupted."""
 
 import asyncio
+from itertools import pairwise
 from random import Random
 
 import numpy as np
@@ -8,11 +9,11 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.problems import Code
-from elastickv.redis_api import index_upkeep
 from elastickv.redis_api.search.rows.layout import SegmentEntry
-from elastickv.redis_api.search.rows.merging import next_merge
-from elastickv.redis_api.search.segments.building import Merging, Sealing
-from elastickv.redis_api.search.upkeep_failures import LASTING_SECONDS
+from elastickv.redis_api.search.segments.writer import MergingWriter, SealingWriter
+from elastickv.redis_api.search.upkeep import backfill_job
+from elastickv.redis_api.search.upkeep.failures import LASTING_SECONDS
+from elastickv.redis_api.search.upkeep.merge_policy import next_merge
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.eventually import eventually
@@ -133,7 +134,11 @@ async def lasting_warning(node):
 
 @pytest.mark.parametrize(
     ("task", "owner", "name"),
-    [("filling", index_upkeep, "fill_some"), ("sealing", Sealing, "_switch"), ("merging", Merging, "_switch")],
+    [
+        ("backfill", backfill_job, "backfill_step"),
+        ("sealing", SealingWriter, "_switch"),
+        ("merging", MergingWriter, "_switch"),
+    ],
 )
 async def test_a_lasting_failure_is_a_warning_until_it_ends(node, client, monkeypatch, task, owner, name):
     """Each attempt to seal or merge leaves an incomplete segment. Dropping that is no success of the attempt."""
@@ -143,7 +148,7 @@ async def test_a_lasting_failure_is_a_warning_until_it_ends(node, client, monkey
     with monkeypatch.context() as fault:
         fault.setattr(owner, name, broken)
         client.do(CREATE)
-        expected = f"{task} the search index 'index' keeps failing: an internal error, which is in the log"
+        expected = f"the {task} of the search index 'index' keeps failing: an internal error, which is in the log"
         assert await lasting_warning(node) == expected
         await eventually(lambda: not client.info("incomplete_segments"))
     await eventually(lambda: not (node.server.index_upkeep.failing_indexes() or client.info("indexing")))
@@ -159,7 +164,8 @@ async def test_a_full_disk_is_one_warning_for_all_indexes_and_only_of_the_leader
     await eventually(lambda: node.server.index_upkeep.failing_indexes() == 2)
     await lasting_warning(node)
     expected = (
-        "filling the search index 'two\\nlines' and 1 more keeps failing: the disk is full, or maxmemory is exceeded"
+        "the backfill of the search index 'two\\nlines' and 1 more keeps failing: "
+        "the disk is full, or maxmemory is exceeded"
     )
     await eventually(lambda: node.server.warnings() == [expected])
     client.do("FT.DROPINDEX index")
@@ -170,13 +176,13 @@ async def test_a_full_disk_is_one_warning_for_all_indexes_and_only_of_the_leader
 
 async def test_an_index_that_cannot_be_sealed_delays_no_other_index(client, monkeypatch):
     THRESHOLDS.block_rows, THRESHOLDS.upkeep_fault_retry_ns = 1, 60 * 10**9
-    attempts, step = [], Sealing.step
+    attempts, step = [], SealingWriter.step
 
     def fail_for_one(sealing, view):
         attempts.append(sealing.index.listing.name)
         return broken() if attempts[-1] == b"failing" else step(sealing, view)
 
-    monkeypatch.setattr(Sealing, "step", fail_for_one)
+    monkeypatch.setattr(SealingWriter, "step", fail_for_one)
     client.do("FT.CREATE failing SCHEMA n NUMERIC", CREATE)
     for number in range(3):
         write(client, [number])
@@ -259,3 +265,16 @@ async def test_approximate_knn_finds_the_neighbours_while_the_data_drift(client,
         assert len(keys) == 5
         found += len(set(map(int, keys)) & set(2 * distances[1::2].argsort()[:5] + 1))
     assert found >= 0.97 * 5 * 21
+
+
+def test_on_a_nearly_full_disk_a_segment_is_written_in_small_steps():
+    THRESHOLDS.block_rows, THRESHOLDS.segment_chunk_bytes = 64, 256
+    client = SearchClient.alone()
+    client.do("FT.CREATE index SCHEMA text TEXT", *(f"HSET {key} text 'a{key} b{key} c{key}'" for key in range(64)))
+    view, (index,) = client.store.view, client.state.indexes.all
+    view.spare_bytes = 4096
+    writer, written = SealingWriter(client.databases, client.state.search_cache, index, lambda: 0), [0]
+    while not writer.step(view):
+        written.append(writer.written_bytes)
+    assert len(written) > 2
+    assert max(after - before for before, after in pairwise([*written, writer.written_bytes])) <= 4096 // 4

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from elastickv.redis_api.search.query.words import words_in_pieces, words_of
+from elastickv.redis_api.search.analysis.tokenizer import words_in_pieces, words_of
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.thresholds import thresholds

@@ -54,6 +54,8 @@ class Forwarder:
         self.general_loop = general_loop
         self.raw: tuple[bytes, list[Words]] | None = None
         """The last input that consisted of whole commands, and these commands."""
+        self.encoded: tuple[Words, bytes] | None = None
+        """A long command at the head of the backlog, and its encoding."""
         self.drop_replies = False
         """CLIENT REPLY OFF or SKIP was used: the replies to the unanswered commands are dropped."""
 
@@ -93,6 +95,9 @@ class Forwarder:
 
         If the command has got an element meanwhile, the client gets it. Otherwise it gets no reply, as when a Redis
         server shuts down, because queue workers handle a lost connection better than an error."""
+
+    def cancel_read(self) -> None:
+        """Let the leader end a long read with an error, because the client has probably gone."""
 
     @abstractmethod
     def close(self) -> None:
@@ -146,6 +151,7 @@ class Forwarder:
             await self.hub.state.store.read_barrier(timeout=COPY_SECONDS)
         except KvError:
             log.debug("the client gets its reply before this node has applied the change")
+        await self.hub.state.users.wait_until_parsed()
 
     def completed(self, argv: Words, parts: list[bytes]) -> list[bytes]:
         """Return the reply for the client, given that of the leader. Executes what a transaction has postponed."""

@@ -21,6 +21,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
+from elastickv.marks import reached
 from elastickv.problems import Code
 from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
@@ -33,7 +34,7 @@ from elastickv.redis_api.client.pending import Answered, Entry
 from elastickv.redis_api.codecs.errors import UNBLOCKED, from_fault
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
-from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
+from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command, encode_in_steps
 from elastickv.redis_api.execution.dispatch import finish
 from elastickv.redis_api.execution.footprint import of_commands
 from elastickv.redis_api.execution.monitor import feed
@@ -50,6 +51,8 @@ TRACKING: Final = 4
 NO_EVICT: Final = 8
 USES_GLIDE: Final = 16
 """Only while search is turned on, which needs format 4."""
+USES_VALKEY_CLIENT: Final = 32
+"""From format 5 on."""
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 
@@ -82,7 +85,7 @@ class RelayForwarder(Forwarder):
         """How the blocking command was ended; empty if it was not."""
         self._wait_ended = False
         self._task: asyncio.Task[None] | None = None
-        """Passes on a reply that is large, or waits for a copy."""
+        """Passes on a reply that is large, waits for a copy, or encodes or parses a long command."""
 
     @property
     def unanswered(self) -> bool:
@@ -93,17 +96,18 @@ class RelayForwarder(Forwarder):
         return bool(self._commands) and self._request.patient
 
     def held_bytes(self) -> int:
-        return of_commands(self._commands)
+        return of_commands(self._commands) + (0 if self.encoded is None else len(self.encoded[1]))
 
     # sending
 
     def forward(self) -> bool:
-        if self.unanswered:
+        if self.unanswered or self._begin_encoding():
             return False
         session, request, rules = self.session, self._request, self.rules
         watching = session.remote_watch
         commands = self._take_commands()
         body = self.raw_input(commands) or self._encode(commands)
+        self.encoded = None
         self._commands = commands
         self._arrived_at = session.arrived_at
         request.patient = not self._plain and rules.blocks(commands[0])
@@ -113,8 +117,9 @@ class RelayForwarder(Forwarder):
         if (session.no_evict or state.limits.output_limited) and state.view.format_version >= Since.FORWARDED_LIMITS:
             limit = 0 if self.drop_replies else min(self.owner.reply_limit, INT_MAX << 16)
             modes += session.no_evict * NO_EVICT + (limit << LIMIT_SHIFT)
-        if session.library_name and self.hub.router.has_modules and session.uses_glide:
-            modes += USES_GLIDE
+        if session.library_name and self.hub.router.has_modules and session.uses_valkey_client:
+            modes += session.uses_glide * USES_GLIDE
+            modes += (state.view.format_version >= Since.VALKEY_CLIENTS) * USES_VALKEY_CLIENT
         if session.tracking is not None:
             modes += TRACKING
             self._caching = session.tracking.caching
@@ -133,6 +138,29 @@ class RelayForwarder(Forwarder):
         )
         self._relay.submit(request, REDIS, head, body)
         return True
+
+    def _begin_encoding(self) -> bool:
+        """Return True if the first command of the backlog is so long that it must first be encoded in steps."""
+        argv = self.backlog[0]
+        if not isinstance(argv, list) or len(argv) <= THRESHOLDS.step_command_words or self._encoding_of(argv):
+            return False
+        if self._request.losses or self._request.deadline:
+            return False  # the relay keeps the losses and the deadline of a request only if it is repeated at once
+        reached("a follower encodes a long command in steps")
+        self._task = self.hub.loop.create_task(self._encode_in_steps(argv))
+        return True
+
+    def _encoding_of(self, argv: Words) -> bytes:
+        encoded = self.encoded
+        return encoded[1] if encoded is not None and encoded[0] is argv else b""
+
+    async def _encode_in_steps(self, argv: Words) -> None:
+        parts: list[bytes] = []
+        for part in encode_in_steps(argv):
+            parts.append(part)
+            await asyncio.sleep(0)
+        self.encoded, self._task = (argv, b"".join(parts)), None
+        self.owner.advance()
 
     def _take_commands(self) -> list[Words]:
         """Remove the commands of the next request from the backlog."""
@@ -153,11 +181,14 @@ class RelayForwarder(Forwarder):
         return [argv, *commands]
 
     def _encode(self, commands: list[Words]) -> bytes:
-        """Encode the commands. Those beyond `forwarded_bytes` return to the backlog."""
+        """Encode the commands. Those beyond `forwarded_bytes` return to the backlog, and so does a long one after the
+        first, which is then encoded in steps."""
         parts: list[bytes] = []
         size = 0
         for argv in commands:
-            parts.append(encode_command(argv))
+            if parts and len(argv) > THRESHOLDS.step_command_words and not isinstance(argv, (Packed, Queued)):
+                break
+            parts.append(self._encoding_of(argv) or encode_command(argv))
             size += len(parts[-1])
             if size >= THRESHOLDS.forwarded_bytes and type(argv) is not Queued:
                 break
@@ -210,11 +241,15 @@ class RelayForwarder(Forwarder):
         self._wait_ended = True
         self.unblock(b"ERROR")
 
+    def cancel_read(self) -> None:
+        if any(self.rules.only_reads(argv) for argv in self._commands):
+            self.end_wait()
+
     def close(self) -> None:
         if self._has_watched or self._commands:
             self._relay.signal(self._request, REDIS, b"%b\0CLOSE" % self._name)
         self._relay.withdraw(self._request)
-        self._commands = []
+        self._commands, self.encoded = [], None
         if self._task is not None:
             self._task.cancel()
 
@@ -224,10 +259,13 @@ class RelayForwarder(Forwarder):
         done = int(head)
         commands = self._commands
         if not done:
-            instead = Parser().feed(b"".join(parts))[0]
-            self.session.begin_waiting(commands[0], instead)
-            self._commands = [instead]
-            self.again()
+            body = b"".join(parts)
+            if len(body) <= THRESHOLDS.step_command_bytes:
+                self._send_instead(Parser().feed(body)[0], body)
+            else:
+                reached("a follower parses the command that it must send again in steps")
+                self._request.pending = True  # as if it had been submitted again already
+                self._task = self.hub.loop.create_task(self._parse_in_steps(body))
             return
         self._commands = []
         self._unblock = b""
@@ -244,6 +282,25 @@ class RelayForwarder(Forwarder):
         else:
             self._pass_on(commands, parts)
         self.owner.advance()
+
+    async def _parse_in_steps(self, body: bytes) -> None:
+        parser, step = Parser(), THRESHOLDS.step_command_bytes
+        commands: list[Words] = []
+        for start in range(0, len(body), step):
+            commands += parser.feed(body[start : start + step])
+            await asyncio.sleep(0)
+        request = self._request
+        self._task, request.pending = None, False
+        self._send_instead(commands[0], body)
+        if not request.pending:
+            request.end()
+
+    def _send_instead(self, instead: Words, body: bytes) -> None:
+        """Replace the blocking command that was sent with the one that the leader has returned."""
+        self.session.begin_waiting(self._commands[0], instead)
+        self._commands = [instead]
+        self.encoded = None if self._unblock else (instead, body)
+        self.again()
 
     def _pass_on(self, commands: list[Words], parts: list[bytes]) -> None:
         first = commands[0]

@@ -14,9 +14,9 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.values import Work
 from elastickv.redis_api.search.schema.arguments import Arguments
 
-MOST_CURSORS: Final = 1024
-MOST_IDLE_MS: Final = 300_000
-MOST_PAGE_ROWS: Final = 10_000
+MAX_CURSORS: Final = 1024
+MAX_IDLE_MS: Final = 300_000
+MAX_PAGE_ROWS: Final = 10_000
 PAGE_BYTES: Final = 4 << 20
 """A page ends with the row that reaches this size, because it is sent without a pause."""
 _CURSOR_BYTES: Final = 2048
@@ -29,7 +29,7 @@ EncodedRow = tuple[bytes, bytes]
 @dataclass(frozen=True, slots=True)
 class Paging:
     count: int = 1000
-    idle_ms: int = MOST_IDLE_MS
+    idle_ms: int = MAX_IDLE_MS
 
     def changed_by(self, arguments: Arguments, work: Work) -> Paging:
         """Read COUNT and MAXIDLE. A 0 changes nothing."""
@@ -39,9 +39,9 @@ class Paging:
             option = arguments.keyword()
             number = arguments.integer(option)
             if number and option == b"COUNT":
-                paging = replace(paging, count=min(number, MOST_PAGE_ROWS))
+                paging = replace(paging, count=min(number, MAX_PAGE_ROWS))
             elif number:
-                paging = replace(paging, idle_ms=min(number, MOST_IDLE_MS))
+                paging = replace(paging, idle_ms=min(number, MAX_IDLE_MS))
         return paging
 
 
@@ -65,11 +65,10 @@ class Cursor:
         self.used_at = 0.0
         self.is_unconfirmed = False
         """A page was sent to another member, which has not said that it has arrived."""
+        self.is_open = True
+        """As in Redis, the cursor ends with the first page that is not full, which may be empty."""
         self._rows: deque[EncodedRow] = deque()
         self._bytes = 0
-
-    def __len__(self) -> int:
-        return len(self._rows)
 
     def append(self, row: EncodedRow) -> None:
         self._rows.append(row)
@@ -82,10 +81,11 @@ class Cursor:
             page.append(self._rows.popleft())
             size += size_of(page[-1])
         self._bytes -= size
+        self.is_open = bool(self._rows) or len(page) == self.paging.count
         return page
 
     def held_bytes(self) -> int:
-        return self._bytes and _CURSOR_BYTES + self._bytes
+        return _CURSOR_BYTES + self._bytes if self.is_open else 0
 
     def is_protected(self) -> bool:
         return False
@@ -95,6 +95,7 @@ class Cursor:
         return "a cursor of FT.AGGREGATE was deleted"
 
     def close(self) -> None:
+        self.is_open = False
         self._rows.clear()
         self._bytes = 0
 
@@ -110,20 +111,24 @@ class Cursors:
     def __len__(self) -> int:
         return sum(map(self._is_open, self._by_id.values()))
 
+    def count_of_index(self, database: int, name: bytes) -> int:
+        cursors = filter(self._is_open, self._by_id.values())
+        return sum(cursor.database == database and name in cursor.index_names for cursor in cursors)
+
     def keep(self, cursor: Cursor) -> None:
-        """Give an ID to a cursor that has rows. Raises RedisError."""
-        if len(self._by_id) >= MOST_CURSORS:
+        """Give an ID to a cursor that is open. Raises RedisError."""
+        if len(self._by_id) >= MAX_CURSORS:
             self.tidy()
-        if len(self._by_id) >= MOST_CURSORS:
+        if len(self._by_id) >= MAX_CURSORS:
             raise RedisError(
-                b"ERR this node has %d open cursors; read them to their end, or use FT.CURSOR DEL" % MOST_CURSORS
+                b"ERR this node has %d open cursors; read them to their end, or use FT.CURSOR DEL" % MAX_CURSORS
             )
         self._last_id += 1
         cursor.id = self._last_id
         self.touch(cursor)
         self._by_id[cursor.id] = cursor
         self._budget.note(cursor.held_bytes())
-        if not len(cursor):
+        if not cursor.is_open:
             raise RedisError(b"ERR the cursor needs more memory than the node has left for clients")
 
     def find(self, id: int) -> Cursor | None:
@@ -140,4 +145,4 @@ class Cursors:
                 del self._by_id[cursor.id]
 
     def _is_open(self, cursor: Cursor) -> bool:
-        return len(cursor) > 0 and (self._clock.monotonic() - cursor.used_at) * 1000 <= cursor.paging.idle_ms
+        return cursor.is_open and (self._clock.monotonic() - cursor.used_at) * 1000 <= cursor.paging.idle_ms

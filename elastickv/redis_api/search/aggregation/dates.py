@@ -12,7 +12,7 @@ from elastickv.redis_api.search.schema.arguments import not_supported, shown
 
 ISO_FORMAT: Final = b"%FT%TZ"
 _DAY: Final = 86_400
-_MOST_SECONDS: Final = 2.0**55
+_MAX_SECONDS: Final = 2.0**55
 """The year of a later timestamp may not fit the calendar of the C library."""
 
 PARTS: Final[dict[bytes, Callable[[int], int]]] = {
@@ -65,7 +65,7 @@ _FIELDS: Final = {
 
 
 def is_timestamp(number: float) -> bool:
-    return abs(number) < _MOST_SECONDS
+    return abs(number) < _MAX_SECONDS
 
 
 def format_time(seconds: int, format: bytes) -> bytes:

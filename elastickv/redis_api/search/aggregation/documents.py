@@ -9,13 +9,13 @@ from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.syntax import Load
 from elastickv.redis_api.search.aggregation.values import Row, Value, stored_number
 from elastickv.redis_api.search.rows.content import Content
+from elastickv.redis_api.search.rows.properties import KEY, read_property
 from elastickv.redis_api.search.rows.sort_values import sort_text, sort_value
-from elastickv.redis_api.search.schema.definition import NUMERIC, Definition, Field
+from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Definition, Field
 
 if TYPE_CHECKING:
-    from elastickv.redis_api.search.execution.finding import Found, Hit
+    from elastickv.redis_api.search.execution.searcher import Hit, Searcher
 
-KEY: Final = b"__key"
 SCORE: Final = b"__score"
 
 
@@ -25,34 +25,34 @@ class _DocumentRow(Row):
     hit: Hit
 
 
-def rows_of(found: Found, hits: Iterable[Hit], with_scores: bool) -> Iterator[Row]:
+def rows_of(searcher: Searcher, hits: Iterable[Hit], with_scores: bool) -> Iterator[Row]:
     """A row begins with the distances that the query returns, and with the score."""
     for hit in hits:
-        row = _DocumentRow(found.distances(hit))
+        row = _DocumentRow(searcher.distances(hit))
         row.hit = hit
         if with_scores:
             row[SCORE] = hit.score
         yield row
 
 
-def loaded(rows: Iterable[Row], load: Load, found: Found, effort: Effort) -> Iterator[Row]:
+def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) -> Iterator[Row]:
     """The rows must be those of `rows_of`."""
-    distances = found.query.distances
+    distances = searcher.query.distances
     readers = {
-        name: _reader(source, found.search.definition)
+        name: _reader(source, searcher.context.definition, name in load.implied)
         for name, source in effort.paced(load.sources.items())
         if source != KEY and source not in distances
     }
     for row in rows:
         assert isinstance(row, _DocumentRow)
-        content = found.content(row.hit) if readers or load.everything else None
+        content = searcher.content(row.hit) if readers or load.everything else None
         if content is not None and load.everything:
             for name, text in effort.paced(content.everything().items()):
                 row.setdefault(name, text)
         for name, source in load.sources.items():
             effort.work(2)
             if content is not None and name in readers:
-                value = effort.use(readers[name](content))
+                value = effort.use(readers[name](content, row.hit.key))
             else:
                 value = row.hit.key if source == KEY else row.get(source)
             if value is not None:
@@ -60,13 +60,15 @@ def loaded(rows: Iterable[Row], load: Load, found: Found, effort: Effort) -> Ite
         yield row
 
 
-def _reader(source: bytes, definition: Definition) -> Callable[[Content], Value]:
+def _reader(source: bytes, definition: Definition, is_implied: bool) -> Callable[[Content, bytes], Value]:
     """The value is a number in a NUMERIC field, or where a JSON path selects one, and otherwise a text."""
     field = definition.by_name.get(source)
     is_numeric = field is not None and field.type == NUMERIC
 
-    def read(content: Content) -> Value:
-        text = content.value(source)
+    def read(content: Content, key: bytes) -> Value:
+        text = read_property(content, key, source)
+        if is_implied and text is not None and field is not None and field.type in (TEXT, TAG):
+            return sort_text(field, text)
         if text is None or not (is_numeric or (field is None and content.has_number_at(source))):
             return text
         return stored_number(text)
@@ -74,11 +76,11 @@ def _reader(source: bytes, definition: Definition) -> Callable[[Content], Value]
     return read
 
 
-def ordered_field(found: Found, field: Field, name: bytes, row: Row) -> Value:
+def ordered_field(searcher: Searcher, field: Field, name: bytes, row: Row) -> Value:
     """What SORTBY compares if the property `name` was loaded from a field. The order is that of FT.SEARCH."""
     value = row.get(name)
     if field.path is not None and isinstance(row, _DocumentRow) and _may_hide_first_value(value):
-        return sort_value(field, found.content(row.hit))
+        return sort_value(field, searcher.content(row.hit))
     return sort_text(field, value) if isinstance(value, bytes) else value
 
 

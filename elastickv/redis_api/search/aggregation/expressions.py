@@ -15,9 +15,9 @@ from elastickv.redis_api.search.schema.arguments import not_supported, shown
 
 Evaluate = Callable[[Row], Value]
 
-MOST_EXPRESSION_BYTES: Final = 256 << 10
-MOST_TOKEN_BYTES: Final = 16 << 10
-MOST_LEVELS: Final = 64
+MAX_EXPRESSION_BYTES: Final = 256 << 10
+MAX_TOKEN_BYTES: Final = 16 << 10
+MAX_LEVELS: Final = 64
 
 _OR, _AND, _NOT, _COMPARISON, _SUM, _PRODUCT, _POWER, _SIGN = range(1, 9)
 _PRECEDENCE: Final = {
@@ -46,8 +46,8 @@ class Expression:
     """Raises RedisError, and so may `evaluate`."""
 
     def __init__(self, text: bytes, parameters: Mapping[bytes, bytes], effort: Effort) -> None:
-        if len(text) > MOST_EXPRESSION_BYTES:
-            raise RedisError(b"ERR an expression may have at most %d bytes" % MOST_EXPRESSION_BYTES)
+        if len(text) > MAX_EXPRESSION_BYTES:
+            raise RedisError(b"ERR an expression may have at most %d bytes" % MAX_EXPRESSION_BYTES)
         self.properties: dict[bytes, None] = {}
         """The names that it reads, in the order in which they appear."""
         self._text = text
@@ -70,13 +70,13 @@ class Expression:
         passed, space = self._token, _SPACE.match(self._text, self._end)
         assert space is not None
         self._start = start = space.end()
-        match = _TOKEN.match(self._text, start, start + MOST_TOKEN_BYTES + 1)
-        if match is not None and len(match[0]) <= MOST_TOKEN_BYTES:
+        match = _TOKEN.match(self._text, start, start + MAX_TOKEN_BYTES + 1)
+        if match is not None and len(match[0]) <= MAX_TOKEN_BYTES:
             self._kind, self._token, self._end = match.lastgroup, match[0], match.end()
         elif start == len(self._text):
             self._kind, self._token = None, b""
         elif match is not None or self._text[start] in b"\"'":
-            raise self._error(b"a text, name or number must end within %d bytes" % MOST_TOKEN_BYTES)
+            raise self._error(b"a text, name or number must end within %d bytes" % MAX_TOKEN_BYTES)
         else:
             raise self._error(b"unexpected character")
         self._effort.work(2 + len(self._token) // 16)
@@ -90,8 +90,8 @@ class Expression:
     def _operation(self, least: int) -> Evaluate:
         """Read operands, and the operators between them that have at least this precedence."""
         self._levels += 1
-        if self._levels > MOST_LEVELS:
-            raise RedisError(b"ERR an expression may have at most %d levels" % MOST_LEVELS)
+        if self._levels > MAX_LEVELS:
+            raise RedisError(b"ERR an expression may have at most %d levels" % MAX_LEVELS)
         left = self._operand()
         while (precedence := _PRECEDENCE.get(self._token, 0)) >= least:
             # Equal operators form one chain, so a thousand alternatives are only one level.

@@ -17,11 +17,11 @@ from elastickv.redis_api.search.aggregation import dates
 from elastickv.redis_api.search.aggregation.values import Value, as_number, as_text, needed_number, wrong_type
 from elastickv.redis_api.search.schema.arguments import shown
 
-MOST_TEXT_BYTES: Final = 1 << 20
-"""Of the texts that a function searches, converts or builds."""
-MOST_FORMAT_BYTES: Final = 1024
-"""Of formats, dates, locations, and the characters for `split`."""
-MOST_PARTS: Final = 16_384
+MAX_TEXT_BYTES: Final = 1 << 20
+"""The size of the texts that a function searches, converts or builds."""
+MAX_FORMAT_BYTES: Final = 1024
+"""The size of formats, dates, locations, and the characters for `split`."""
+MAX_PARTS: Final = 16_384
 _ANY_LENGTH: Final = 1 << 62
 _PLACEHOLDER: Final = re.compile(rb"%.?", re.DOTALL)
 
@@ -39,7 +39,7 @@ class Function(NamedTuple):
     """Set if it takes much longer for a text than copying does."""
 
 
-def _text(value: Value, function: bytes, most_bytes: int = MOST_TEXT_BYTES) -> bytes:
+def _text(value: Value, function: bytes, most_bytes: int = MAX_TEXT_BYTES) -> bytes:
     if not isinstance(value, bytes):
         raise wrong_type(function, b"a text", value)
     if len(value) > most_bytes:
@@ -98,8 +98,8 @@ def _position(value: Value) -> int:
 
 
 def _check_built(function: bytes, size: int) -> None:
-    if size > MOST_TEXT_BYTES:
-        raise RedisError(b"ERR %b would build a text of more than %d bytes" % (function, MOST_TEXT_BYTES))
+    if size > MAX_TEXT_BYTES:
+        raise RedisError(b"ERR %b would build a text of more than %d bytes" % (function, MAX_TEXT_BYTES))
 
 
 def _printed(function: bytes, value: Value) -> bytes:
@@ -109,7 +109,7 @@ def _printed(function: bytes, value: Value) -> bytes:
 
 
 def _format(format: Value, *values: Value) -> Value:
-    text = _text(format, b"format", MOST_FORMAT_BYTES)
+    text = _text(format, b"format", MAX_FORMAT_BYTES)
     texts = [_printed(b"format", value) for value in reversed(values)]
     _check_built(b"format", len(text) + sum(map(len, texts)))
 
@@ -127,13 +127,13 @@ def _format(format: Value, *values: Value) -> Value:
 
 def _split(value: Value, separators: Value = b",", stripped: Value = b" ") -> Value:
     text = _text(value, b"split")
-    between = _text(separators, b"split", MOST_FORMAT_BYTES)
-    around = bytes(set(_text(stripped, b"split", MOST_FORMAT_BYTES)))
+    between = _text(separators, b"split", MAX_FORMAT_BYTES)
+    around = bytes(set(_text(stripped, b"split", MAX_FORMAT_BYTES)))
     parts = [text]
     if between:
-        parts = text.translate(bytes.maketrans(between, between[:1] * len(between))).split(between[:1], MOST_PARTS)
-    if len(parts) > MOST_PARTS:
-        raise RedisError(b"ERR split would return more than %d parts" % MOST_PARTS)
+        parts = text.translate(bytes.maketrans(between, between[:1] * len(between))).split(between[:1], MAX_PARTS)
+    if len(parts) > MAX_PARTS:
+        raise RedisError(b"ERR split would return more than %d parts" % MAX_PARTS)
     return tuple(filter(None, [part.strip(around) for part in parts]))
 
 
@@ -146,15 +146,15 @@ def _date_part(part: Callable[[int], int], value: Value) -> Value:
 
 
 def _timefmt(value: Value, format: Value = dates.ISO_FORMAT) -> Value:
-    seconds, text = as_number(value), _text(format, b"timefmt", MOST_FORMAT_BYTES)
+    seconds, text = as_number(value), _text(format, b"timefmt", MAX_FORMAT_BYTES)
     if seconds is None or not dates.is_timestamp(seconds):
         return None
     return dates.format_time(int(seconds), text) or None
 
 
 def _parsetime(value: Value, format: Value) -> Value:
-    text = _text(value, b"parsetime", _ANY_LENGTH)[:MOST_FORMAT_BYTES]
-    seconds = dates.parse_time(text, _text(format, b"parsetime", MOST_FORMAT_BYTES))
+    text = _text(value, b"parsetime", _ANY_LENGTH)[:MAX_FORMAT_BYTES]
+    seconds = dates.parse_time(text, _text(format, b"parsetime", MAX_FORMAT_BYTES))
     return None if seconds is None else float(seconds)
 
 
@@ -165,7 +165,7 @@ def _geodistance(*values: Value) -> Value:
     """Each of the two locations is a text, or two numbers."""
     numbers: list[float] = []
     for value in values:
-        is_short_text = isinstance(value, bytes) and len(value) <= MOST_FORMAT_BYTES
+        is_short_text = isinstance(value, bytes) and len(value) <= MAX_FORMAT_BYTES
         for part in _text(value, b"geodistance").replace(b",", b" ").split() if is_short_text else [value]:
             number = as_number(part)
             numbers.append(math.nan if number is None else number)

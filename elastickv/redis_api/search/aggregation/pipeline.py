@@ -11,19 +11,20 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation import steps
-from elastickv.redis_api.search.aggregation.documents import KEY, SCORE, loaded, ordered_field, rows_of
+from elastickv.redis_api.search.aggregation.documents import SCORE, loaded, ordered_field, rows_of
 from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.expressions import Evaluate, Expression
 from elastickv.redis_api.search.aggregation.reducers import Tools
 from elastickv.redis_api.search.aggregation.syntax import Apply, Filter, Group, Limit, Load, Request, Sort, Step
 from elastickv.redis_api.search.aggregation.values import Row
-from elastickv.redis_api.search.query.options import MOST_RESULTS
+from elastickv.redis_api.search.query.options import MAX_RESULTS
+from elastickv.redis_api.search.rows.properties import KEY
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Field
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 
 if TYPE_CHECKING:
-    from elastickv.redis_api.search.execution.finding import Found
+    from elastickv.redis_api.search.execution.searcher import Searcher
 
 SORTED_BY_DEFAULT: Final = 10
 """So many rows are returned after a SORTBY that has neither MAX, nor LIMIT, nor a cursor."""
@@ -32,16 +33,16 @@ SORTED_BY_DEFAULT: Final = 10
 class Pipeline:
     """Nothing is read before `rows` is iterated. `total` is right after that."""
 
-    def __init__(self, request: Request, found: Found, effort: Effort, random: Random) -> None:
-        self.total = steps.Total(found.total)
+    def __init__(self, request: Request, searcher: Searcher, effort: Effort, random: Random) -> None:
+        self.total = steps.Total(searcher.total)
         self._request = request
-        self._found = found
-        self._definition = found.search.definition
+        self._searcher = searcher
+        self._definition = searcher.context.definition
         self._effort = effort
-        self._tools = Tools(effort, random, partial(paced_sorted, found.search.view))
-        self._hits = partial(found.each, request.adds_scores)
+        self._tools = Tools(effort, random, partial(paced_sorted, searcher.context.view))
+        self._hits = partial(searcher.each, request.adds_scores)
         self._stages: list[Load | Callable[[Iterable[Row]], Iterator[Row]]] = []
-        self._names: dict[bytes, Field | None] = dict.fromkeys(found.query.distances)
+        self._names: dict[bytes, Field | None] = dict.fromkeys(searcher.query.distances)
         """What the rows have after the steps so far, each with the field whose unchanged value it is."""
         if request.adds_scores:
             self._names[SCORE] = None
@@ -51,9 +52,9 @@ class Pipeline:
             self._add(step)
 
     def rows(self) -> Iterator[Row]:
-        rows = rows_of(self._found, self._hits(), self._request.adds_scores)
+        rows = rows_of(self._searcher, self._hits(), self._request.adds_scores)
         for stage in self._stages:
-            rows = loaded(rows, stage, self._found, self._effort) if isinstance(stage, Load) else stage(rows)
+            rows = loaded(rows, stage, self._searcher, self._effort) if isinstance(stage, Load) else stage(rows)
         return rows
 
     def _add(self, step: Step) -> None:
@@ -85,7 +86,8 @@ class Pipeline:
             self._names[b"$"] = None
         last = self._stages[-1] if self._stages else None
         if isinstance(last, Load) and not load.everything:  # each document is opened only once
-            self._stages[-1] = Load(last.sources | load.sources, last.everything)
+            implied = last.implied.difference(load.sources) | load.implied
+            self._stages[-1] = Load(last.sources | load.sources, last.everything, implied)
         else:
             self._stages.append(load)
 
@@ -105,7 +107,7 @@ class Pipeline:
             elif self._definition.on_json or not self._has_everything:
                 raise RedisError(b"ERR Property %b not loaded nor in schema" % shown(name))
         if sources:
-            self._load(Load(sources))
+            self._load(Load(sources, implied=frozenset(() if self._has_everything else sources)))
 
     def _compile(self, text: bytes) -> Evaluate:
         expression = Expression(text, self._request.options.parameters, self._effort)
@@ -133,28 +135,30 @@ class Pipeline:
         self._need(names)
         fields = [self._names.get(name) for name in names]
         only = fields[0] if len(fields) == 1 else None
-        if only is not None and sort.most is not None and sort.most <= MOST_RESULTS and self._index_can_sort(only):
-            self._hits = partial(self._found.page, 0, sort.most, only.name, sort.keys[0][1], self._request.adds_scores)
+        if only is not None and sort.most is not None and sort.most <= MAX_RESULTS and self._index_can_sort(only):
+            self._hits = partial(
+                self._searcher.page, 0, sort.most, only.name, sort.keys[0][1], self._request.adds_scores
+            )
             self._stages.append(iter)  # a later SORTBY must not take the place of this one
             return
         values: dict[bytes, Evaluate] = {
-            name: methodcaller("get", name) if field is None else partial(ordered_field, self._found, field, name)
+            name: methodcaller("get", name) if field is None else partial(ordered_field, self._searcher, field, name)
             for name, field in zip(names, fields, strict=True)
         }
-        view = self._found.search.view
+        view = self._searcher.context.view
         self._stages.append(partial(steps.ordered, sort=sort, values=values, view=view, effort=self._effort))
 
     def _index_can_sort(self, field: Field) -> bool:
         """Then only the first documents are read. After a KNN, equal rows must stay in the order of their distances."""
         has_column = field.type == NUMERIC or (field.type in (TEXT, TAG) and b"SORTABLE" in field.flags)
         is_first = all(isinstance(stage, Load) for stage in self._stages)
-        query = self._found.query
+        query = self._searcher.query
         return has_column and is_first and query.nearest is None and field.name not in query.distances
 
 
 def _with_limits(request: Request) -> list[Step]:
     """Add the default limit of SORTBY, and tell each SORTBY how many rows a later LIMIT needs."""
-    all_steps = list(request.steps)
+    all_steps = _with_sorts_before_limits(request.steps)
     last_group = max([at for at, step in enumerate(all_steps) if isinstance(step, Group)], default=-1)
     cuts = [step for step in all_steps[last_group + 1 :] if isinstance(step, (Sort, Limit))]
     if cuts and request.paging is None and all(isinstance(step, Sort) and step.most is None for step in cuts):
@@ -166,3 +170,20 @@ def _with_limits(request: Request) -> list[Step]:
         if not isinstance(step, (Load, Apply)):
             needed = step.offset + step.count if isinstance(step, Limit) else None
     return all_steps
+
+
+def _with_sorts_before_limits(given: list[Step]) -> list[Step]:
+    """In Redis, a LIMIT belongs to the SORTBY between the same GROUPBYs, even if the LIMIT stands first."""
+    ordered: list[Step] = []
+    early: list[int] | None = []
+    """The indexes of the LIMITs since the last GROUPBY; None after a SORTBY."""
+    for step in given:
+        ordered.append(step)
+        if isinstance(step, Group):
+            early = []
+        elif isinstance(step, Limit) and early is not None:
+            early.append(len(ordered) - 1)
+        elif isinstance(step, Sort):
+            ordered += reversed([ordered.pop(index) for index in reversed(early or [])])
+            early = None
+    return ordered

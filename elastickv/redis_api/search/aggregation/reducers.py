@@ -15,7 +15,7 @@ from elastickv.redis_api.search.aggregation.effort import VALUE_BYTES, Effort
 from elastickv.redis_api.search.aggregation.values import Row, Single, Value, as_number, elements_of, property_name
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
-MOST_SAMPLED: Final = 1000
+MAX_SAMPLED: Final = 1000
 
 
 @dataclass(slots=True)
@@ -24,7 +24,7 @@ class Reduction:
 
     make: Callable[[Reduction, Tools], Reducer]
     name: bytes
-    """Of its result."""
+    """The name of its result."""
     property: bytes | None = None
     by: bytes | None = None
     descending: bool = False
@@ -124,7 +124,7 @@ class _Average(_Sum):
 
 
 class _Deviation(_OfValues):
-    """That of a sample, by Welford's method."""
+    """The standard deviation of a sample, by Welford's method."""
 
     count = 0
     mean = squares = 0.0
@@ -267,7 +267,7 @@ def read_reduction(arguments: Arguments) -> Reduction:
     if function == b"QUANTILE":
         reduction.number = own.real(option, 0, 1)
     elif function == b"RANDOM_SAMPLE":
-        reduction.number = own.integer(option, 0, MOST_SAMPLED)
+        reduction.number = own.integer(option, 0, MAX_SAMPLED)
     elif function == b"FIRST_VALUE" and own.accept(b"BY"):
         reduction.by = own.value(b"BY")
         reduction.descending = not own.accept(b"ASC") and own.accept(b"DESC")

@@ -12,7 +12,7 @@ from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.values import Row, as_text
 from elastickv.thresholds import THRESHOLDS
 
-MOST_CURSOR_ROW_BYTES: Final = 16 << 20
+MAX_CURSOR_ROW_BYTES: Final = 16 << 20
 _FRAME_BYTES: Final = 8
 """RESP adds about so much to each name and value."""
 _RESULT: Final = b"%%2\r\n$16\r\nextra_attributes\r\n%%%d\r\n%b$6\r\nvalues\r\n*0\r\n"
@@ -48,8 +48,8 @@ def as_map(total: int, results: object) -> dict[bytes, object]:
 
 def encoded_row(row: Row, effort: Effort) -> EncodedRow:
     flat, size = flattened(row, effort)
-    if size > MOST_CURSOR_ROW_BYTES:
-        raise RedisError(b"ERR a row of a cursor may have at most %d bytes; LOAD less" % MOST_CURSOR_ROW_BYTES)
+    if size > MAX_CURSOR_ROW_BYTES:
+        raise RedisError(b"ERR a row of a cursor may have at most %d bytes; LOAD less" % MAX_CURSOR_ROW_BYTES)
 
     def in_protocol(protocol: int) -> bytes:
         if size <= THRESHOLDS.piece_bytes:
@@ -68,10 +68,11 @@ def encoded_row(row: Row, effort: Effort) -> EncodedRow:
 def page_reply(cursor: Cursor, page: list[EncodedRow], protocol: int, as_maps: bool) -> Raw:
     """The page, and the ID of the cursor; 0 if this is its last page."""
     rows = [row[protocol == 3] for row in page]
+    total = cursor.total if rows else 0
     if as_maps:
         arrays = (row.partition(b"\r\n") for row in rows)
         results = b"".join([_RESULT % (int(head[1:]) // 2, items) for head, _, items in arrays])
-        body = encode(as_map(cursor.total, Raw(b"*%d\r\n%b" % (len(rows), results))), protocol)
+        body = encode(as_map(total, Raw(b"*%d\r\n%b" % (len(rows), results))), protocol)
     else:
-        body = b"*%d\r\n:%d\r\n%b" % (1 + len(rows), cursor.total, b"".join(rows))
-    return Raw(b"*2\r\n%b:%d\r\n" % (body, cursor.id if len(cursor) else 0))
+        body = b"*%d\r\n:%d\r\n%b" % (1 + len(rows), total, b"".join(rows))
+    return Raw(b"*2\r\n%b:%d\r\n" % (body, cursor.id if cursor.is_open else 0))

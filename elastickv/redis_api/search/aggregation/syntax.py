@@ -12,12 +12,12 @@ from elastickv.redis_api.search.aggregation.values import Work, property_name
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
-MOST_STEPS: Final = 128
-MOST_LOADED: Final = 1024
-"""Of all LOAD steps together."""
-MOST_PROPERTIES: Final = 32
-"""Of one GROUPBY or SORTBY."""
-MOST_REDUCERS: Final = 256
+MAX_STEPS: Final = 128
+MAX_LOADED: Final = 1024
+"""The properties of all LOAD steps together."""
+MAX_PROPERTIES: Final = 32
+"""The properties of one GROUPBY or SORTBY."""
+MAX_REDUCERS: Final = 256
 _ALL_ROWS: Final = 1 << 61
 _DIRECTIONS: Final = (b"ASC", b"DESC")
 
@@ -27,6 +27,8 @@ class Load:
     sources: dict[bytes, bytes] = field(default_factory=dict)
     """Fields and JSON paths, by the names that they get in the row."""
     everything: bool = False
+    implied: frozenset[bytes] = frozenset()
+    """The names that a step uses without a LOAD. As in Redis, SORTABLE texts are then in lower case."""
 
 
 @dataclass(slots=True)
@@ -76,8 +78,8 @@ def read_request(arguments: Arguments, work: Work) -> Request:
     while arguments:
         start, option = arguments.at, arguments.keyword()
         if option in _STEPS:
-            if len(request.steps) == MOST_STEPS:
-                raise RedisError(b"ERR an aggregation may have at most %d steps" % MOST_STEPS)
+            if len(request.steps) == MAX_STEPS:
+                raise RedisError(b"ERR an aggregation may have at most %d steps" % MAX_STEPS)
             request.steps.append(_STEPS[option](arguments))
         elif option == b"ADDSCORES":
             request.adds_scores = True
@@ -88,15 +90,15 @@ def read_request(arguments: Arguments, work: Work) -> Request:
         elif option not in (b"WITHCOUNT", b"WITHOUTCOUNT") and not request.options.read(option, arguments):
             raise arguments.unknown(b"in FT.AGGREGATE")
         work(2 * (arguments.at - start))
-    if sum([len(step.sources) for step in request.steps if isinstance(step, Load)]) > MOST_LOADED:
-        raise RedisError(b"ERR an aggregation may LOAD at most %d properties" % MOST_LOADED)
+    if sum([len(step.sources) for step in request.steps if isinstance(step, Load)]) > MAX_LOADED:
+        raise RedisError(b"ERR an aggregation may LOAD at most %d properties" % MAX_LOADED)
     return request
 
 
 def _load(arguments: Arguments) -> Step:
     if arguments.accept(b"*"):
         return Load(everything=True)
-    load, words = Load(), Arguments(arguments.counted(b"LOAD", 3 * MOST_LOADED))
+    load, words = Load(), Arguments(arguments.counted(b"LOAD", 3 * MAX_LOADED))
     while words:
         source = property_name(words.value(b"LOAD"))
         load.sources[property_name(words.value(b"AS")) if words.accept(b"AS") else source] = source
@@ -113,10 +115,10 @@ def _filter(arguments: Arguments) -> Step:
 
 
 def _group(arguments: Arguments) -> Step:
-    group = Group([property_name(word) for word in arguments.counted(b"GROUPBY", MOST_PROPERTIES)], [])
+    group = Group([property_name(word) for word in arguments.counted(b"GROUPBY", MAX_PROPERTIES)], [])
     while arguments.accept(b"REDUCE"):
-        if len(group.reductions) == MOST_REDUCERS:
-            raise RedisError(b"ERR a GROUPBY may have at most %d reducers" % MOST_REDUCERS)
+        if len(group.reductions) == MAX_REDUCERS:
+            raise RedisError(b"ERR a GROUPBY may have at most %d reducers" % MAX_REDUCERS)
         group.reductions.append(read_reduction(arguments))
     names = set()
     for name in (*group.names, *[reduction.name for reduction in group.reductions]):
@@ -130,8 +132,8 @@ def _sort(arguments: Arguments) -> Step:
     keys: list[tuple[bytes, bool]] = []
     words = Arguments(arguments.counted(b"SORTBY"))
     while words:
-        if words.peek() in _DIRECTIONS or len(keys) == MOST_PROPERTIES:
-            raise RedisError(b"ERR SORTBY needs up to %d properties, each before its ASC or DESC" % MOST_PROPERTIES)
+        if words.peek() in _DIRECTIONS or len(keys) == MAX_PROPERTIES:
+            raise RedisError(b"ERR SORTBY needs up to %d properties, each before its ASC or DESC" % MAX_PROPERTIES)
         keys.append((property_name(words.value(b"SORTBY")), not words.accept(b"ASC") and words.accept(b"DESC")))
     most = arguments.integer(b"MAX") if arguments.accept(b"MAX") else 0
     return Sort(keys, min(most, _ALL_ROWS) or None)

@@ -16,7 +16,7 @@ Row = dict[bytes, Value]
 Work = Callable[[int], None]
 """Counts so many steps."""
 
-MOST_NAME_BYTES: Final = 4096
+MAX_NAME_BYTES: Final = 4096
 _LONGEST_NUMBER: Final = 1024
 _EXACT_DIGITS: Final = 15
 _INTEGERS_BELOW: Final = 2.0**63
@@ -32,8 +32,8 @@ class StoredNumber(float):
 
 def property_name(word: bytes) -> bytes:
     """An argument that names a value, with or without `@`."""
-    if len(word) > MOST_NAME_BYTES:
-        raise RedisError(b"ERR the name of a property may have at most %d bytes" % MOST_NAME_BYTES)
+    if len(word) > MAX_NAME_BYTES:
+        raise RedisError(b"ERR the name of a property may have at most %d bytes" % MAX_NAME_BYTES)
     return word.removeprefix(b"@")
 
 

@@ -2,50 +2,60 @@
 
 from __future__ import annotations
 
+import numpy as np
+
 from elastickv.marks import reached
-from elastickv.redis_api.search.execution.search import Matches, Search
-from elastickv.redis_api.search.rows.content import MOST_ROW_BYTES
+from elastickv.redis_api.search.execution.context import Matches, SearchContext
+from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES
+from elastickv.redis_api.search.rows.layout import segment_version
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
-from elastickv.redis_api.search.rows.writing import body_of
+from elastickv.redis_api.search.rows.writing import body_of, expired_large_rows
 from elastickv.redis_api.search.segments.arrays import Array, steps_for
-from elastickv.redis_api.search.segments.segment import Part, Segment
+from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.redis_api.search.segments.unsealed import Rows, UnsealedSegment
 
 
-def hide_expired(search: Search) -> Matches:
+def hide_expired(context: SearchContext) -> Matches:
     """Delete expired documents from the search's segments, and return them.
 
     A hash with an expired field is deleted, too, and appears in a further segment with the fields that are left."""
     expired: Matches = []
     changed: list[Row] = []
-    for segment in search.segments:
-        if 0 < segment.first_deadline <= search.view.now_ms:
-            if len(positions := _delete_due(search, segment, Part.EXPIRES)):
+    large_rows = expired_large_rows(context.view, context.index)
+    numbers = np.sort(np.array(large_rows, np.intp)) if large_rows else None
+    for segment in context.segments:
+        if numbers is not None and len(doc_ids := segment.live(segment.doc_ids_of(numbers))):
+            reached("a search hides a large row whose key has expired")
+            segment.delete(doc_ids)
+            expired.append((segment, doc_ids))
+        if 0 < segment.first_deadline <= context.view.now_ms:
+            if len(doc_ids := _delete_due(context, segment, Component.EXPIRES)):
                 reached("a search hides a key that has expired")
-                expired.append((segment, positions))
-            if len(positions := _delete_due(search, segment, Part.CHANGES)):
+                expired.append((segment, doc_ids))
+            if len(doc_ids := _delete_due(context, segment, Component.CHANGES)):
                 reached("a search reads a hash again, because a field has expired")
-                search.view.confirm_expiry()
-                changed += _present_rows(search, segment, positions)
+                context.view.confirm_expiry()
+                changed += _present_rows(context, segment, doc_ids)
     if changed:
-        search.segments.append(UnsealedSegment(search.view, search.definition, Rows(changed, [], 0)))
+        rows = Rows(changed, [], 0, segment_version(context.view))
+        context.segments.append(UnsealedSegment(context.view, context.definition, rows))
     return expired
 
 
-def _delete_due(search: Search, segment: Segment, part: Part) -> Array:
-    deadlines = segment.column(part)
-    positions = segment.alive(deadlines.owners[deadlines.values <= search.view.now_ms])
-    segment.delete(positions)
-    search.work(steps_for(deadlines.values))
-    return positions
+def _delete_due(context: SearchContext, segment: Segment, component: Component) -> Array:
+    deadlines = segment.column(component)
+    doc_ids = segment.live(deadlines.doc_ids[deadlines.values <= context.view.now_ms])
+    segment.delete(doc_ids)
+    context.work(steps_for(deadlines.values))
+    return doc_ids
 
 
-def _present_rows(search: Search, segment: Segment, positions: Array) -> list[Row]:
+def _present_rows(context: SearchContext, segment: Segment, doc_ids: Array) -> list[Row]:
     rows = []
-    numbers = segment.column(Part.NUMBERS).values[positions].tolist()
-    for number, key in zip(numbers, segment.keys(positions.tolist()), strict=True):
-        content = search.content(key)
+    numbers = segment.column(Component.NUMBERS).values[doc_ids].tolist()
+    for number, key in zip(numbers, segment.keys(doc_ids.tolist()), strict=True):
+        content = context.content(key)
         if content is not None:
-            record = LINK.pack(0, 0) + body_of(content, key, MOST_ROW_BYTES)
-            rows.append(decode_row(number, record, len(search.definition.fields)))
+            record = LINK.pack(0, 0) + body_of(content, key, MAX_ROW_BYTES)
+            rows.append(decode_row(number, record, len(context.definition.fields)))
     return [row for row in rows if row is not None]

@@ -1,115 +1,183 @@
-"""The scores of matches. docs/search.md has the formulas. Only live documents count, so sealing changes no score."""
+"""Adds up the scores of the terms of a query. Only live documents count, so sealing and merging change no score."""
 
 from __future__ import annotations
 
-import math
+from abc import ABC, abstractmethod
+from dataclasses import replace
 from functools import cached_property
-from typing import Final
+from typing import ClassVar, Final, NamedTuple
 
 import numpy as np
 
+from elastickv.redis_api.search.execution.context import Matches, SearchContext
 from elastickv.redis_api.search.execution.matching import Matcher
-from elastickv.redis_api.search.execution.search import Matches, Search
-from elastickv.redis_api.search.query.nodes import And, Node, Optional, Or, Query, Word
+from elastickv.redis_api.search.execution.terms import TermFreqs
+from elastickv.redis_api.search.query.nodes import (
+    And,
+    Circle,
+    Form,
+    Missing,
+    Near,
+    Node,
+    Optional,
+    Or,
+    Pattern,
+    Query,
+    Range,
+    Tags,
+    Word,
+)
+from elastickv.redis_api.search.schema.definition import Field
 from elastickv.redis_api.search.segments.arrays import Array, steps_for
-from elastickv.redis_api.search.segments.segment import Part, Segment
+from elastickv.redis_api.search.segments.segment import Column, Segment
+from elastickv.redis_api.search.segments.statistics import weighted_lengths
 from elastickv.thresholds import THRESHOLDS
 
 K1: Final = 1.2
 B: Final = 0.75
+"""The parameters of BM25."""
+_RELATIVES: Final = (Form.INFLECTED, Form.BARE_STEM)
+"""As in Redis, the `$weight` of a single word does not apply to these."""
 
 
-class Scorer:
-    def __init__(self, search: Search, matcher: Matcher, query: Query, matches: Matches) -> None:
-        self._search = search
-        self._matcher = matcher
-        self._root = query.root
-        self._matches = matches
-        self._name = search.options.scorer
-        self.is_constant = not query.has_words or self._name == b"DOCSCORE"
-        self._rarities: dict[Word, float] = {}
+class Totals(NamedTuple):
+    documents: int
+    average_length: float
 
-    def scores(self, segment: Segment, positions: Array) -> Array:
-        """Of documents that match the query."""
+
+class _Term:
+    """A word, a tag or a pattern that has its own idf."""
+
+    def __init__(self, pattern: Pattern, searched: list[Field], counted: list[Field]) -> None:
+        """A document must have the term in a `searched` field. Its frequency is that in all `counted` fields."""
+        self.pattern = pattern
+        self.searched = searched
+        self.counted = counted
+        self.freqs: dict[Segment, TermFreqs] = {}
+        self.idf = 0.0
+
+
+class Scorer(ABC):
+    scores_filters: ClassVar[bool] = True
+    """Whether `*`, a range and other conditions without a term count like a term with a frequency and an idf of 1."""
+    unite: ClassVar[np.ufunc] = np.add
+    """Combines the scores of alternatives."""
+
+    def __init__(self, context: SearchContext, matcher: Matcher, query: Query, matches: Matches) -> None:
+        self.context = context
+        self.matcher = matcher
+        self.root = query.root
+        self.matches = matches
+        self.is_constant = not (context.definition.text_fields and (query.has_terms or self.scores_filters))
+        """Then each document has the SCORE of the index."""
+        self._terms: dict[Node, list[_Term]] = {}
+
+    @abstractmethod
+    def idf(self, doc_freq: int) -> float:
+        """Return the inverse document frequency of a term that so many documents have."""
+
+    @abstractmethod
+    def norms(self, segment: Segment, doc_ids: Array) -> Array:
+        """Return what `tf` needs to know about each document."""
+
+    @abstractmethod
+    def tf(self, freqs: Array, norms: Array) -> Array:
+        """Return the factor for the frequency of a term, which is 0 for a frequency of 0."""
+
+    def scores(self, segment: Segment, doc_ids: Array) -> Array:
+        """Return the scores of documents that match the query."""
         if self.is_constant:
-            return np.full(len(positions), self._search.definition.score)
-        scores = self._raw(segment, positions)
-        if self._name == b"BM25STD.TANH":
-            return np.asarray(np.tanh(scores / self._search.options.tanh_factor))
-        return scores / (self._greatest or 1) if self._name == b"BM25STD.NORM" else scores
+            return np.full(len(doc_ids), self.context.definition.score)
+        return self.of_terms(segment, doc_ids)
 
-    @cached_property
-    def _greatest(self) -> float:
-        return max([float(self._raw(*one).max()) for one in self._matches])
-
-    def _raw(self, segment: Segment, positions: Array) -> Array:
-        lengths = segment.column(Part.LENGTHS).values
-        lengths = lengths[positions] if len(lengths) else np.zeros(len(positions))
-        if self._name.startswith(b"BM25"):
-            lengths = lengths * (K1 * B / self._totals[1]) + K1 * (1 - B)
+    def of_terms(self, segment: Segment, doc_ids: Array) -> Array:
         with np.errstate(over="ignore", invalid="ignore"):  # nested weights may exceed all floats
-            scores = self._of(self._root, segment, positions, lengths) * self._search.definition.score
-            return np.asarray(np.fmin(scores, 1e308))
+            scores = self._of(self.root, segment, doc_ids, self.norms(segment, doc_ids))
+            return np.asarray(np.fmin(scores * self.context.definition.score, 1e308))
 
-    def _of(self, node: Node, segment: Segment, positions: Array, lengths: Array) -> Array:
-        """The documents match the node, unless it is a word. For BM25, `lengths` are their part of the divisor."""
-        self._search.work(8 + 2 * steps_for(positions))
-        if isinstance(node, Word):
-            return self._of_word(node, segment, positions, lengths)
-        scores = np.zeros(len(positions))
-        children = node.children if isinstance(node, And | Or) else [node.child] if isinstance(node, Optional) else []
-        combine = np.maximum if isinstance(node, Or) and self._name == b"DISMAX" else np.add
-        for child in children:
-            if isinstance(child, Word) or (isinstance(node, And) and isinstance(child, And | Or | Optional)):
-                combine(scores, self._of(child, segment, positions, lengths), out=scores)
-            elif isinstance(child, And | Or | Optional):
-                matching = self._matcher.matches(child, segment, positions)
-                if len(matching):
-                    at = positions.searchsorted(matching)
-                    scores[at] = combine(scores[at], self._of(child, segment, matching, lengths[at]))
+    def _of(self, node: Node, segment: Segment, doc_ids: Array, norms: Array) -> Array:
+        """The documents match the node, unless it is a word or has tags."""
+        self.context.work(8 + 2 * steps_for(doc_ids))
+        scores = np.zeros(len(doc_ids))
+        if isinstance(node, Word | Tags):
+            for term in self._terms_of(node):
+                if segment in term.freqs:
+                    factor = term.idf if term.pattern.form in _RELATIVES else term.idf * node.weight
+                    self.unite(scores, self.tf(self._freqs_in(term, segment, doc_ids), norms) * factor, out=scores)
+            return scores
+        if _is_filter(node):
+            scores = self.tf(scores + self.scores_filters, norms)
+        elif isinstance(node, And | Or | Optional):
+            combine = self.unite if isinstance(node, Or) else np.add
+            for child in filter(self._may_score, [node.child] if isinstance(node, Optional) else node.children):
+                if isinstance(node, And) or isinstance(child, Word | Tags):
+                    combine(scores, self._of(child, segment, doc_ids, norms), out=scores)
+                elif len(matching := self.matcher.matches(child, segment, doc_ids)):
+                    at = doc_ids.searchsorted(matching)
+                    scores[at] = combine(scores[at], self._of(child, segment, matching, norms[at]))
         return scores if node.weight == 1 else scores * node.weight
 
-    def _of_word(self, word: Word, segment: Segment, positions: Array, lengths: Array) -> Array:
-        owners, frequencies = self._matcher.terms.frequencies(segment, word)
-        if not len(owners):
-            return np.zeros(len(positions))
-        if len(positions) * THRESHOLDS.bisected_score_share < len(owners):
-            at = owners.searchsorted(positions)
-            own = frequencies.take(at, mode="clip") * (owners.take(at, mode="clip") == positions)
-        else:
-            spread = np.zeros(segment.size)
-            spread[owners] = frequencies
-            own = spread[positions]
-        if self._name == b"DISMAX":
-            return np.asarray(own * word.weight)
-        divisors = own + lengths if self._name.startswith(b"BM25") else np.maximum(lengths, 1)
-        return np.asarray(own / divisors * (self._rarity(word) * word.weight))
+    def _may_score(self, node: Node) -> bool:
+        return self.scores_filters if _is_filter(node) else isinstance(node, Word | Tags | And | Or | Optional)
 
-    def _rarity(self, word: Word) -> float:
-        """The inverse document frequency."""
-        if word not in self._rarities:
-            documents, having = self._totals[0], 0
-            for segment in self._search.segments:
-                owners = self._matcher.terms.frequencies(segment, word)[0]
-                having += len(owners) - (0 if segment.dead is None else int(np.count_nonzero(segment.dead[owners])))
-                self._search.work(steps_for(owners))
-            if self._name.startswith(b"BM25"):
-                self._rarities[word] = (K1 + 1) * math.log(1 + (documents - having + 0.5) / (having + 0.5))
+    def _terms_of(self, node: Word | Tags) -> list[_Term]:
+        if node not in self._terms:
+            if isinstance(node, Tags):
+                terms = [_Term(pattern, [node.field], [node.field]) for pattern in dict.fromkeys(node.patterns)]
             else:
-                self._rarities[word] = math.log2(1 + documents / max(1, having))
-        return self._rarities[word]
+                forms = (Form.EXACT, *_RELATIVES) if node.pattern.form is Form.STEM else (node.pattern.form,)
+                terms = [_Term(replace(node.pattern, form=form), node.fields, self._text_fields) for form in forms]
+            for term in terms:
+                self._look_up(term)
+            self._terms[node] = [term for term in terms if term.freqs]
+        return self._terms[node]
 
     @cached_property
-    def _totals(self) -> tuple[int, float]:
-        """The number of documents, and their average length."""
-        documents = words = 0
-        for segment in self._search.segments:
-            lengths = segment.column(Part.LENGTHS)
+    def _text_fields(self) -> list[Field]:
+        return self.context.definition.text_fields
+
+    def _look_up(self, term: _Term) -> None:
+        doc_freq, lookup = 0, self.matcher.terms
+        for segment in self.context.segments:
+            doc_ids, freqs = lookup.term_freqs(segment, term.counted, term.pattern)
+            self.context.work(steps_for(doc_ids))
+            if not len(doc_ids):
+                continue
+            doc_freq += len(segment.live(doc_ids))
+            if len(term.searched) < len(term.counted):
+                searched = lookup.term_freqs(segment, term.searched, term.pattern).doc_ids
+                doc_ids, freqs = searched, freqs[doc_ids.searchsorted(searched)]
+            if len(doc_ids):
+                term.freqs[segment] = TermFreqs(doc_ids, freqs)
+        term.idf = self.idf(doc_freq)
+
+    def _freqs_in(self, term: _Term, segment: Segment, doc_ids: Array) -> Array:
+        with_term, freqs = term.freqs[segment]
+        self.context.work(4 + 2 * steps_for(doc_ids))
+        if len(doc_ids) * THRESHOLDS.bisected_score_share < len(with_term):
+            at = with_term.searchsorted(doc_ids)
+            return np.asarray(freqs.take(at, mode="clip") * (with_term.take(at, mode="clip") == doc_ids))
+        spread = np.zeros(segment.size)
+        spread[with_term] = freqs
+        return spread[doc_ids]
+
+    def lengths(self, segment: Segment) -> Column:
+        return weighted_lengths(self.context.view, self.context.definition, segment)
+
+    @cached_property
+    def totals(self) -> Totals:
+        documents, words = 0, 0.0
+        for segment in self.context.segments:
+            lengths = self.lengths(segment)
             documents += segment.size
             words += lengths.total
-            if segment.dead is not None:
-                deleted = segment.dead.nonzero()[0]
+            if segment.deleted_mask is not None:
+                deleted = segment.deleted_mask.nonzero()[0]
                 documents -= len(deleted)
-                words -= int(lengths.values[deleted].sum()) if lengths.total else 0
-                self._search.work(4 + (segment.size >> 10))
-        return documents, words / documents if words else 1.0
+                words -= float(lengths.values[deleted].sum())
+                self.context.work(4 + (segment.size >> 10))
+        return Totals(documents, max(words, 0) / max(documents, 1))
+
+
+def _is_filter(node: Node) -> bool:
+    return isinstance(node, Range | Circle | Missing | Near) or (isinstance(node, And) and not node.children)

@@ -5,23 +5,25 @@ from __future__ import annotations
 import fnmatch
 import re
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from functools import lru_cache, partial
 from operator import methodcaller
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 from rapidfuzz.distance import Levenshtein
 from rapidfuzz.process import extract
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.search.execution.search import Search
-from elastickv.redis_api.search.query.nodes import Form, Pattern, Tags, Word
-from elastickv.redis_api.search.schema.definition import Field
+from elastickv.redis_api.search.analysis.stemming import stems_of
+from elastickv.redis_api.search.execution.context import SearchContext
+from elastickv.redis_api.search.query.nodes import Form, Pattern
+from elastickv.redis_api.search.schema.definition import TEXT, Field
+from elastickv.redis_api.search.schema.letters import folded
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, runs, steps_for
-from elastickv.redis_api.search.segments.pages import Dictionary, Page
-from elastickv.redis_api.search.segments.segment import Part, Segment
-from elastickv.redis_api.search.segments.stemming import stems_of
+from elastickv.redis_api.search.segments.postings import Page, TermDictionary
+from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.thresholds import THRESHOLDS
 
 Postings = tuple[Page, slice | Array]
@@ -34,90 +36,157 @@ _BRACKET_OR_ESCAPE: Final = re.compile(r"\\.|\[", re.DOTALL)
 _STEPS_PER_LOOKUP: Final = 8
 
 
-class Terms:
-    def __init__(self, search: Search) -> None:
-        self._search = search
-        self._stems: dict[bytes, set[bytes]] = {}
-        self._frequencies: dict[tuple[Segment, Word], tuple[Array, Array]] = {}
+class TermFreqs(NamedTuple):
+    doc_ids: Array
+    """They ascend."""
+    freqs: Array
 
-    def tagged(self, segment: Segment, node: Tags) -> Array:
-        """The positions of the documents that have one of the tags."""
-        if len(node.patterns) == 1 and node.patterns[0].form is Form.EXACT:
-            for page, postings in self.postings(segment, node.field, node.patterns[0]):
-                return page.owners[postings].astype(np.intp)
-            return NOTHING
+
+_NO_FREQS: Final = TermFreqs(NOTHING, NOTHING)
+
+
+class TermLookup:
+    def __init__(self, context: SearchContext) -> None:
+        self._context = context
+        self._stems: dict[tuple[bytes, bytes], bytes] = {}
+        self._of_terms: dict[tuple[Segment, Field, Component, bytes], tuple[Page, slice] | None] = {}
+        self._of_patterns: dict[tuple[Segment, Field, Pattern], TermFreqs] = {}
+
+    def matching(self, segment: Segment, fields: list[Field], patterns: list[Pattern]) -> Array:
+        """Return the IDs of the documents that have a term of one of the patterns in one of the fields."""
+        found = [
+            doc_ids
+            for field in fields
+            for pattern in patterns
+            for doc_ids in self._doc_ids(segment, field, pattern)
+            if len(doc_ids)
+        ]
+        if len(found) < 2:
+            return found[0].astype(np.intp, copy=False) if found else NOTHING
         mask = np.zeros(segment.size, bool)
-        for pattern in node.patterns:
-            for page, postings in self.postings(segment, node.field, pattern):
-                mask[page.owners[postings]] = True
-        self._search.work(steps_for(mask))
+        for doc_ids in found:
+            mask[doc_ids] = True
+            self._context.work(steps_for(doc_ids))
+        self._context.work(steps_for(mask))
         return mask.nonzero()[0]
 
-    def frequencies(self, segment: Segment, node: Word) -> tuple[Array, Array]:
-        """The positions of the documents that have the word, and how often they have it, times the fields' weights."""
-        known = self._frequencies.get((segment, node))
-        if known is None:
-            known = self._frequencies[segment, node] = self._count(segment, node)
-        return known
+    def _doc_ids(self, segment: Segment, field: Field, pattern: Pattern) -> list[Array]:
+        if pattern.form in _SINGLE:
+            return [page.doc_ids[postings] for page, postings in self.postings(segment, field, pattern)]
+        return [self._in_field(segment, field, pattern).doc_ids]
 
-    def _count(self, segment: Segment, node: Word) -> tuple[Array, Array]:
-        found = [
-            (page.owners[postings], page.counts[postings] * field.weight)
-            for field in node.fields
-            for page, postings in self.postings(segment, field, node.pattern)
-        ]
-        if not found:
-            return NOTHING, NOTHING
-        if len(found) == 1 and node.pattern.form in _SINGLE:
-            return found[0][0].astype(np.intp), found[0][1]
+    def term_freqs(self, segment: Segment, fields: list[Field], pattern: Pattern) -> TermFreqs:
+        """Return how often each document has terms of the pattern, times the fields' weights. A tag counts once."""
+        found = []
+        for field in fields:
+            doc_ids, freqs = self._in_field(segment, field, pattern)
+            if len(doc_ids):
+                weight = field.inflected_weight if pattern.form is Form.INFLECTED else field.weight
+                found.append(TermFreqs(doc_ids, freqs * weight))
+        if len(found) < 2:
+            return found[0] if found else _NO_FREQS
+        return self._summed(segment, found)
+
+    def _summed(self, segment: Segment, parts: Iterable[TermFreqs]) -> TermFreqs:
         mask, sums = np.zeros(segment.size, bool), np.zeros(segment.size)
-        for owners, frequencies in found:
-            mask[owners] = True
-            np.add.at(sums, owners, frequencies)
-            self._search.work(2 * steps_for(owners))
-        self._search.work(steps_for(mask))
-        positions = mask.nonzero()[0]
-        return positions, sums[positions]
+        for doc_ids, freqs in parts:
+            mask[doc_ids] = True
+            np.add.at(sums, doc_ids, freqs)
+            self._context.work(2 * steps_for(doc_ids))
+        self._context.work(steps_for(mask))
+        doc_ids = mask.nonzero()[0]
+        return TermFreqs(doc_ids, sums[doc_ids])
+
+    def _in_field(self, segment: Segment, field: Field, pattern: Pattern) -> TermFreqs:
+        if pattern.form in (Form.EXACT, Form.INFLECTED, Form.BARE_STEM):
+            return self._of_one_term(segment, field, pattern)
+        key = (segment, field, pattern)
+        if key not in self._of_patterns:
+            summed = self._summed(segment, (_freqs_in(*found) for found in self.postings(segment, field, pattern)))
+            self._of_patterns[key] = (
+                summed if field.type == TEXT else TermFreqs(summed.doc_ids, summed.freqs.clip(max=1))
+            )
+        return self._of_patterns[key]
+
+    def _of_one_term(self, segment: Segment, field: Field, pattern: Pattern) -> TermFreqs:
+        def freqs_of(component: Component, term: bytes) -> TermFreqs:
+            found = self._find(segment, field, component, term)
+            return _NO_FREQS if found is None else _freqs_in(*found)
+
+        word = _in_segment(segment, field, pattern.text)
+        if pattern.form is Form.EXACT:
+            return freqs_of(Component.TERMS, word)
+        stem = self._stem(word, self._context.options.language)
+        if pattern.form is Form.BARE_STEM:
+            return _NO_FREQS if stem == word else freqs_of(Component.TERMS, stem)
+        with_stem = freqs_of(Component.STEMS, stem) if field.has_stems else _NO_FREQS
+        if not len(with_stem.doc_ids) or self._stem(stem) != stem:
+            return with_stem
+        bare, inflected = freqs_of(Component.TERMS, stem), with_stem.freqs.copy()
+        if len(bare.doc_ids) == len(with_stem.doc_ids):
+            inflected -= bare.freqs
+        elif len(bare.doc_ids):
+            inflected[with_stem.doc_ids.searchsorted(bare.doc_ids)] -= bare.freqs
+            self._context.work(len(bare.doc_ids) >> 5)
+        indexes = inflected.nonzero()[0]
+        return TermFreqs(with_stem.doc_ids[indexes], inflected[indexes])
 
     def postings(self, segment: Segment, field: Field, pattern: Pattern) -> Iterator[Postings]:
-        search = self._search
-        search.work(_STEPS_PER_LOOKUP)
-        has_stem = pattern.form is Form.STEM and field.has_stems
-        dictionary = segment.dictionary(Part.STEMS if has_stem else Part.TERMS, field)
+        """The pattern is one of a query, so it is neither INFLECTED nor a BARE_STEM."""
+        text = _in_segment(segment, field, pattern.text)
+        if pattern.form in _SINGLE:
+            terms = [(Component.TERMS, text)] if pattern.form is Form.EXACT else self._relatives(field, text)
+            yield from filter(None, [self._find(segment, field, *term) for term in terms])
+            return
+        self._context.work(_STEPS_PER_LOOKUP)
+        dictionary = segment.dictionary(Component.TERMS, field)
         if pattern.form is Form.PREFIX:
-            yield from self._with_prefix(dictionary, pattern.text)
-        elif pattern.form not in _SINGLE:
-            yield from self._walk(dictionary, _selector(pattern))
+            yield from self._with_prefix(dictionary, text)
         else:
-            for term in self._stems_of(pattern.text) if has_stem else (pattern.text,):
-                if (found := dictionary.find(term)) is not None:
-                    page, at = found
-                    start, stop = page.starts.item(at), page.starts.item(at + 1)
-                    search.work((stop - start) >> 7)
-                    yield page, slice(start, stop)
+            yield from self._walk(dictionary, _selector(replace(pattern, text=text)))
 
-    def _stems_of(self, word: bytes) -> set[bytes]:
-        if word not in self._stems:
-            own = self._search.definition.language
-            self._stems[word] = {stems_of(one, [word])[0] for one in {own, self._search.options.language or own}}
-        return self._stems[word]
+    def _relatives(self, field: Field, word: bytes) -> list[tuple[Component, bytes]]:
+        """Return the terms that hold the word, its stem as a word, and the inflected forms of this stem."""
+        stem = self._stem(word, self._context.options.language)
+        others = [term for term in dict.fromkeys((word, stem)) if not field.has_stems or self._stem(term) != stem]
+        return [(Component.STEMS, stem)] * field.has_stems + [(Component.TERMS, term) for term in others]
 
-    def _with_prefix(self, dictionary: Dictionary, prefix: bytes) -> Iterator[Postings]:
+    def _find(self, segment: Segment, field: Field, component: Component, term: bytes) -> tuple[Page, slice] | None:
+        key = (segment, field, component, term)
+        if key not in self._of_terms:
+            self._context.work(_STEPS_PER_LOOKUP)
+            found = segment.dictionary(component, field).find(term)
+            if found is None:
+                self._of_terms[key] = None
+            else:
+                page, index = found
+                start, stop = page.starts.item(index), page.starts.item(index + 1)
+                self._of_terms[key] = (page, slice(start, stop))
+                self._context.work((stop - start) >> 7)
+        return self._of_terms[key]
+
+    def _stem(self, word: bytes, language: bytes = b"") -> bytes:
+        """Without a language, that of the index is used."""
+        if (word, language) not in self._stems:
+            self._stems[word, language] = stems_of(language or self._context.definition.language, [word])[0]
+        return self._stems[word, language]
+
+    def _with_prefix(self, dictionary: TermDictionary, prefix: bytes) -> Iterator[Postings]:
         firsts, end = dictionary.firsts, prefix_end(prefix)
         for number in range(max(0, bisect_right(firsts, prefix) - 1), bisect_left(firsts, end) if end else len(firsts)):
             page = dictionary.page(number)
             start, stop = bisect_left(page.terms, prefix), bisect_left(page.terms, end) if end else len(page.terms)
-            self._search.work(_STEPS_PER_LOOKUP + steps_for(page.owners))
+            self._context.work(_STEPS_PER_LOOKUP + steps_for(page.doc_ids))
             if start < stop:
                 yield page, slice(page.starts.item(start), page.starts.item(stop))
 
-    def _walk(self, dictionary: Dictionary, select: Callable[[list[bytes]], Array]) -> Iterator[Postings]:
+    def _walk(self, dictionary: TermDictionary, select: Callable[[list[bytes]], Array]) -> Iterator[Postings]:
         for number in range(len(dictionary.firsts)):
             terms = dictionary.terms(number)
             selected = self._selected(terms, select)
             if len(selected):
                 page = dictionary.page(number)
-                self._search.work(steps_for(page.owners))
+                self._context.work(steps_for(page.doc_ids))
                 yield page, runs(page.starts[selected], page.starts[selected + 1] - page.starts[selected])
 
     def _selected(self, terms: list[bytes], select: Callable[[list[bytes]], Array]) -> Array:
@@ -125,8 +194,20 @@ class Terms:
         if size > THRESHOLDS.text_piece_bytes and len(terms) > 1:
             half = len(terms) // 2
             return np.concatenate([self._selected(terms[:half], select), self._selected(terms[half:], select) + half])
-        self._search.work(_STEPS_PER_LOOKUP + len(terms) // 4 + size // 256)
+        self._context.work(_STEPS_PER_LOOKUP + len(terms) // 4 + size // 256)
         return select(terms)
+
+
+def _in_segment(segment: Segment, field: Field, text: bytes) -> bytes:
+    """Return the text of a pattern as this segment would store it."""
+    return folded(text) if segment.version and field.ignores_case else text
+
+
+def _freqs_in(page: Page, postings: slice | Array) -> TermFreqs:
+    doc_ids = page.doc_ids[postings].astype(np.intp)
+    return TermFreqs(
+        doc_ids, page.term_freqs[postings].astype(float) if len(page.term_freqs) else np.ones(len(doc_ids))
+    )
 
 
 @lru_cache(256)

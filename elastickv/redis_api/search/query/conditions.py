@@ -9,16 +9,16 @@ from typing import Final
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT
+from elastickv.redis_api.search.analysis.tokenizer import as_tag, unescaped
 from elastickv.redis_api.search.query.nodes import Circle, Form, Near, Node, Not, Or, Pattern, Range, Tags
-from elastickv.redis_api.search.query.options import MOST_RESULTS
-from elastickv.redis_api.search.query.scanner import Scanner, form_with_stars
-from elastickv.redis_api.search.query.words import as_tag, unescaped
+from elastickv.redis_api.search.query.options import MAX_RESULTS
+from elastickv.redis_api.search.query.scanner import Scanner, form_with_stars, without_escapes
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
 from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, VECTOR, Field
 
-MOST_TAG_BYTES: Final = 64 << 10
-"""In the text of a query, where it is parsed without a pause."""
-_EXPECTED_TAG: Final = b"a tag of up to %d bytes, and then | or }; escape these signs with a backslash" % MOST_TAG_BYTES
+MAX_TAG_BYTES: Final = 64 << 10
+"""The size of a tag in the text of a query, where it is parsed without a pause."""
+_EXPECTED_TAG: Final = b"a tag of up to %d bytes, and then | or }; escape these signs with a backslash" % MAX_TAG_BYTES
 _METERS: Final = {b"M": 1.0, b"KM": 1000.0, b"MI": 1609.34, b"FT": 0.3048}
 _TAG: Final = re.compile(
     rb"""\s*+(?:
@@ -32,8 +32,6 @@ _TAG: Final = re.compile(
     )\s*+(?P<end>[|}])""",
     re.VERBOSE | re.DOTALL,
 )
-_TAG_ESCAPE: Final = re.compile(rb"\\([^0-9A-Za-z\x80-\xff])")
-"""Before a letter, a backslash is a part of the tag."""
 _IN_BRACKETS: Final = re.compile(rb"([^\[\]]{0,4096})\]")
 _find_bracket_words: Final = re.compile(rb"(?:\(\s*)?[^\s,(]+").findall
 _NUMBER: Final = re.compile(rb"\s*([-+]?[$\w.]+(?:(?<=[eE])[-+]\d+)?)")
@@ -44,31 +42,36 @@ def tags(scanner: Scanner, name: bytes) -> Node:
     field = scanner.field(name, TAG)
     patterns = []
     while True:
-        found = scanner.expect(_TAG, _EXPECTED_TAG, MOST_TAG_BYTES + 1)
+        found = scanner.expect(_TAG, _EXPECTED_TAG, MAX_TAG_BYTES + 1)
         if field is not None:
-            patterns.append(_tag(scanner, field, found))
+            patterns += _tag(scanner, field, found)
         if found["end"] == b"}":
             return Or() if field is None else Tags(field, patterns)
 
 
-def _tag(scanner: Scanner, field: Field, found: re.Match[bytes]) -> Pattern:
+def _tag(scanner: Scanner, field: Field, found: re.Match[bytes]) -> list[Pattern]:
     if found["wildcard"] is not None:
-        return scanner.pattern(Form.WILDCARD, as_tag(field, found["wildcard"]))
+        return [scanner.pattern(Form.WILDCARD, as_tag(field, scanner.quoted(found["wildcard"])))]
+    typed = found["plain"] or found["quoted"] or found["single"] or b""
     if found["parameter"]:
-        text = scanner.term_in(found["parameter"])
+        texts = scanner.spellings(found["parameter"])
+    elif not found["plain"] and scanner.quoted(typed) is not typed:
+        texts = scanner.spellings(typed[1:])
     else:
-        text = b"".join(_TAG_ESCAPE.split(found["plain"] or found["quoted"] or found["single"] or b""))
-    text = text if found["before"] else text.lstrip()
-    text = text if found["after"] else text.rstrip()
+        texts = [without_escapes(typed)]
+    texts = [text if found["before"] else text.lstrip() for text in texts]
+    texts = [text if found["after"] else text.rstrip() for text in texts]
     form = form_with_stars(bool(found["before"]), bool(found["after"]), Form.EXACT)
-    if not text and form is Form.EXACT and not found["plain"]:
+    if not texts[0] and form is Form.EXACT and not found["plain"]:
         check_empty(field)
-    return scanner.pattern(form, as_tag(field, text))
+    return [scanner.pattern(form, as_tag(field, text)) for text in texts]
 
 
 def check_empty(field: Field) -> None:
     if b"INDEXEMPTY" not in field.flags:
-        raise RedisError(b"ERR Use `INDEXEMPTY` in the field %b to index and query empty strings" % shown(field.name))
+        raise RedisError(
+            b"ERR Use `INDEXEMPTY` in field creation to index and query empty strings in %b" % shown(field.name)
+        )
 
 
 def bracket_words(scanner: Scanner) -> list[bytes]:
@@ -143,7 +146,7 @@ def nearest(scanner: Scanner) -> Near:
     if len(words) < 4 or len(words) % 2 or words[0].upper() != b"KNN" or not words[2].startswith(b"@"):
         raise scanner.error(b"expected [KNN count @field $vector], with further options in pairs")
     near = _near(scanner, unescaped(words[2][1:]), words[3])
-    near.count = whole_number(scanner.value(words[1]), b"KNN", 0, MOST_RESULTS)
+    near.count = whole_number(scanner.value(words[1]), b"KNN", 0, MAX_RESULTS)
     near.name = b"__%b_score" % near.field.name
     for option, value in zip(words[4::2], words[5::2], strict=True):
         set_vector_option(near, option.upper(), unescaped(scanner.value(value)))

@@ -1,4 +1,4 @@
-"""A parsed query. Its fields are resolved, its parameters are filled in, and its stop words are left out."""
+"""A parsed query. Its fields are resolved, its parameters are filled in, and bare stop words are left out."""
 
 from __future__ import annotations
 
@@ -20,6 +20,11 @@ class Form(Enum):
 
     EXACT = auto()
     STEM = auto()
+    """The word and its relatives. They are scored as the three terms EXACT, INFLECTED and BARE_STEM."""
+    INFLECTED = auto()
+    """The words that have the same stem, except the word that equals this stem."""
+    BARE_STEM = auto()
+    """The stem as a word, unless that is the word itself."""
     PREFIX = auto()
     SUFFIX = auto()
     INFIX = auto()
@@ -31,6 +36,7 @@ class Form(Enum):
 class Pattern:
     form: Form
     text: bytes
+    """In lower case unless its field is CASESENSITIVE, but not yet `folded`, which depends on the segment."""
     distance: int = 0
     """The Levenshtein distance of a fuzzy term."""
 
@@ -39,6 +45,14 @@ class Pattern:
 class Word(Node):
     fields: list[Field]
     pattern: Pattern
+
+
+@dataclass(eq=False)
+class StopPhrase(Node):
+    """Successive words, among them a stop word. No index has that word, so the documents themselves are read."""
+
+    fields: list[Field]
+    words: list[bytes]
 
 
 @dataclass(eq=False)
@@ -126,4 +140,5 @@ class Query:
     """KNN among the matches of the root."""
     distances: dict[bytes, Near]
     """The distances that the query returns, by their names."""
-    has_words: bool
+    has_terms: bool
+    """Whether it has a word or a tag."""

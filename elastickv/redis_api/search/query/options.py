@@ -9,9 +9,9 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 from elastickv.redis_api.search.schema.syntax import language_named
 
-MOST_RESULTS: Final = 1_000_000
+MAX_RESULTS: Final = 1_000_000
 """For the offset and the count of LIMIT together, and for KNN."""
-MOST_PARAMETERS: Final = 4096
+MAX_PARAMETERS: Final = 4096
 SCORERS: Final = (
     b"BM25STD",
     b"BM25",
@@ -52,7 +52,7 @@ class QueryOptions:
             if self.dialect > 2:
                 raise not_supported(b"DIALECT %d" % self.dialect, b"use DIALECT 2")
         elif option == b"PARAMS":
-            self._read_parameters(arguments.counted(option, 2 * MOST_PARAMETERS))
+            self._read_parameters(arguments.counted(option, 2 * MAX_PARAMETERS))
         elif option == b"TIMEOUT":
             self.timeout_ms = arguments.integer(option)
         elif option == b"INKEYS":

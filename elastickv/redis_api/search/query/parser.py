@@ -6,33 +6,54 @@ The dialects differ in how far operators reach:
     a b | "c" d      (a b | "c") d        (a b) | ("c" d)
     -a b             -(a b)               (-a) b
     @title:a b       @title:(a b)         (@title:a) b
+    @title:a | b     @title:(a | b)       (@title:a) | b
     'a b'            a b                  "a b"
 
-A part that consists of stop words is None, and its parent leaves it out.
+A part that consists of bare stop words is None, and its parent leaves it out. No other condition may vanish.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from itertools import islice
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.analysis.tokenizer import WORD, unescaped, words_in_pieces, words_of
 from elastickv.redis_api.search.query import conditions
-from elastickv.redis_api.search.query.nodes import And, Form, Keys, Missing, Near, Node, Not, Optional, Or, Query, Word
+from elastickv.redis_api.search.query.nodes import (
+    And,
+    Form,
+    Keys,
+    Missing,
+    Near,
+    Node,
+    Not,
+    Optional,
+    Or,
+    Query,
+    StopPhrase,
+    Word,
+)
 from elastickv.redis_api.search.query.options import QueryOptions
-from elastickv.redis_api.search.query.scanner import MOST_TERMS, Scanner, form_with_stars
-from elastickv.redis_api.search.query.words import WORD, unescaped, words_in_pieces
+from elastickv.redis_api.search.query.scanner import MAX_TERMS, Scanner, form_with_stars
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
 from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.search.schema.letters import lowered
-from elastickv.redis_api.search.schema.syntax import MOST_WEIGHT
+from elastickv.redis_api.search.schema.syntax import MAX_WEIGHT
 
-MOST_DEPTH: Final = 64
+MAX_DEPTH: Final = 64
 
 _TERM: Final = re.compile(rb"(\*)?(\$)?(%b)(\*)?" % WORD)
-_PLAIN_WORD: Final = re.compile(rb"(?!ismissing\s*\(|w')\$?%b(?!\*|\s*+=>)" % WORD)
+_NUMBER_SIGN: Final = re.compile(rb"-(?=\d++(?!%b))" % WORD)
+"""The minus of `-20` does not negate, unlike that of `-4x4`."""
+_WITH_NUMBER: Final = re.compile(
+    rb"(?P<text>(?:%(sign)b|(?=\d++\.\d)|(?=(?:%(word)b[-.])*?%(word)b-\d))%(word)b(?>(?:[-.]%(word)b)*))(?P<star>\*)?"
+    % {b"word": WORD, b"sign": _NUMBER_SIGN.pattern}
+)
+"""`-20`, `1.5`, `covid-19` or `2024-01-15`."""
+_MAX_NUMBER_BYTES: Final = 256
+_PLAIN_WORD: Final = re.compile(rb"(?!ismissing\s*\(|w')(?:\$|%b)?%b(?!\*|\s*+=>)" % (_NUMBER_SIGN.pattern, WORD))
 _FUZZY: Final = re.compile(rb"(%%{1,3})\s*(\$)?(%b)\s*\1" % WORD)
 _WILDCARD: Final = re.compile(rb"w'((?>(?:[^'\\]++|\\.)*))'", re.DOTALL)
 _PHRASE: Final = re.compile(rb""""((?>(?:[^"\\]++|\\.)*))"|(?<!\w)'((?>(?:[^'\\]++|\\.)*))'(?!\w)""", re.DOTALL)
@@ -61,7 +82,6 @@ class _Parser:
         """Where words are searched at the present position."""
         self._depth = 0
         self._vectors: list[Near] = []
-        self._has_words = False
 
     def query(self) -> Query:
         scanner, options = self._scanner, self._options
@@ -78,7 +98,7 @@ class _Parser:
         filters = [conditions.in_brackets(scanner, name, words) for name, *words in options.ranges]
         if options.in_keys is not None:
             filters.append(Keys(options.in_keys))
-        return Query(And([root, *filters]) if filters else root, nearest, self._distances(), self._has_words)
+        return Query(And([root, *filters]) if filters else root, nearest, self._distances(), scanner.has_terms)
 
     def _distances(self) -> dict[bytes, Near]:
         named: dict[bytes, Near] = {}
@@ -109,16 +129,18 @@ class _Parser:
     def _sequence(self) -> Node | None:
         parts: list[Node | None] = []
         while not parts or self._scanner.peek() not in _ENDS_OF_SEQUENCE:
+            fields = self._fields  # in dialect 1, `@field:` holds for the rest of its union
             parts.append(self._union(self._unary) if self._is_old else self._unary())
+            self._fields = fields
         return self._joined(And, parts)
 
     def _unary(self) -> Node | None:
         self._depth += 1
-        if self._depth > MOST_DEPTH:
-            raise RedisError(b"ERR a query may be nested %d levels deep at most" % MOST_DEPTH)
+        if self._depth > MAX_DEPTH:
+            raise RedisError(b"ERR a query may be nested %d levels deep at most" % MAX_DEPTH)
         sign = self._scanner.peek()
         node: Node | None
-        if sign in (b"-", b"~"):
+        if sign == b"~" or (sign == b"-" and not _NUMBER_SIGN.match(self._scanner.text, self._scanner.at)):
             self._scanner.at += 1
             child = self._unary()
             node = None if child is None else Not(child) if sign == b"-" else Optional(child)
@@ -131,9 +153,7 @@ class _Parser:
         scanner = self._scanner
         if sign == b"(":
             scanner.at += 1
-            fields = self._fields
             node = self._expression()
-            self._fields = fields
             if not scanner.accept(b")"):
                 raise scanner.error(b"expected )")
             return node
@@ -157,7 +177,7 @@ class _Parser:
         while (found := scanner.expect(_ATTRIBUTE, b"$name: value, or }"))[1]:
             name, value = found[1].upper(), scanner.value(found[2])
             if name == b"WEIGHT":
-                weight = real_number(value, b"$weight", 0, MOST_WEIGHT)
+                weight = real_number(value, b"$weight", 0, MAX_WEIGHT)
                 if node is not None:
                     node.weight *= weight
             elif name == b"SLOP":
@@ -220,16 +240,17 @@ class _Parser:
     def _text(self) -> Node | None:
         scanner = self._scanner
         if found := scanner.match(_WILDCARD):
-            return self._word(Form.WILDCARD, lowered(found[1]))
+            return self._word(Form.WILDCARD, lowered(scanner.quoted(found[1])))
+        if found := scanner.match(_WITH_NUMBER, _MAX_NUMBER_BYTES):
+            return self._with_number(found["text"], is_prefix=bool(found["star"]))
         if found := scanner.match(_TERM):
-            text = lowered(scanner.term_in(found[3]) if found[2] else unescaped(found[3]))
-            form = form_with_stars(bool(found[1]), bool(found[4]), Form.EXACT if self._options.verbatim else Form.STEM)
-            return None if text in self._stop_words and not (found[1] or found[4]) else self._word(form, text)
+            return self._term(
+                found[3], bool(found[2]), form_with_stars(bool(found[1]), bool(found[4]), self._word_form())
+            )
         if found := scanner.match(_PHRASE):
-            return self._phrase(found[1] or found[2] or b"")
+            return self._phrase(scanner.quoted(found[1] or found[2] or b""))
         if found := scanner.match(_FUZZY):
-            text = lowered(scanner.term_in(found[3]) if found[2] else unescaped(found[3]))
-            return self._word(Form.FUZZY, text, len(found[1]))
+            return self._term(found[3], bool(found[2]), Form.FUZZY, len(found[1]))
         if scanner.accept(b"*"):
             scanner.count_term()
             return And()
@@ -239,22 +260,51 @@ class _Parser:
             raise scanner.error(b"the phrase lacks its closing quote")
         raise scanner.error(b"expected a word, a phrase, ( or @field; escape punctuation with a backslash")
 
+    def _word_form(self) -> Form:
+        has_stems = not self._options.verbatim and any(field.has_stems for field in self._fields)
+        return Form.STEM if has_stems else Form.EXACT
+
     def _word(self, form: Form, text: bytes, distance: int = 0, fields: list[Field] | None = None) -> Word:
-        self._has_words = True
         return Word(self._fields if fields is None else fields, self._scanner.pattern(form, text, distance))
 
-    def _phrase(self, text: bytes) -> Node | None:
+    def _term(self, word: bytes, is_parameter: bool, form: Form, distance: int = 0) -> Node | None:
+        texts = [lowered(text) for text in (self._scanner.spellings(word) if is_parameter else [unescaped(word)])]
+        if form in (Form.EXACT, Form.STEM) and texts[0] in self._stop_words:
+            return self._stop_phrase(texts[:1]) if is_parameter else None
+        return self._joined(Or, [self._word(form, text, distance) for text in texts])
+
+    def _with_number(self, text: bytes, is_prefix: bool) -> Node:
+        """Documents have the words of such a text one after the other, or as one word if they escape its signs."""
+        whole, (*words, last) = lowered(unescaped(text)), words_of(text)
+        if not is_prefix:
+            return Or([self._successive([*words, last]), self._word(Form.EXACT, whole)])
+        before: list[Node] = [self._word(Form.EXACT, word) for word in words if word not in self._stop_words]
+        return Or([And([*before, self._word(Form.PREFIX, last)], 0, True), self._word(Form.PREFIX, whole)])
+
+    def _phrase(self, text: bytes) -> Node:
         if not text:
-            fields = [one for one in self._fields if b"INDEXEMPTY" in one.flags]
+            fields = [field for field in self._fields if b"INDEXEMPTY" in field.flags]
             for field in () if fields else self._fields:
                 conditions.check_empty(field)
             return self._word(Form.EXACT, b"", fields=fields)
-        words: list[Node | None] = []
-        for size, all_words in words_in_pieces(text):
+        words: list[bytes] = []
+        for size, piece in words_in_pieces(text):
             self._scanner.work(size >> 4)
-            kept = (word for word in all_words if word not in self._stop_words)
-            words += [self._word(Form.EXACT, word) for word in islice(kept, MOST_TERMS + 1)]
-        node = self._joined(And, words)
-        if isinstance(node, And):
-            node.slop, node.in_order = 0, True
-        return node
+            words += piece[: MAX_TERMS + 1 - len(words)]
+        return self._successive(words) if words else Or()
+
+    def _successive(self, words: list[bytes]) -> Node:
+        """As in Redis, a stop word between other words is skipped. At either end, that would drop a condition."""
+        children: list[Node] = []
+        for word in words:
+            if word in self._stop_words:
+                self._scanner.count_term()
+            else:
+                children.append(self._word(Form.EXACT, word))
+        if words[0] in self._stop_words or words[-1] in self._stop_words:
+            children.append(self._stop_phrase(words))
+        return children[0] if len(children) == 1 else And(children, 0, True)
+
+    def _stop_phrase(self, words: list[bytes]) -> Node:
+        self._scanner.count_walk(0)
+        return StopPhrase(self._fields, words)

@@ -7,19 +7,21 @@ from collections.abc import Callable
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.analysis.tokenizer import WORD, unescaped
 from elastickv.redis_api.search.query.nodes import Form, Pattern
 from elastickv.redis_api.search.query.options import QueryOptions
-from elastickv.redis_api.search.query.words import WORD, unescaped
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 
-MOST_BYTES: Final = 1 << 20
-MOST_TERMS: Final = 16_384
+MAX_BYTES: Final = 1 << 20
+MAX_TERMS: Final = 16_384
 """Words, tags and other conditions."""
-MOST_WALKS: Final = 64
+MAX_WALKS: Final = 64
 """Terms that are compared with all words or tags of a field."""
-MOST_PATTERN_BYTES: Final = 256
-"""Of such a term."""
+MAX_PATTERN_BYTES: Final = 256
+"""The size of such a term."""
+MAX_ESCAPED_BYTES: Final = 64 << 10
+"""Escapes are removed without a pause, so a longer parameter keeps them."""
 _WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
 
 _FORMS: Final = {
@@ -33,19 +35,21 @@ _FORMS: Final = {
 _IGNORED: Final = re.compile(rb"(?>(?:[\0- \x7f!#&+,./<>?^`]++|=(?!>)|\\(?![^\0]))*)")
 """Spaces, and the punctuation that has no meaning between terms."""
 _IGNORED_IN_DIALECT_1: Final = re.compile(_IGNORED.pattern.replace(b"`]", b"`']"))
+_ESCAPE: Final = re.compile(rb"\\([^0-9A-Za-z\x80-\xff])")
 _NAME: Final = re.compile(WORD)
 
 
 class Scanner:
     def __init__(self, text: bytes, definition: Definition, options: QueryOptions, work: Callable[[int], None]) -> None:
         """`work` counts the steps of parsing."""
-        if len(text) > MOST_BYTES:
-            raise RedisError(b"ERR a query may have %d bytes at most" % MOST_BYTES)
+        if len(text) > MAX_BYTES:
+            raise RedisError(b"ERR a query may have %d bytes at most" % MAX_BYTES)
         self.text = text
         self.at = 0
         self.definition = definition
         self.options = options
         self.work = work
+        self.has_terms = False
         self._terms = self._walks = 0
 
     def peek(self) -> bytes:
@@ -53,7 +57,7 @@ class Scanner:
         self.match(_IGNORED_IN_DIALECT_1 if self.options.dialect == 1 else _IGNORED)
         return self.text[self.at : self.at + 1]
 
-    def match(self, pattern: re.Pattern[bytes], most_bytes: int = MOST_BYTES) -> re.Match[bytes] | None:
+    def match(self, pattern: re.Pattern[bytes], most_bytes: int = MAX_BYTES) -> re.Match[bytes] | None:
         """Pass the pattern if it follows at once."""
         self.work(1)
         found = pattern.match(self.text, self.at, self.at + most_bytes)
@@ -62,7 +66,7 @@ class Scanner:
             self.at = found.end()
         return found
 
-    def expect(self, pattern: re.Pattern[bytes], what: bytes, most_bytes: int = MOST_BYTES) -> re.Match[bytes]:
+    def expect(self, pattern: re.Pattern[bytes], what: bytes, most_bytes: int = MAX_BYTES) -> re.Match[bytes]:
         found = self.match(pattern, most_bytes)
         if found is None:
             raise self.error(b"expected " + what)
@@ -96,10 +100,21 @@ class Scanner:
     def term_in(self, name: bytes) -> bytes:
         """The value of a parameter that stands for a word or a tag."""
         value = self.parameter(name)
-        if len(value) > MOST_BYTES:
-            raise RedisError(b"ERR a word or tag in a query may have %d bytes at most" % MOST_BYTES)
+        if len(value) > MAX_BYTES:
+            raise RedisError(b"ERR a word or tag in a query may have %d bytes at most" % MAX_BYTES)
         self.work(len(value) >> 6)
         return value
+
+    def spellings(self, name: bytes) -> list[bytes]:
+        """Return the value of a parameter for a word or a tag, and then the value without escapes if it has any.
+
+        Redis removes the escapes, so applications escape before they bind. A value may also have real backslashes."""
+        value = self.term_in(name)
+        return list(dict.fromkeys([value, without_escapes(value)])) if len(value) <= MAX_ESCAPED_BYTES else [value]
+
+    def quoted(self, text: bytes) -> bytes:
+        """Return a text that stood in quotes, or the value of the parameter if the whole text names one."""
+        return self.term_in(text[1:]) if text.startswith(b"$") and text[1:] in self.options.parameters else text
 
     def field(self, name: bytes, *types: bytes) -> Field | None:
         """The field, which must have one of the types. None matches nothing: a field with NOINDEX, or in dialect 1
@@ -123,19 +138,28 @@ class Scanner:
 
     def count_term(self) -> None:
         self._terms += 1
-        if self._terms > MOST_TERMS:
-            raise RedisError(b"ERR a query may have %d words, tags and other conditions at most" % MOST_TERMS)
+        if self._terms > MAX_TERMS:
+            raise RedisError(b"ERR a query may have %d words, tags and other conditions at most" % MAX_TERMS)
+
+    def count_walk(self, size: int) -> None:
+        self._walks += 1
+        if self._walks > MAX_WALKS or size > MAX_PATTERN_BYTES:
+            raise RedisError(
+                b"ERR a query may have %d suffix, infix, wildcard and fuzzy terms of %d bytes each at most; "
+                b"stop words in parameters and at the ends of phrases count, too" % (MAX_WALKS, MAX_PATTERN_BYTES)
+            )
 
     def pattern(self, form: Form, text: bytes, distance: int = 0) -> Pattern:
         self.count_term()
+        self.has_terms = True
         if form in _WALKING:
-            self._walks += 1
-            if self._walks > MOST_WALKS or len(text) > MOST_PATTERN_BYTES:
-                raise RedisError(
-                    b"ERR a query may have %d suffix, infix, wildcard and fuzzy terms of %d bytes each at most"
-                    % (MOST_WALKS, MOST_PATTERN_BYTES)
-                )
+            self.count_walk(len(text))
         return Pattern(form, text, distance)
+
+
+def without_escapes(text: bytes) -> bytes:
+    """Before a letter or a digit, a backslash stays."""
+    return b"".join(_ESCAPE.split(text))
 
 
 def form_with_stars(before: bool, after: bool, otherwise: Form) -> Form:

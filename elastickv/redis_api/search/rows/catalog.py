@@ -28,7 +28,7 @@ class Listing(NamedTuple):
     name: bytes
     incarnation: int
     digest: int
-    """Of the definition."""
+    """The digest of the stored definition."""
     aliases: tuple[bytes, ...] = ()
 
 
@@ -36,7 +36,7 @@ class Listing(NamedTuple):
 class Index:
     listing: Listing
     prefix: bytes
-    """Of its records."""
+    """The keys of all records of the index begin with this."""
     definition: Definition
 
 
@@ -46,7 +46,7 @@ class Catalog:
         self._named = {(one.generation, name): one for one in listings for name in (one.name, *one.aliases)}
 
     def find(self, generation: int, name: bytes) -> Listing | None:
-        """By its name or an alias."""
+        """Return the index with this name or alias."""
         return self._named.get((generation, name))
 
     def of_generation(self, generation: int) -> list[Listing]:

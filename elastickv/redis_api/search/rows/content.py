@@ -29,14 +29,14 @@ from elastickv.redis_api.values.json.selection import first_value, select
 from elastickv.redis_api.values.json.stored import ARRAY, BOOLEAN, INTEGER, MISSING, NUMBER, STRING, type_of
 from elastickv.redis_api.values.records import NEVER, Record, RecordType, has_expired, parse, summary_of
 
-MOST_ROW_BYTES: Final = 4 << 20
+MAX_ROW_BYTES: Final = 4 << 20
 BETWEEN_TEXTS: Final = b"\xff"
 """Joins the strings of a JSON field that has several. UTF-8 never has this byte."""
 _NUMBER: Final = struct.Struct("<d")
 _POINT: Final = struct.Struct("<dd")
 
 
-class Unfit(Exception):
+class NotIndexable(Exception):
     """The document cannot be indexed."""
 
     def __init__(self, reason: bytes) -> None:
@@ -44,12 +44,12 @@ class Unfit(Exception):
         self.reason = reason
 
 
-def too_large(most_bytes: int) -> Unfit:
-    return Unfit(b"the indexed values have more than %d bytes" % most_bytes)
+def too_large(most_bytes: int) -> NotIndexable:
+    return NotIndexable(b"the indexed values have more than %d bytes" % most_bytes)
 
 
-def _unfit(field: Field, reason: bytes) -> Unfit:
-    return Unfit(b"the %b field %b %b" % (field.type, shown(field.name), reason))
+def _unfit(field: Field, reason: bytes) -> NotIndexable:
+    return NotIndexable(b"the %b field %b %b" % (field.type, shown(field.name), reason))
 
 
 class Content:
@@ -170,11 +170,11 @@ class _OfJson(Content):
                         size += len(parts[-1]) + 1
                 else:
                     for _, value in self._document.values.children(match):
-                        if value is not None and size <= MOST_ROW_BYTES:
+                        if value is not None and size <= MAX_ROW_BYTES:
                             parts.append(self._packed(field, value))
                             size += len(parts[-1]) + 1
-                if size > MOST_ROW_BYTES:
-                    raise too_large(MOST_ROW_BYTES)
+                if size > MAX_ROW_BYTES:
+                    raise too_large(MAX_ROW_BYTES)
         except RedisError as error:
             raise _unfit(field, b"cannot be read: " + error.text.removeprefix(b"ERR ")) from None
         return (b"" if field.type in (NUMERIC, GEO, VECTOR) else BETWEEN_TEXTS).join(parts) if parts else None
@@ -191,8 +191,8 @@ class _OfJson(Content):
             if kind == ARRAY:
                 return self._vector(field, value)
         elif kind == STRING:
-            if len(value) > MOST_ROW_BYTES:
-                raise too_large(MOST_ROW_BYTES)
+            if len(value) > MAX_ROW_BYTES:
+                raise too_large(MAX_ROW_BYTES)
             text = self._document.values.whole_string(value).encode()
             return _point(field, text) if field.type == GEO else text
         elif kind == BOOLEAN and field.type == TAG:

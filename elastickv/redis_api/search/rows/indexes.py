@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Final
 
 from elastickv.kv.interruptions import TooLong
@@ -18,16 +18,19 @@ from elastickv.redis_api.search.rows.catalog import (
     write_catalog,
     write_definition,
 )
-from elastickv.redis_api.search.rows.layout import HEAD, HEAD_FORMAT, Head, Manifest, prefix_of, read_manifest
+from elastickv.redis_api.search.rows.layout import HEAD, HEAD_FORMAT, Head, Manifest, prefix_of
 from elastickv.redis_api.search.rows.prefixes import Prefixes
-from elastickv.redis_api.search.rows.writing import index_key
+from elastickv.redis_api.search.rows.tallies import Tallies
+from elastickv.redis_api.search.rows.writing import index_edit, index_key
 from elastickv.redis_api.search.schema.definition import Definition
 from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.indexing import Indexing
 from elastickv.redis_api.values.records import HASH_END
 
-_MOST_GROWTH: Final = 4
+MAX_ATOMIC_DROP: Final = 4096
+"""FT.DROPINDEX with DD deletes more documents than this in steps (`upkeep.dropping`)."""
+_MAX_GROWTH: Final = 4
 """A field of a row is at most this many times as large as its document: `1,` in JSON becomes eight bytes."""
 
 
@@ -45,7 +48,11 @@ class Indexes(Indexing):
         self._by_generation: dict[int, Prefixes] = {}
         self._of_all = Prefixes([])
         self.on_work: Callable[[bytes], None] = _nothing
-        """Called with the prefix of an index that may have something to seal, to merge or to fill, or is gone."""
+        """Called with the prefix of an index that may have something to seal, merge or backfill, or is gone."""
+        self.tallies = Tallies(databases)
+        self.max_atomic_drop = MAX_ATOMIC_DROP
+        self.unreclaimable: Callable[[], Collection[bytes]] = tuple
+        """Returns the prefixes of the indexes that cannot be sealed or merged now."""
         self.building_bytes = 0
         """What has been written of the incomplete segments."""
         databases.indexing = self
@@ -58,6 +65,7 @@ class Indexes(Indexing):
         listings = read_catalog(view).listings if view.writable else []
         self.all = [known.get(listing) or open_index(view, listing) for listing in listings]
         self.by_prefix = {index.prefix: index for index in self.all}
+        self.tallies.reset(self.by_prefix)
         grouped: dict[int, list[Index]] = {}
         for index in self.all:
             grouped.setdefault(index.listing.generation, []).append(index)
@@ -78,12 +86,14 @@ class Indexes(Indexing):
                 fields += len(index.definition.fields)
         if not fields:
             return
+        if self._view.reserve_is_low:
+            raise TooLong  # only a job can be undone if its row is refused
         size = argument_bytes
         for key in keys:
             raw = self._view.get(db.physical(key))
             if raw is not None:
                 size += len(raw) if incarnation_of(raw) is None else self._view.most_bytes
-        if size * fields * _MOST_GROWTH > self._view.most_bytes // SHARED:
+        if size * fields * _MAX_GROWTH > self._view.most_bytes // SHARED:
             reached("a write becomes a job because of its rows")
             raise TooLong
 
@@ -91,9 +101,13 @@ class Indexes(Indexing):
         unindexed = self._databases.unindexed
         changed = list(unindexed.items())
         unindexed.clear()
+        edited, self._databases.edited = self._databases.edited, None
         for physical, db in changed:
             covering = self.covering(db, physical)
             for index in covering:
+                if edited is not None and index_edit(db, index, physical, edited):
+                    continue
+                self.tallies.changed[index.prefix] = None
                 if index_key(db, index, physical, len(covering)):
                     self.on_work(index.prefix)
 
@@ -101,16 +115,21 @@ class Indexes(Indexing):
         return self._by_generation[db.generation].covering(physical[HASH_END:])
 
     def reclaimable_bytes(self) -> int:
-        size = self.building_bytes
-        for index in self.all:
-            for entry in read_manifest(self._view, index.prefix).segments:
-                size += entry.size_bytes * entry.deleted // entry.size
+        size = self.building_bytes + self.tallies.garbage_bytes
+        for prefix in self.unreclaimable():
+            tally = self.tallies.by_prefix.get(prefix)
+            size -= 0 if tally is None else tally.garbage_bytes
         return size
+
+    def note_change(self, prefix: bytes) -> None:
+        """The head or the manifest of an index has changed, and not by a row."""
+        if prefix in self.by_prefix:
+            self.tallies.changed[prefix] = None
 
     # changes of the catalog
 
     def create(self, db: Database, name: bytes, definition: Definition) -> Index:
-        """The index is empty, and not filled yet."""
+        """Create an empty index. The caller begins the backfill."""
         view, incarnation = self._view, read_u64(self._databases.new_incarnation())
         listing = Listing(db.generation, name, incarnation, write_definition(view, incarnation, definition))
         view.put(prefix_of(incarnation) + HEAD, HEAD_FORMAT.pack(*Head()))

@@ -5,11 +5,15 @@
     E <index:8> m             the `Manifest`
     E <index:8> f             the last document that could not be indexed, and the reason
     E <index:8> r <number:8>  a `row` that is not sealed yet
-    E <index:8> k <key>       the number of the document's row, and a digest of that row
+    E <index:8> k <key>       the number of the document's row, a digest of that row, and for a large row the deadline
+    E <index:8> t <deadline:8> <number:8>   empty; a large row whose key has a deadline
+    E <index:8> a             empty; exists once the index has had a `t` record
     E <segment:8> c <n:4>     a chunk of a segment (`segments.stored`)
     E <segment:8> d           the bitmap of its deleted documents
 
 Rows are numbered from 1. Successive rows form *blocks*. The newest block is open; the leader seals the others.
+
+A large row does not contain the deadline of its key, so that EXPIRE need not write the row again.
 """
 
 from __future__ import annotations
@@ -21,6 +25,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import u64
 from elastickv.kv.view import View
 from elastickv.redis_api.values.collections import elements
@@ -31,6 +36,8 @@ MANIFEST: Final = b"m"
 FAILURE: Final = b"f"
 ROW: Final = b"r"
 KEY: Final = b"k"
+DEADLINE: Final = b"t"
+HAS_DEADLINES: Final = b"a"
 CHUNK: Final = b"c"
 DELETED: Final = b"d"
 
@@ -47,7 +54,7 @@ class Head(NamedTuple):
     open_rows: int = 0
     open_bytes: int = 0
     stamp: int = 0
-    """That of the last row."""
+    """The stamp of the last row (`row`)."""
     documents: int = 0
     """This includes those that have expired, but are not removed yet."""
     failures: int = 0
@@ -56,7 +63,7 @@ class Head(NamedTuple):
 class SegmentEntry(NamedTuple):
     incarnation: int
     digest: int
-    """Of all chunks. Caches use it, because the incarnations of dropped writes may be issued again."""
+    """The digest of all chunks. Caches use it, because the incarnations of dropped writes may be issued again."""
     chunk_bytes: int
     size_bytes: int
     directory_at: int
@@ -68,10 +75,16 @@ class SegmentEntry(NamedTuple):
     first_deadline: int
     deleted: int = 0
     deleted_digest: int = 0
+    version: int = 0
+    """Its stored format (`segments.stored`). A version of 0 is not stored, so that release 0.4.0 can read the entry."""
 
     @property
     def live(self) -> int:
         return self.size - self.deleted
+
+    @property
+    def garbage_bytes(self) -> int:
+        return self.size_bytes * self.deleted // self.size
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,13 +96,19 @@ class Manifest:
     """The number of rows and their bytes, for each closed block."""
     building: tuple[int, ...] = ()
     """The incarnations of incomplete segments."""
-    fill_from: str | None = None
-    """While existing keys are indexed: the rest of the physical key from which this continues, in hexadecimal."""
+    backfill_from: str | None = None
+    """During a backfill, the rest of the physical key from which it continues, in hexadecimal."""
 
     def store(self, view: View, prefix: bytes, **changes: Any) -> None:
         new = replace(self, **changes)
-        fields = (list(map(tuple, new.segments)), new.first_unsealed, new.blocks, new.building, new.fill_from)
+        segments = [tuple(entry) if entry.version else entry[:-1] for entry in new.segments]
+        fields = (segments, new.first_unsealed, new.blocks, new.building, new.backfill_from)
         view.put(prefix + MANIFEST, orjson.dumps(fields))
+
+
+def segment_version(view: View) -> int:
+    """Return the version of the segments that the cluster writes."""
+    return int(view.format_version >= Since.SEGMENT_VERSIONS)
 
 
 def read_head(view: View, prefix: bytes) -> Head:
@@ -100,11 +119,11 @@ def read_manifest(view: View, prefix: bytes) -> Manifest:
     return _manifest_in(existing(view, prefix + MANIFEST))
 
 
-@lru_cache(64)
+@lru_cache(1024)
 def _manifest_in(record: bytes) -> Manifest:
-    segments, first_unsealed, blocks, building, fill_from = orjson.loads(record)
+    segments, first_unsealed, blocks, building, backfill_from = orjson.loads(record)
     entries = tuple([SegmentEntry(*fields) for fields in segments])
-    return Manifest(entries, first_unsealed, tuple(map(tuple, blocks)), tuple(building), fill_from)
+    return Manifest(entries, first_unsealed, tuple(map(tuple, blocks)), tuple(building), backfill_from)
 
 
 def existing(view: View, key: bytes) -> bytes:

@@ -32,7 +32,7 @@ class Prefixes:
 
 
 def _outermost(prefixes: list[bytes]) -> list[bytes]:
-    """Without those that begin with another one."""
+    """Drop each prefix that begins with another prefix."""
     kept: list[bytes] = []
     for prefix in sorted(prefixes):
         if not kept or not prefix.startswith(kept[-1]):

@@ -3,8 +3,8 @@
     stamp:8  replaced:8  expires:8  changes:8  count:2  length:4 …  part …
 
 `replaced` is the number of the document's former row, or 0. The stamp is a digest of this row and all before it, so a
-cache can tell whether its rows are still the right ones. `expires` is the deadline of the key, and `changes` the first
-deadline of an indexed field of a hash. A removal ends after `replaced`.
+cache can tell whether its rows are still the right ones. `expires` is the deadline of the key, unless the row is large
+(`layout`), and `changes` the first deadline of an indexed field of a hash. A removal ends after `replaced`.
 
 The first part is the key, and each field has one of the others (`content.Content.part`). Missing fields at the end are
 left out. Numbers are little-endian.
@@ -43,6 +43,10 @@ def encode_body(expires: int, changes: int, parts: list[bytes | None]) -> bytes:
             present.append(part)
             count = len(lengths)
     return pack(f"<QQH{count}I", expires, changes, count, *lengths[:count]) + b"".join(present)
+
+
+def without_deadline(body: bytes) -> bytes:
+    return bytes(8) + body[8:]
 
 
 def decode_row(number: int, record: bytes, fields: int) -> Row | None:

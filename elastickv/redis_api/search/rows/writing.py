@@ -6,13 +6,16 @@ from typing import Final
 
 from xxhash import xxh3_64_intdigest
 
-from elastickv.kv.keyspace import u64
+from elastickv.formats import Since
+from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.content import MOST_ROW_BYTES, Content, Unfit, open_content, too_large
+from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, Content, NotIndexable, open_content, too_large
 from elastickv.redis_api.search.rows.layout import (
+    DEADLINE,
     FAILURE,
+    HAS_DEADLINES,
     HEAD,
     HEAD_FORMAT,
     KEY,
@@ -22,9 +25,10 @@ from elastickv.redis_api.search.rows.layout import (
     read_head,
     read_manifest,
 )
-from elastickv.redis_api.search.rows.row import LINK, encode_body
+from elastickv.redis_api.search.rows.row import LINK, encode_body, without_deadline
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.records import PREFIX_LENGTH, key_of
+from elastickv.redis_api.values.indexing import ONLY_DEADLINE
+from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, key_of, parse
 from elastickv.thresholds import THRESHOLDS
 
 DRAFT_MARK: Final = b":elastickv-undo:"
@@ -52,18 +56,23 @@ def body_of(content: Content, key: bytes, most_bytes: int) -> bytes:
     return encode_body(expires, changes, parts)
 
 
-def index_key(db: Database, index: Index, physical: bytes, sharers: int) -> bool:
-    """`sharers` is the number of indexes that cover the key. Returns whether a block was closed."""
+def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: bool = False) -> bool:
+    """`sharers` is the number of indexes that cover the key. With `renew`, an unchanged document gets a new row, too.
+
+    Returns whether a block was opened or closed."""
     view = db.view
-    body = b""
+    body = beside = b""
     content = open_content(db, index.definition, physical)
     if content is not None:
         key = key_of(physical, content.record.raw)
         try:
             if DRAFT_MARK not in key:
-                body = body_of(content, key, min(MOST_ROW_BYTES, view.most_bytes // (2 * sharers)))
-        except Unfit as unfit:
+                body = body_of(content, key, min(MAX_ROW_BYTES, view.most_bytes // (2 * sharers)))
+        except NotIndexable as unfit:
             _count_failure(view, index, key, unfit.reason)
+        if len(body) >= THRESHOLDS.large_row_bytes and _may_keep_deadline_beside(view, content.record.raw):
+            beside = u64(content.record.deadline)
+            body = without_deadline(body) if content.record.deadline else body
     record_key = key_record(index, physical)
     known = view.get(record_key)
     if known is None and not body:
@@ -71,19 +80,73 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int) -> bool
     digest: int = xxh3_64_intdigest(body)
     replaced = 0
     if known is not None:
-        replaced, former_digest = KEY_FORMAT.unpack(known)
-        if former_digest == digest:
+        replaced, former_digest = KEY_FORMAT.unpack_from(known)
+        if former_digest == digest and not renew:
+            _store_key(view, index, record_key, known, known[: KEY_FORMAT.size] + beside)
             return False
-    number, closed = _append(view, index, body, digest, replaced)
-    if body:
-        view.put(record_key, KEY_FORMAT.pack(number, digest))
+    if body and view.reserve_is_low:
+        view.check_space()  # a command that removes a member would add a whole row
+    number, has_work = _append(view, index, body, digest, replaced)
+    _store_key(view, index, record_key, known, KEY_FORMAT.pack(number, digest) + beside if body else None)
+    return has_work
+
+
+def _may_keep_deadline_beside(view: View, raw: bytes) -> bool:
+    return view.format_version >= Since.DEADLINES_BESIDE_ROWS and not raw[0] & FIELD_DEADLINES
+
+
+def index_edit(db: Database, index: Index, physical: bytes, edited: object) -> bool:
+    """Follow an edit without reading the document, if that is possible. `edited` is that of `Database.note_edit`."""
+    view = db.view
+    if edited is not ONLY_DEADLINE and index.definition.depends_on(edited):
+        return False
+    record_key = key_record(index, physical)
+    known, raw = view.get(record_key), view.get(physical)
+    if known is None or raw is None or raw[0] & FIELD_DEADLINES:
+        return False
+    if edited is ONLY_DEADLINE:
+        if len(known) == KEY_FORMAT.size:
+            return False
+        reached("a deadline changes beside its row")
+        _store_key(view, index, record_key, known, known[: KEY_FORMAT.size] + u64(parse(physical, raw).deadline))
     else:
+        reached("an edit leaves the row as it is")
+    return True
+
+
+def _store_key(view: View, index: Index, record_key: bytes, old: bytes | None, new: bytes | None) -> None:
+    """Replace the KEY record of a document, and with it the DEADLINE record."""
+    if new == old:
+        return
+    if old is not None and (deadline_key := _deadline_key(index, old)):
+        view.delete(deadline_key)
+    if new is None:
         view.delete(record_key)
-    return closed
+        return
+    view.put(record_key, new)
+    if deadline_key := _deadline_key(index, new):
+        view.put(deadline_key, b"")
+        if view.get(index.prefix + HAS_DEADLINES) is None:
+            view.put(index.prefix + HAS_DEADLINES, b"")
+
+
+def _deadline_key(index: Index, known: bytes) -> bytes:
+    """Return b"" if the KEY record has no deadline."""
+    if len(known) == KEY_FORMAT.size or not read_u64(known, KEY_FORMAT.size):
+        return b""
+    return index.prefix + DEADLINE + known[KEY_FORMAT.size :] + known[:8]
+
+
+def expired_large_rows(view: View, index: Index) -> list[int]:
+    """Return the numbers of the rows whose DEADLINE has passed."""
+    if view.get(index.prefix + HAS_DEADLINES) is None:
+        return []
+    prefix = index.prefix + DEADLINE
+    return [read_u64(key, len(prefix) + 8) for key, _ in view.scan(prefix, prefix + u64(view.now_ms + 1))]
 
 
 def _append(view: View, index: Index, body: bytes, digest: int, replaced: int) -> tuple[int, bool]:
-    """Return the number of the new row, and whether it has closed its block."""
+    """Return the number of the new row, and whether it has opened or closed its block."""
     prefix = index.prefix
     head: tuple[int, int, int, int, int, int] = HEAD_FORMAT.unpack(existing(view, prefix + HEAD))
     number, open_rows, open_bytes, stamp, documents, failures = head
@@ -102,7 +165,15 @@ def _append(view: View, index: Index, body: bytes, digest: int, replaced: int) -
         manifest.store(view, prefix, blocks=(*manifest.blocks, (open_rows, open_bytes)))
         open_rows = open_bytes = 0
     view.put(prefix + HEAD, HEAD_FORMAT.pack(number + 1, open_rows, open_bytes, stamp, documents, failures))
-    return number, closes
+    return number, closes or open_rows == 1
+
+
+def close_open_block(view: View, index: Index) -> None:
+    """Let the rows of the open block be sealed, although it is not full. It must have a row."""
+    prefix = index.prefix
+    head, manifest = read_head(view, prefix), read_manifest(view, prefix)
+    manifest.store(view, prefix, blocks=(*manifest.blocks, (head.open_rows, head.open_bytes)))
+    view.put(prefix + HEAD, HEAD_FORMAT.pack(*head._replace(open_rows=0, open_bytes=0)))
 
 
 def _count_failure(view: View, index: Index, key: bytes, reason: bytes) -> None:

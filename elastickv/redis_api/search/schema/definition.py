@@ -70,6 +70,15 @@ class Field:
     def has_stems(self) -> bool:
         return self.type == TEXT and b"NOSTEM" not in self.flags
 
+    @property
+    def ignores_case(self) -> bool:
+        return b"CASESENSITIVE" not in self.flags
+
+    @property
+    def inflected_weight(self) -> float:
+        """The weight of a word that only shares its stem with a word of the query."""
+        return max(min(self.weight, 1.0), self.weight // 5)
+
 
 @dataclass(slots=True)
 class Definition:
@@ -88,3 +97,14 @@ class Definition:
     @property
     def text_fields(self) -> list[Field]:
         return [one for one in self.fields if one.type == TEXT and one.is_searchable]
+
+    @property
+    def has_weights(self) -> bool:
+        return any(text_field.weight != 1 for text_field in self.text_fields)
+
+    def depends_on(self, edited: object) -> bool:
+        """Whether an edit may change an indexed value. `edited` is the path of a JSON command, or the list of the
+        fields that a command has changed in a hash."""
+        if isinstance(edited, Query):  # without a path, the document may replace an expired hash of this index
+            return any(indexed.path is None or indexed.path.depends_on(edited) for indexed in self.fields)
+        return not isinstance(edited, list) or any(indexed.identifier in edited for indexed in self.fields)

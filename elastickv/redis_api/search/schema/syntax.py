@@ -25,13 +25,13 @@ from elastickv.redis_api.search.schema.definition import (
 from elastickv.redis_api.search.schema.letters import lowered
 from elastickv.redis_api.values.json.path_syntax import EVERY, Query, parse_path
 
-MOST_BYTES: Final = 64 << 10
-MOST_FIELDS: Final = 1024
-MOST_PREFIXES: Final = 128
-MOST_PREFIX_BYTES: Final = 256
+MAX_BYTES: Final = 64 << 10
+MAX_FIELDS: Final = 1024
+MAX_PREFIXES: Final = 128
+MAX_PREFIX_BYTES: Final = 256
 """Less than the part of a long key that its physical key has (`collections.folded`)."""
-MOST_DIMENSIONS: Final = 32_768
-MOST_WEIGHT: Final = 1e9
+MAX_DIMENSIONS: Final = 32_768
+MAX_WEIGHT: Final = 1e9
 
 _OPTIONS: Final = (b"MAXTEXTFIELDS", b"NOOFFSETS", b"NOHL", b"NOFIELDS", b"NOFREQS", b"SKIPINITIALSCAN")
 _REFUSED: Final = {
@@ -61,8 +61,8 @@ _OPTION_NAMES: Final = frozenset(
 
 def parse_definition(words: list[bytes]) -> Definition:
     """`words` follow the name of the index. Raises RedisError."""
-    if len(words) + sum(map(len, words)) > MOST_BYTES:
-        raise RedisError(b"ERR the definition of an index may have %d bytes at most" % MOST_BYTES)
+    if len(words) + sum(map(len, words)) > MAX_BYTES:
+        raise RedisError(b"ERR the definition of an index may have %d bytes at most" % MAX_BYTES)
     definition, arguments = Definition(words), Arguments(words)
     while not arguments.accept(b"SCHEMA"):
         if not arguments:
@@ -96,9 +96,9 @@ def _read_option(definition: Definition, arguments: Arguments) -> None:
     if option == b"ON":
         definition.on_json = arguments.choice(option, (b"HASH", b"JSON")) == b"JSON"
     elif option == b"PREFIX":
-        definition.prefixes = tuple(arguments.counted(option, MOST_PREFIXES)) or (b"",)
-        if max(map(len, definition.prefixes)) > MOST_PREFIX_BYTES:
-            raise RedisError(b"ERR a PREFIX may have %d bytes at most" % MOST_PREFIX_BYTES)
+        definition.prefixes = tuple(arguments.counted(option, MAX_PREFIXES)) or (b"",)
+        if max(map(len, definition.prefixes)) > MAX_PREFIX_BYTES:
+            raise RedisError(b"ERR a PREFIX may have %d bytes at most" % MAX_PREFIX_BYTES)
     elif option == b"LANGUAGE":
         definition.language = language_named(arguments.value(option))
     elif option == b"SCORE":
@@ -123,8 +123,8 @@ def _read_field(definition: Definition, arguments: Arguments) -> None:
     type = arguments.choice(b"the type of the field %b" % shown(identifier), _FLAGS)
     if name in definition.by_name:
         raise RedisError(b"ERR Duplicate field in schema - %b" % name)
-    if len(definition.fields) == MOST_FIELDS:
-        raise RedisError(b"ERR an index may have %d fields at most" % MOST_FIELDS)
+    if len(definition.fields) == MAX_FIELDS:
+        raise RedisError(b"ERR an index may have %d fields at most" % MAX_FIELDS)
     path = parse_path(identifier).query if definition.on_json else None
     field = Field(len(definition.fields), identifier, name, type, path, None if path is None else _members_in(path))
     if type == TAG and not definition.on_json:
@@ -163,7 +163,7 @@ def _read_field_option(field: Field, arguments: Arguments) -> bool:
     elif Arguments(arguments.words, arguments.at + 1).peek() in (*_FLAGS, b"AS"):  # such as `weight NUMERIC`
         return False
     elif field.type == TEXT and arguments.accept(b"WEIGHT"):
-        field.weight = arguments.real(b"WEIGHT", 0, MOST_WEIGHT)
+        field.weight = arguments.real(b"WEIGHT", 0, MAX_WEIGHT)
     elif field.type == TEXT and arguments.accept(b"PHONETIC"):
         raise not_supported(b"PHONETIC", b"a fuzzy term such as %word% finds similar spellings")
     elif field.type == TAG and arguments.accept(b"SEPARATOR"):
@@ -185,13 +185,13 @@ def _read_vector(field: Field, arguments: Arguments) -> None:
         if name == b"TYPE":
             field.number_type = attributes.choice(name, NUMBER_BYTES)
         elif name == b"DIM":
-            field.dimensions = attributes.integer(name, 1, MOST_DIMENSIONS)
+            field.dimensions = attributes.integer(name, 1, MAX_DIMENSIONS)
         elif name == b"DISTANCE_METRIC":
             field.metric = attributes.choice(name, (L2, IP, COSINE))
         elif name in _TUNING[field.algorithm]:
             field.tuning[name] = attributes.integer(name)
         elif name == b"EPSILON" and field.algorithm == HNSW:
-            field.tuning[name] = attributes.real(name, 0, MOST_WEIGHT)
+            field.tuning[name] = attributes.real(name, 0, MAX_WEIGHT)
         else:
             raise attributes.unknown(b"for a %b vector" % field.algorithm)
     if not (field.number_type and field.dimensions and field.metric):

@@ -1,11 +1,13 @@
-"""Segments: successive rows in a form that numpy can search. A document has a *position* in its segment.
+"""Segments: successive rows in a form that numpy can search. The *doc IDs* of a segment count its documents from 0.
 
-segment     what every segment offers; the names of its columns and dictionaries
-pages       sorted terms with their postings, and how they are merged
-vectors     the 8-bit codes and the signs of vectors
+segment     what every segment offers, and its components: columns and term dictionaries
+postings    term dictionaries with their postings, and how they are merged
+vectors     the scalar and the binary quantization of vectors
 unsealed    rows that are inverted in memory when a query needs them
 stored      reads a sealed segment
-writing     writes one segment from several others
+serializer  writes the live documents of several segments in the stored format
 opening     all segments of an index, with their deleted documents
-building    sealing and merging, from the first record to the switch of the manifest
+statistics  what some scorers compute from the postings of a segment
+outdated    replaces the segments of an older version
+writer      sealing and merging, from the first record to the switch of the manifest
 """

@@ -9,16 +9,16 @@ from numpy.typing import NDArray
 
 Array = NDArray[Any]
 
-MOST_POSITIONS: Final = 1 << 16
+MAX_DOCUMENTS: Final = 1 << 16
 """The documents of a stored segment."""
 NOTHING: Final[Array] = np.empty(0, np.intp)
-_COUNTING: Final[Array] = np.arange(MOST_POSITIONS)
+_COUNTING: Final[Array] = np.arange(MAX_DOCUMENTS)
 _COUNTING.flags.writeable = False
 
 
 def counting(count: int) -> Array:
     """0, 1, 2 and so on. The result must not be changed."""
-    return _COUNTING[:count] if count <= MOST_POSITIONS else np.arange(count)
+    return _COUNTING[:count] if count <= MAX_DOCUMENTS else np.arange(count)
 
 
 def starts_of(sizes: Array) -> Array:
@@ -41,9 +41,9 @@ def firsts_of(values: Array) -> Array:
     return begins.nonzero()[0]
 
 
-def mask_of(positions: Array, size: int) -> Array:
+def mask_of(doc_ids: Array, size: int) -> Array:
     mask = np.zeros(size, bool)
-    mask[positions] = True
+    mask[doc_ids] = True
     return mask
 
 

@@ -11,7 +11,7 @@ from elastickv.kv.keyspace import u64
 from elastickv.kv.view import View
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.layout import ROW, Head, Manifest, existing, read_head
+from elastickv.redis_api.search.rows.layout import ROW, Head, Manifest, existing, read_head, segment_version
 from elastickv.redis_api.search.rows.row import LINK
 from elastickv.redis_api.search.segments.arrays import NOTHING
 from elastickv.redis_api.search.segments.segment import Segment
@@ -19,7 +19,7 @@ from elastickv.redis_api.search.segments.stored import StoredSegment
 from elastickv.redis_api.search.segments.unsealed import Rows, UnsealedSegment, read_rows
 from elastickv.thresholds import THRESHOLDS
 
-_GROWTH: Final = 8
+_GROWTH: Final = 24
 """Rows with their dictionaries take about this many times as much memory as their records."""
 _STEPS_PER_SEGMENT: Final = 8
 
@@ -27,7 +27,7 @@ _STEPS_PER_SEGMENT: Final = 8
 def open_segments(view: View, cache: Cache, index: Index, manifest: Manifest) -> list[Segment]:
     head = read_head(view, index.prefix)
     stored = [StoredSegment(view, cache, entry) for entry in manifest.segments]
-    unsealed = [_rows(view, cache, index, *one) for one in _spans(manifest, head)]
+    unsealed = [cached_rows(view, cache, index, *span, segment_version(view)) for span in _spans(manifest, head)]
     segments: list[Segment] = [*stored, *[UnsealedSegment(view, index.definition, one) for one in unsealed if one.rows]]
     view.step(len(segments) * _STEPS_PER_SEGMENT)
     version = (head.stamp, manifest, THRESHOLDS.recent_rows)
@@ -36,10 +36,10 @@ def open_segments(view: View, cache: Cache, index: Index, manifest: Manifest) ->
         for one in stored:
             one.read_deleted()
         apply_replacements(view, segments, unsealed)
-        masks = [segment.dead for segment in segments]
+        masks = [segment.deleted_mask for segment in segments]
         cache.put(index.prefix, masks, sum([len(mask) for mask in masks if mask is not None]), version)
     for segment, mask in zip(segments, masks, strict=True):
-        segment.dead = mask
+        segment.deleted_mask = mask
     return segments
 
 
@@ -48,12 +48,12 @@ def apply_replacements(view: View, segments: list[Segment], unsealed: list[Rows]
     if len(replaced):
         replaced.sort()
         for segment in segments:
-            segment.delete(segment.positions_of(replaced))
+            segment.delete(segment.doc_ids_of(replaced))
             view.step(_STEPS_PER_SEGMENT)
 
 
 def _spans(manifest: Manifest, head: Head) -> Iterator[tuple[object, int, int]]:
-    """Yield a place in the cache, the first number and the end of each span of rows that is inverted together.
+    """Yield a slot in the cache, the first number and the end of each span of rows that is inverted together.
 
     The newest rows of the open block are apart, so that a query after a write does not invert the whole block again."""
     first = manifest.first_unsealed
@@ -67,11 +67,12 @@ def _spans(manifest: Manifest, head: Head) -> Iterator[tuple[object, int, int]]:
         yield "recent", middle, head.next_number
 
 
-def _rows(view: View, cache: Cache, index: Index, place: object, first: int, end: int) -> Rows:
+def cached_rows(view: View, cache: Cache, index: Index, slot: object, first: int, end: int, version: int = 0) -> Rows:
+    """The `slot` of a closed block is its first number. `version` is the format of the segment that the rows become."""
     stamp = LINK.unpack_from(existing(view, index.prefix + ROW + u64(end - 1)))[0]
-    key, version = (index.prefix, place), (first, stamp, index.listing.digest)
-    rows: Rows | None = cache.get(key, version)
+    key, contents = (index.prefix, slot), (first, stamp, index.listing.digest, version)
+    rows: Rows | None = cache.get(key, contents)
     if rows is None:
-        rows = read_rows(view, index, first, end)
-        cache.put(key, rows, _GROWTH * rows.size_bytes, version)
+        rows = read_rows(view, index, first, end, version)
+        cache.put(key, rows, _GROWTH * rows.size_bytes, contents)
     return rows

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
@@ -12,75 +13,80 @@ import numpy as np
 
 from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of
-from elastickv.redis_api.search.segments.pages import Dictionary
+from elastickv.redis_api.search.segments.postings import TermDictionary
 from elastickv.redis_api.search.segments.vectors import Codes, Signs
 
 ORDER_WORDS: Final = 3
 
 
-class Part(StrEnum):
+class Component(StrEnum):
     """The columns and dictionaries. The values are a part of the stored format."""
 
     NUMBERS = "numbers"
     """The number of each document's row."""
     LENGTHS = "lengths"
-    """The words in all TEXT fields of each document."""
+    """The words in all TEXT fields of each document, from version 1 on times the weights of their fields."""
     EXPIRES = "expires"
     CHANGES = "changes"
     """The deadlines of `rows.row`, for the documents that have them."""
     VALUES = "values"
-    """Of a field: its numbers, its points, or the factors of its vectors."""
+    """The numbers or the points of a field, or the factors of its vectors."""
     ORDER = "order"
-    """Of a SORTABLE text or tag: its first bytes, as ORDER_WORDS numbers."""
+    """The first bytes of a SORTABLE text or tag, as ORDER_WORDS numbers."""
     PRESENT = "present"
-    """Of a field with INDEXMISSING: the documents that have it."""
+    """The documents that have a field with INDEXMISSING."""
     TERMS = "terms"
     """A dictionary with the words or tags of a field."""
     STEMS = "stems"
 
 
-def columns_of(definition: Definition) -> list[tuple[Part, Field | None]]:
-    found: list[tuple[Part, Field | None]] = [(Part.NUMBERS, None), (Part.EXPIRES, None), (Part.CHANGES, None)]
+def columns_of(definition: Definition) -> list[tuple[Component, Field | None]]:
+    found: list[tuple[Component, Field | None]] = [
+        (Component.NUMBERS, None),
+        (Component.EXPIRES, None),
+        (Component.CHANGES, None),
+    ]
     if definition.text_fields:
-        found.append((Part.LENGTHS, None))
+        found.append((Component.LENGTHS, None))
     for field in definition.fields:
         if field.type in (NUMERIC, GEO, VECTOR):
-            found.append((Part.VALUES, field))
+            found.append((Component.VALUES, field))
         elif b"SORTABLE" in field.flags:
-            found.append((Part.ORDER, field))
+            found.append((Component.ORDER, field))
         if b"INDEXMISSING" in field.flags:
-            found.append((Part.PRESENT, field))
+            found.append((Component.PRESENT, field))
     return found
 
 
-def dictionaries_of(definition: Definition) -> list[tuple[Part, Field]]:
+def dictionaries_of(definition: Definition) -> list[tuple[Component, Field]]:
     fields = [field for field in definition.fields if field.type in (TEXT, TAG) and field.is_searchable]
-    return [(Part.TERMS, field) for field in fields] + [(Part.STEMS, field) for field in fields if field.has_stems]
+    stems = [(Component.STEMS, field) for field in fields if field.has_stems]
+    return [(Component.TERMS, field) for field in fields] + stems
 
 
 @dataclass
 class Column:
     values: Array
-    owners: Array
-    """The position of the document of each value, in order. A document may have several values, or none."""
+    doc_ids: Array
+    """The doc ID of each value, in ascending order. A document may have several values, or none."""
     is_dense: bool
     """Each document has exactly one value."""
 
     @cached_property
-    def total(self) -> int:
-        return int(self.values.sum())
+    def total(self) -> float:
+        return float(self.values.sum())
 
-    def first_values(self, positions: Array) -> tuple[Array, Array]:
-        """Return which of the positions have a value, and the first value of each of those."""
-        if self.is_dense or not len(self.owners):
-            return np.full(len(positions), self.is_dense), self.values[positions if self.is_dense else NOTHING]
-        at = self.owners.searchsorted(positions).clip(max=len(self.owners) - 1)
-        found = self.owners[at] == positions
+    def first_values(self, doc_ids: Array) -> tuple[Array, Array]:
+        """Return a mask of the documents that have a value, and the first value of each of these documents."""
+        if self.is_dense or not len(self.doc_ids):
+            return np.full(len(doc_ids), self.is_dense), self.values[doc_ids if self.is_dense else NOTHING]
+        at = self.doc_ids.searchsorted(doc_ids).clip(max=len(self.doc_ids) - 1)
+        found = self.doc_ids[at] == doc_ids
         return found, self.values[at[found]]
 
 
-def column_of(values: Array, owners: Array, size: int) -> Column:
-    return Column(values, owners, len(owners) == size and len(firsts_of(owners)) == size)
+def column_of(values: Array, doc_ids: Array, size: int) -> Column:
+    return Column(values, doc_ids, len(doc_ids) == size and len(firsts_of(doc_ids)) == size)
 
 
 EMPTY_COLUMN: Final = Column(NOTHING, NOTHING, False)
@@ -92,43 +98,53 @@ class Segment(ABC):
     last: int
     """The numbers of its oldest and its newest row."""
     first_deadline: int
-    """Of EXPIRES and CHANGES; 0 if there is none."""
-    dead: Array | None = None
+    """The earliest deadline in EXPIRES and CHANGES; 0 if there is none."""
+    version: int
+    """The format of its terms, lengths and vectors (`stored`)."""
+    deleted_mask: Array | None = None
     """The mask of deleted documents. Caches share it, so `delete` makes a copy."""
 
     @abstractmethod
-    def column(self, part: Part, field: Field | None = None) -> Column: ...
+    def column(self, component: Component, field: Field | None = None) -> Column: ...
 
     @abstractmethod
-    def dictionary(self, part: Part, field: Field) -> Dictionary: ...
+    def dictionary(self, component: Component, field: Field) -> TermDictionary: ...
 
     @abstractmethod
-    def keys(self, positions: list[int]) -> list[bytes]: ...
+    def keys(self, doc_ids: list[int]) -> list[bytes]: ...
 
     @abstractmethod
     def codes(self, field: Field, cached: bool) -> Codes:
         """Codes that are `cached` displace other things, so a scan that cannot keep all of them does not ask for it."""
 
+    @abstractmethod
+    def centres(self, field: Field) -> Array:
+        """Return the vectors to which the codes of the field are relative. The first one is the origin."""
+
+    @abstractmethod
+    def derived(self, name: str, compute: Callable[[], Array]) -> Array:
+        """Return an array that is computed from the segment, and cached with it."""
+
     def signs(self, field: Field) -> Signs | None:
         return None
 
-    def positions_of(self, numbers: Array) -> Array:
-        """The positions of those of these rows that the segment has. The numbers must ascend."""
+    def doc_ids_of(self, numbers: Array) -> Array:
+        """Return the doc IDs for ascending row numbers. Rows that are not in this segment are left out."""
         numbers = numbers[numbers.searchsorted(self.first) : numbers.searchsorted(self.last, "right")]
         if not len(numbers) or self.last - self.first + 1 == self.size:
             return numbers - self.first
-        own = self.column(Part.NUMBERS).values
+        own = self.column(Component.NUMBERS).values
         wanted = numbers.astype(own.dtype)
         at = own.searchsorted(wanted)
         return np.asarray(at[own[at] == wanted])
 
-    def delete(self, positions: Array) -> None:
-        if len(positions):
-            self.dead = np.zeros(self.size, bool) if self.dead is None else self.dead.copy()
-            self.dead[positions] = True
+    def delete(self, doc_ids: Array) -> None:
+        if len(doc_ids):
+            self.deleted_mask = np.zeros(self.size, bool) if self.deleted_mask is None else self.deleted_mask.copy()
+            self.deleted_mask[doc_ids] = True
 
-    def alive(self, positions: Array | None = None) -> Array:
-        """Those of the positions, or of all, that are not deleted."""
-        if positions is None:
-            return counting(self.size) if self.dead is None else (~self.dead).nonzero()[0]
-        return positions if self.dead is None else positions[~self.dead[positions]]
+    def live(self, doc_ids: Array | None = None) -> Array:
+        """Return the doc IDs without those of deleted documents. None stands for all doc IDs."""
+        if doc_ids is None:
+            return counting(self.size) if self.deleted_mask is None else (~self.deleted_mask).nonzero()[0]
+        return doc_ids if self.deleted_mask is None else doc_ids[~self.deleted_mask[doc_ids]]

@@ -1,17 +1,23 @@
 """Reads a sealed segment. It is one sequence of bytes, which is stored in chunks, and ends with its directory.
 
-The directory is a JSON object. A name such as `terms3` consists of a `Part` and the number of a field. A *span* is
-[offset, bytes], and an *array* [offset, bytes, type, shape] with a type of numpy such as "<u2".
+The directory is a JSON object. A name such as `terms3` consists of a `Component` and the number of a field. A *span*
+is [offset, bytes], and an *array* [offset, bytes, type, shape] with a type of numpy such as "<u2".
 
     keys          [the span of all keys, the array of their lengths]
-    a column      [the array of values, the array of owners or null if it is dense]
+    a column      [the array of values, the array of doc IDs or null if it is dense]
     a dictionary  [the span of its first terms, the array of its pages]
     codes3        the offset of the codes of field 3
+    centres3      the array of its centres, without the origin
     signs3        [the arrays of `vectors.Signs`]
 
-Terms are joined by zero bytes. A page consists of its terms, the number of postings of each term, and the owners,
-counts and places of the postings. Its row in the array of pages has its offset, the bytes of these five parts, and the
-bytes of one number in each of the last four. Columns and dictionaries without content are left out.
+Terms are joined by zero bytes. A page consists of its terms, the number of postings of each term, and the doc IDs,
+term frequencies and positions of the postings. Its row in the array of pages has its offset, the bytes of these five
+parts, and the bytes of one number in each of the last four.
+
+Columns and dictionaries without content are left out.
+
+A segment of version 1 differs from one of version 0 in three ways: its terms are case-folded (`letters.folded`), its
+lengths are weighted, and its vectors have centres (`vectors`).
 """
 
 from __future__ import annotations
@@ -30,23 +36,24 @@ from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.layout import CHUNK, DELETED, SegmentEntry, existing, prefix_of
 from elastickv.redis_api.search.schema.definition import Field
 from elastickv.redis_api.search.segments.arrays import Array, counting, starts_of
-from elastickv.redis_api.search.segments.pages import Dictionary, Page, PagesInMemory
-from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, Column, Part, Segment
-from elastickv.redis_api.search.segments.vectors import Codes, Signs
+from elastickv.redis_api.search.segments.postings import Page, PagesInMemory, TermDictionary
+from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, Column, Component, Segment
+from elastickv.redis_api.search.segments.vectors import Codes, Signs, code_type, origin_of
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
 KEYS: Final = "keys"
 CODES: Final = "codes"
+CENTRES: Final = "centres"
 SIGNS: Final = "signs"
 _TERM_BYTES: Final = 56
 """The memory of a term in a list, besides its text."""
 _NO_DICTIONARY: Final = PagesInMemory([])
 
 
-def name_of(part: str, field: Field | None) -> str:
-    return str(part) if field is None else f"{part}{field.number}"
+def name_of(component: str, field: Field | None) -> str:
+    return str(component) if field is None else f"{component}{field.number}"
 
 
 class _Chunks:
@@ -79,6 +86,7 @@ class StoredSegment(Segment):
         self.entry = entry
         self.size, self.first, self.last = entry.size, entry.first, entry.last
         self.first_deadline = entry.first_deadline
+        self.version = entry.version
         self._chunks: _Chunks | None = None
         self._own: dict[Hashable, Any] = {}
 
@@ -113,48 +121,62 @@ class StoredSegment(Segment):
         return orjson.loads(text), 8 * len(text)
 
     def read_deleted(self) -> None:
-        """Set `dead` to the documents that sealed rows have replaced or removed."""
+        """Set `deleted_mask` to the documents that sealed rows have replaced or removed."""
         entry, key = self.entry, (self.entry.digest, DELETED)
-        self.dead = self._cache.get(key, entry.deleted_digest) if self._cache is not None and entry.deleted else None
-        if self.dead is None and entry.deleted:
+        self.deleted_mask = (
+            self._cache.get(key, entry.deleted_digest) if self._cache is not None and entry.deleted else None
+        )
+        if self.deleted_mask is None and entry.deleted:
             packed = zlib.decompress(existing(self._view, prefix_of(entry.incarnation) + DELETED))
-            self.dead = np.unpackbits(np.frombuffer(packed, np.uint8), count=self.size).view(bool)
+            self.deleted_mask = np.unpackbits(np.frombuffer(packed, np.uint8), count=self.size).view(bool)
             self._view.step(self.size >> 9)
             if self._cache is not None:
-                self._cache.put(key, self.dead, self.size, entry.deleted_digest)
+                self._cache.put(key, self.deleted_mask, self.size, entry.deleted_digest)
 
-    def column(self, part: Part, field: Field | None = None) -> Column:
-        name = name_of(part, field)
+    def column(self, component: Component, field: Field | None = None) -> Column:
+        name = name_of(component, field)
         return self.cached(name, self._load_column, name)
 
     def _load_column(self, name: str) -> tuple[Column, int]:
         listed = self._listed(name)
+        if name == Component.LENGTHS and (listed is None or listed[1] is not None):
+            return self._load_partial_lengths(listed)
         if listed is None:
             return EMPTY_COLUMN, 0
         values = self.chunks.array(*listed[0])
         if listed[1] is None:
             return Column(values, counting(self.size), True), values.nbytes
-        owners = self.chunks.array(*listed[1]).astype(np.intp)
-        return Column(values, owners, False), values.nbytes + owners.nbytes
+        doc_ids = self.chunks.array(*listed[1]).astype(np.intp)
+        return Column(values, doc_ids, False), values.nbytes + doc_ids.nbytes
 
-    def keys(self, positions: list[int]) -> list[bytes]:
+    def _load_partial_lengths(self, listed: Any) -> tuple[Column, int]:
+        """Documents that were sealed before FT.ALTER added the first TEXT field have no stored length."""
+        lengths = np.zeros(self.size, np.intp)
+        if listed is not None:
+            lengths[self.chunks.array(*listed[1])] = self.chunks.array(*listed[0])
+        return Column(lengths, counting(self.size), True), lengths.nbytes
+
+    def derived(self, name: str, compute: Callable[[], Array]) -> Array:
+        return self._kept(name, lambda: (array := compute(), array.nbytes))
+
+    def keys(self, doc_ids: list[int]) -> list[bytes]:
         starts = self._kept(KEYS, self._load_key_starts)
-        self._view.step(len(positions))
-        if len(positions) > 1 and positions == sorted(positions) and positions[-1] - positions[0] < 4 * len(positions):
-            at = starts[positions[0] : positions[-1] + 2].tolist()
-            base, first, near = at[0], positions[0], self.chunks.read(at[0], at[-1] - at[0])
-            return [near[at[one - first] - base : at[one - first + 1] - base] for one in positions]
-        return [self.chunks.read(starts.item(one), starts.item(one + 1) - starts.item(one)) for one in positions]
+        self._view.step(len(doc_ids))
+        if len(doc_ids) > 1 and doc_ids == sorted(doc_ids) and doc_ids[-1] - doc_ids[0] < 4 * len(doc_ids):
+            at = starts[doc_ids[0] : doc_ids[-1] + 2].tolist()
+            base, first, near = at[0], doc_ids[0], self.chunks.read(at[0], at[-1] - at[0])
+            return [near[at[one - first] - base : at[one - first + 1] - base] for one in doc_ids]
+        return [self.chunks.read(starts.item(one), starts.item(one + 1) - starts.item(one)) for one in doc_ids]
 
     def _load_key_starts(self) -> tuple[Array, int]:
         (offset, _), lengths = self._listed(KEYS)
         starts = starts_of(self.chunks.array(*lengths)) + offset
         return starts, starts.nbytes
 
-    def dictionary(self, part: Part, field: Field) -> Dictionary:
-        name = name_of(part, field)
+    def dictionary(self, component: Component, field: Field) -> TermDictionary:
+        name = name_of(component, field)
         firsts, rows = self.cached(name, self._load_dictionary, name)
-        return _StoredDictionary(self, name, firsts, rows) if firsts else _NO_DICTIONARY
+        return _StoredTermDictionary(self, name, firsts, rows) if firsts else _NO_DICTIONARY
 
     def _load_dictionary(self, name: str) -> tuple[tuple[list[bytes], Any], int]:
         listed = self._listed(name)
@@ -164,8 +186,17 @@ class StoredSegment(Segment):
         return (firsts, rows), listed[0][1] + _TERM_BYTES * len(firsts) + rows.nbytes
 
     def codes(self, field: Field, cached: bool) -> Codes:
-        rows = len(self.column(Part.VALUES, field).values)
-        return _StoredCodes(self, self._listed(name_of(CODES, field)), rows, field.dimensions, cached)
+        rows = len(self.column(Component.VALUES, field).values)
+        return _StoredCodes(self, self._listed(name_of(CODES, field)), rows, field, cached)
+
+    def centres(self, field: Field) -> Array:
+        name = name_of(CENTRES, field)
+
+        def load() -> Array:
+            listed, origin = self._listed(name), origin_of(field)
+            return origin if listed is None else np.concatenate([origin, self.chunks.array(*listed)])
+
+        return self.derived(name, load)
 
     def signs(self, field: Field) -> Signs | None:
         name = name_of(SIGNS, field)
@@ -176,7 +207,7 @@ class StoredSegment(Segment):
         return Signs(*arrays), sum([one.nbytes for one in arrays])
 
 
-class _StoredDictionary(Dictionary):
+class _StoredTermDictionary(TermDictionary):
     def __init__(self, segment: StoredSegment, name: str, firsts: list[bytes], rows: Array) -> None:
         self._segment = segment
         self._name = name
@@ -194,7 +225,7 @@ class _StoredDictionary(Dictionary):
             arrays.append(np.frombuffer(data, f"<u{width}", size // width, at))
             at += size
         page = Page(terms, starts_of(arrays[0]), *arrays[1:])
-        return page, 2 * len(data) + (_TERM_BYTES + 8) * len(terms) + 8 * len(page.counts)
+        return page, 2 * len(data) + (_TERM_BYTES + 8) * len(terms) + 8 * len(page.term_freqs)
 
     def terms(self, number: int) -> list[bytes]:
         return self._segment.cached((self._name, number, "terms"), self._load_terms, number)
@@ -206,17 +237,17 @@ class _StoredDictionary(Dictionary):
 
 
 class _StoredCodes(Codes):
-    def __init__(self, segment: StoredSegment, offset: int, rows: int, dimensions: int, cached: bool) -> None:
+    def __init__(self, segment: StoredSegment, offset: int, rows: int, field: Field, cached: bool) -> None:
         self._segment = segment
         self._offset = offset
         self._rows = rows
-        self._dimensions = dimensions
+        self._type = np.dtype((code_type(field, segment.version), (field.dimensions,)))
         self._cached = cached
-        self._page_rows = max(1, THRESHOLDS.code_page_bytes // dimensions)
+        self._page_rows = max(1, THRESHOLDS.code_page_bytes // self._type.itemsize)
 
     def _read(self, start: int, stop: int) -> Array:
-        data = self._segment.chunks.read(self._offset + start * self._dimensions, (stop - start) * self._dimensions)
-        return np.frombuffer(data, np.int8).reshape(-1, self._dimensions)
+        size = self._type.itemsize
+        return np.frombuffer(self._segment.chunks.read(self._offset + start * size, (stop - start) * size), self._type)
 
     def _page(self, start: int) -> Array:
         return self._segment.cached((CODES, self._offset, start, self._page_rows), self._load_page, start)
@@ -236,9 +267,9 @@ class _StoredCodes(Codes):
     def at(self, rows: Array) -> Array:
         if not self._cached:
             reached("the codes of vectors are too many for the cache")
-            size, read = self._dimensions, self._segment.chunks.read
+            size, read = self._type.itemsize, self._segment.chunks.read
             data = b"".join([read(self._offset + row * size, size) for row in rows.tolist()])
-            return np.frombuffer(data, np.int8).reshape(-1, size)
+            return np.frombuffer(data, self._type)
         pieces, at = [], 0
         while at < len(rows):
             first = rows.item(at) - rows.item(at) % self._page_rows

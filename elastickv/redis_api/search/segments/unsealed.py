@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from itertools import count, filterfalse
 from typing import Any, Final, TypeVar
 
@@ -12,32 +13,46 @@ import numpy as np
 
 from elastickv.kv.keyspace import u64
 from elastickv.kv.view import View
-from elastickv.redis_api.search.query.words import as_tag, tags_of, words_in_pieces
+from elastickv.redis_api.search.analysis.stemming import stems_of
+from elastickv.redis_api.search.analysis.tokenizer import as_tag, tags_of, words_in_pieces, words_of
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
 from elastickv.redis_api.search.rows.layout import ROW, existing
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
 from elastickv.redis_api.search.rows.sort_values import sort_head
 from elastickv.redis_api.search.schema.definition import GEO, TAG, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.letters import folded
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, runs, steps_for
-from elastickv.redis_api.search.segments.pages import Dictionary, inverted
-from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, ORDER_WORDS, Column, Part, Segment, column_of
-from elastickv.redis_api.search.segments.stemming import stems_of
-from elastickv.redis_api.search.segments.vectors import Codes, CodesInMemory, encoded, rows_per_piece, vectors_in
+from elastickv.redis_api.search.segments.postings import TermDictionary, inverted
+from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, ORDER_WORDS, Column, Component, Segment, column_of
+from elastickv.redis_api.search.segments.vectors import (
+    CENTRE,
+    Codes,
+    CodesInMemory,
+    centres_of,
+    encoded,
+    encoded_around,
+    origin_of,
+    rows_per_piece,
+    vectors_in,
+)
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
 GAP: Final = 100
-"""The places between two strings of one JSON field, so that no phrase reaches from one into the other."""
+"""The positions between two strings of one JSON field, so that no phrase reaches from one into the other."""
 _TERMS_PER_STEP: Final = 4
+_TEXT_START: Final = b"_0_"
+"""A word that marks where each of several joined texts begins."""
 
 
 class Rows:
     """Successive rows, without the removals among them."""
 
-    def __init__(self, rows: list[Row], replaced: list[int], size_bytes: int) -> None:
+    def __init__(self, rows: list[Row], replaced: list[int], size_bytes: int, version: int = 0) -> None:
         self.rows = rows
+        self.version = version
         self.replaced: Array = np.array(replaced, np.intp)
         """The numbers of the earlier rows that all of them have replaced or removed."""
         self.size_bytes = size_bytes
@@ -45,7 +60,7 @@ class Rows:
         self.made: dict[tuple[str, int], Any] = {}
 
 
-def read_rows(view: View, index: Index, first: int, end: int) -> Rows:
+def read_rows(view: View, index: Index, first: int, end: int, version: int = 0) -> Rows:
     rows, replaced, size = [], [], 0
     prefix, fields = index.prefix + ROW, len(index.definition.fields)
     for number in range(first, end):
@@ -56,7 +71,7 @@ def read_rows(view: View, index: Index, first: int, end: int) -> Rows:
         if (row := decode_row(number, record, fields)) is not None:
             rows.append(row)
     view.step((end - first) * (2 + fields // 8))
-    return Rows(rows, replaced, size)
+    return Rows(rows, replaced, size, version)
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,8 +80,8 @@ class _Occurrences:
 
     terms: list[bytes]
     term_ids: Array
-    owners: Array
-    places: Array
+    doc_ids: Array
+    positions: Array
 
 
 class _Collector:
@@ -77,8 +92,8 @@ class _Collector:
         self._arrays: list[Array] = [NOTHING]
         self._runs: list[tuple[int, int, int]] = []
 
-    def add(self, terms: list[bytes], owner: int, place: int) -> None:
-        self._runs.append((owner, place, len(terms)))
+    def add(self, terms: list[bytes], doc_id: int, position: int) -> None:
+        self._runs.append((doc_id, position, len(terms)))
         self.extend(terms)
 
     def extend(self, terms: list[bytes]) -> None:
@@ -97,17 +112,21 @@ class _Collector:
         return list(self._ids), np.concatenate(self._arrays)
 
     def occurrences(self) -> _Occurrences:
-        owners, places, sizes = np.array(self._runs, np.intp).reshape(-1, 3).T
-        return _Occurrences(*self.numbered(), np.repeat(owners, sizes), runs(places, sizes))
+        doc_ids, positions, sizes = np.array(self._runs, np.intp).reshape(-1, 3).T
+        return _Occurrences(*self.numbered(), np.repeat(doc_ids, sizes), runs(positions, sizes))
 
 
 class UnsealedSegment(Segment):
-    def __init__(self, view: View, definition: Definition, rows: Rows) -> None:
-        """There must be at least one row."""
+    def __init__(
+        self, view: View, definition: Definition, rows: Rows, centres: dict[Field, Array] | None = None
+    ) -> None:
+        """There must be at least one row. Vectors for which `centres` has nothing get a centre of their own."""
         self._view = view
         self._definition = definition
         self._rows = rows.rows
-        self._made = rows.made
+        self._centres = centres or {}
+        self._made = {} if centres else rows.made
+        self.version = rows.version
         self.size = len(rows.rows)
         self.first, self.last = rows.rows[0].number, rows.rows[-1].number
         self.first_deadline = rows.first_deadline
@@ -120,8 +139,11 @@ class UnsealedSegment(Segment):
             made = self._made[key] = make()
         return made
 
+    def derived(self, name: str, compute: Callable[[], Array]) -> Array:
+        return self._once(name, None, compute)
+
     def _parts(self, field: Field) -> tuple[list[bytes], Array]:
-        """The parts of the rows that have the field, and the positions of these rows."""
+        """The parts of the rows that have the field, and the doc IDs of these rows."""
         at = field.number + 1
         parts = [part for row in self._rows if (part := row.parts[at]) is not None]
         if len(parts) == self.size:
@@ -131,104 +153,148 @@ class UnsealedSegment(Segment):
     def _texts(self, part: bytes) -> list[bytes]:
         return part.split(BETWEEN_TEXTS) if self._definition.on_json else [part]
 
-    def keys(self, positions: list[int]) -> list[bytes]:
-        return [self._rows[position].parts[0] or b"" for position in positions]
+    def keys(self, doc_ids: list[int]) -> list[bytes]:
+        return [self._rows[doc_id].parts[0] or b"" for doc_id in doc_ids]
 
     # columns
 
-    def column(self, part: Part, field: Field | None = None) -> Column:
-        return self._once(part, field, lambda: self._of_rows(part) if field is None else self._of_field(part, field))
+    def column(self, component: Component, field: Field | None = None) -> Column:
+        return self._once(
+            component, field, lambda: self._of_rows(component) if field is None else self._of_field(component, field)
+        )
 
-    def _of_rows(self, part: Part) -> Column:
-        if part is Part.NUMBERS:
+    def _of_rows(self, component: Component) -> Column:
+        if component is Component.NUMBERS:
             return Column(np.array([row.number for row in self._rows], np.intp), counting(self.size), True)
-        if part is Part.LENGTHS:
-            lengths = np.zeros(self.size, np.intp)
+        if component is Component.LENGTHS:
+            lengths = np.zeros(self.size)
             for field in self._definition.text_fields:
-                lengths += np.bincount(self._occurrences(field).owners, minlength=self.size)
+                words = np.bincount(self._occurrences(field).doc_ids, minlength=self.size)
+                lengths += words * field.weight if self.version else words
             return Column(lengths, counting(self.size), True)
         if not self.first_deadline:
             return EMPTY_COLUMN
-        times = np.array([row.expires if part is Part.EXPIRES else row.changes for row in self._rows], np.intp)
+        times = np.array(
+            [row.expires if component is Component.EXPIRES else row.changes for row in self._rows], np.intp
+        )
         return column_of(times[times > 0], times.nonzero()[0], self.size)
 
-    def _of_field(self, part: Part, field: Field) -> Column:
-        if part is Part.VALUES and field.type == VECTOR:
+    def _of_field(self, component: Component, field: Field) -> Column:
+        if component is Component.VALUES and field.type == VECTOR:
             return self._vectors(field)[0]
-        parts, owners = self._parts(field)
-        if part is Part.PRESENT:
-            return column_of(np.ones(len(parts), np.intp), owners, self.size)
-        if part is Part.ORDER:
+        parts, doc_ids = self._parts(field)
+        if component is Component.PRESENT:
+            return column_of(np.ones(len(parts), np.intp), doc_ids, self.size)
+        if component is Component.ORDER:
             heads = [sort_head(field, one, 8 * ORDER_WORDS) for one in parts]
             words = np.frombuffer(b"".join(heads), ">u8").astype("<u8").reshape(-1, ORDER_WORDS)
-            return column_of(words, owners, self.size)
+            return column_of(words, doc_ids, self.size)
         values = np.frombuffer(b"".join(parts), "<f8")
         values = values.reshape(-1, 2) if field.type == GEO else values
         if len(values) > len(parts):
-            owners = np.repeat(owners, [len(one) // values[0].nbytes for one in parts])
-        return column_of(values, owners, self.size)
+            doc_ids = np.repeat(doc_ids, [len(one) // values[0].nbytes for one in parts])
+        return column_of(values, doc_ids, self.size)
 
     def codes(self, field: Field, cached: bool) -> Codes:
         return self._vectors(field)[1]
 
-    def _vectors(self, field: Field) -> tuple[Column, Codes]:
+    def centres(self, field: Field) -> Array:
+        return self._vectors(field)[2]
+
+    def _vectors(self, field: Field) -> tuple[Column, Codes, Array]:
         return self._once("vectors", field, lambda: self._encode_vectors(field))
 
-    def _encode_vectors(self, field: Field) -> tuple[Column, Codes]:
-        parts, owners = self._parts(field)
-        if not parts:
-            return EMPTY_COLUMN, CodesInMemory(NOTHING)
+    def _encode_vectors(self, field: Field) -> tuple[Column, Codes, Array]:
+        parts, doc_ids = self._parts(field)
         packed, piece_bytes = b"".join(parts), rows_per_piece(field) * field.vector_bytes
-        pieces = []
+        centres = self._centres.get(field)
+        pieces, masks = [], []
         for start in range(0, len(packed), piece_bytes):
             vectors, squares = vectors_in(field, packed[start : start + piece_bytes])
-            usable = np.isfinite(squares)
-            pieces.append((*encoded(vectors[usable], squares[usable]), usable))
-            self._view.step(4 * steps_for(vectors))
-        codes, factors, usable = map(np.concatenate, zip(*pieces, strict=True))
-        owners = np.repeat(owners, [len(one) // field.vector_bytes for one in parts])[usable]
-        return column_of(factors, owners, self.size), CodesInMemory(codes)
+            masks.append(usable := np.isfinite(squares))
+            vectors, squares = vectors[usable], squares[usable]
+            if len(vectors) and self.version:
+                centres = centres_of(field, vectors) if centres is None else centres
+                pieces.append(encoded_around(field, vectors, squares, centres))
+            elif len(vectors):
+                pieces.append(encoded(vectors, squares))
+            self._view.step(6 * steps_for(vectors))
+        if not pieces:
+            return EMPTY_COLUMN, CodesInMemory(NOTHING), origin_of(field)
+        codes, factors = map(np.concatenate, zip(*pieces, strict=True))
+        doc_ids = np.repeat(doc_ids, [len(part) // field.vector_bytes for part in parts])[np.concatenate(masks)]
+        used = origin_of(field)
+        if self.version and centres is not None and factors[:, CENTRE].any():
+            used = np.concatenate([used, centres])
+        return column_of(factors, doc_ids, self.size), CodesInMemory(codes), used
 
     # dictionaries
 
-    def dictionary(self, part: Part, field: Field) -> Dictionary:
-        return self._once(part, field, lambda: self._invert(part, field))
+    def dictionary(self, component: Component, field: Field) -> TermDictionary:
+        return self._once(component, field, lambda: self._invert(component, field))
 
-    def _invert(self, part: Part, field: Field) -> Dictionary:
+    def _invert(self, component: Component, field: Field) -> TermDictionary:
         found = self._tags(field) if field.type == TAG else self._occurrences(field)
         terms, term_ids = found.terms, found.term_ids
-        if part is Part.STEMS:
-            stems = _Collector(self._view)
-            for start in range(0, len(terms), THRESHOLDS.page_terms):
-                words = terms[start : start + THRESHOLDS.page_terms]
-                stems.extend(stems_of(self._definition.language, words))
-                self._view.step(len(words))
-            terms, stem_ids = stems.numbered()
-            term_ids = stem_ids[term_ids]
-        return inverted(self._view, terms, term_ids, found.owners, None if field.type == TAG else found.places)
+        if self.version and field.ignores_case and not all(map(bytes.isascii, terms)):
+            terms, term_ids = self._mapped(terms, term_ids, lambda words: folded(b"\0".join(words)).split(b"\0"))
+        if component is Component.STEMS:
+            terms, term_ids = self._mapped(terms, term_ids, partial(stems_of, self._definition.language))
+        return inverted(self._view, terms, term_ids, found.doc_ids, None if field.type == TAG else found.positions)
+
+    def _mapped(
+        self, terms: list[bytes], term_ids: Array, convert: Callable[[list[bytes]], list[bytes]]
+    ) -> tuple[list[bytes], Array]:
+        """Replace each term by another one, which several terms may share."""
+        converted = _Collector(self._view)
+        for start in range(0, len(terms), THRESHOLDS.page_terms):
+            words = terms[start : start + THRESHOLDS.page_terms]
+            converted.extend(convert(words))
+            self._view.step(len(words))
+        new_terms, new_ids = converted.numbered()
+        return new_terms, new_ids[term_ids]
 
     def _occurrences(self, field: Field) -> _Occurrences:
         return self._once("words", field, lambda: self._words(field))
 
     def _words(self, field: Field) -> _Occurrences:
         collector, is_stop_word = _Collector(self._view), self._definition.stop_words.__contains__
-        parts, owners = self._parts(field)
-        for part, owner in zip(parts, owners.tolist(), strict=True):
-            place = 0
+        parts, doc_ids = self._parts(field)
+        if (found := self._words_of_short_texts(field, parts, doc_ids)) is not None:
+            return found
+        for part, doc_id in zip(parts, doc_ids.tolist(), strict=True):
+            position = 0
             for text in self._texts(part):
                 if not text and b"INDEXEMPTY" in field.flags:
-                    collector.add([b""], owner, place)
+                    collector.add([b""], doc_id, position)
                 for size, all_words in words_in_pieces(text):
                     words = list(filterfalse(is_stop_word, all_words))
-                    collector.add(words, owner, place)
-                    place += len(words)
+                    collector.add(words, doc_id, position)
+                    position += len(words)
                     self._view.step(size >> 6)
-                place += GAP
+                position += GAP
         return collector.occurrences()
+
+    def _words_of_short_texts(self, field: Field, parts: list[bytes], doc_ids: Array) -> _Occurrences | None:
+        """Split all texts with one call, which takes a third of the time. Return None if they need more care."""
+        if not parts or sum(map(len, parts)) > THRESHOLDS.text_piece_bytes or b"INDEXEMPTY" in field.flags:
+            return None
+        joined = (b" %b " % _TEXT_START).join([b"", *parts])
+        if BETWEEN_TEXTS in joined or b"\\" in joined:
+            return None
+        collector = _Collector(self._view)
+        collector.extend(list(filterfalse(self._definition.stop_words.__contains__, words_of(joined))))
+        terms, term_ids = collector.numbered()
+        is_start = term_ids == 0
+        starts, words = is_start.nonzero()[0], (~is_start).nonzero()[0]
+        if len(starts) != len(parts) or terms[0] != _TEXT_START:  # a text or a stop word has the same word
+            return None
+        texts = is_start.cumsum()[words] - 1
+        return _Occurrences(terms[1:], term_ids[words] - 1, doc_ids[texts], words - starts[texts] - 1)
 
     def _tags(self, field: Field) -> _Occurrences:
         collector = _Collector(self._view)
-        parts, owners = self._parts(field)
+        parts, doc_ids = self._parts(field)
         keeps_empty = b"INDEXEMPTY" in field.flags
         joined = b"\1".join(parts)
         if len(joined) <= THRESHOLDS.text_piece_bytes and joined.count(b"\1") == len(parts) - 1:  # all at once
@@ -238,13 +304,13 @@ class UnsealedSegment(Segment):
                     joined = b"\1".join(parts)
             tags = list(map(bytes.strip, as_tag(field, joined).split(b"\1")))
             if len(tags) > len(parts):
-                owners = np.repeat(owners, [part.count(1) + 1 for part in parts])
+                doc_ids = np.repeat(doc_ids, [part.count(1) + 1 for part in parts])
             if not (keeps_empty or all(tags)):
-                owners, tags = owners[list(map(bool, tags))], list(filter(None, tags))
+                doc_ids, tags = doc_ids[list(map(bool, tags))], list(filter(None, tags))
             collector.extend(tags)
-            return _Occurrences(*collector.numbered(), owners, NOTHING)
-        for part, owner in zip(parts, owners.tolist(), strict=True):
+            return _Occurrences(*collector.numbered(), doc_ids, NOTHING)
+        for part, doc_id in zip(parts, doc_ids.tolist(), strict=True):
             for text in self._texts(part):
                 for tags in tags_of(field, text):
-                    collector.add(tags if keeps_empty else list(filter(None, tags)), owner, 0)
+                    collector.add(tags if keeps_empty else list(filter(None, tags)), doc_id, 0)
         return collector.occurrences()

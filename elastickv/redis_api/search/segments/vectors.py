@@ -1,7 +1,15 @@
-"""The two short forms of vectors that segments have. The vectors themselves are only in their documents.
+"""The two quantized forms of vectors that segments have. The vectors themselves are only in their documents.
 
-A *code* has one byte for each number. Its *factors* are its scale, a bound of its error, and the square of the vector's
-length. With them, a query knows each distance within certain bounds.
+A *code* has one byte for each number of a vector's *residual*, which is the vector minus a *centre*. So vectors that
+are far from the origin, but near to each other, keep their differences. Each block of rows has a centre, and one
+more for each tight cluster. Merges keep the centres. With a code's *factors*, a query knows the bounds of a distance:
+
+    SCALE   times the code gives the decoded residual. It is chosen so that the error is orthogonal to the residual.
+    ERROR   the length of that error
+    SQUARE  the square of the residual, plus twice the product of the decoded residual and the centre
+    CENTRE  the index of the centre; 0 is the origin
+
+In segments of version 0, all centres are the origin, CENTRE is missing, and the error may have any direction.
 
 *Signs* have one bit for each number, after the segment's centre was subtracted and the vector was rotated. They give
 estimates without bounds, as in RaBitQ (Gao and Long, 2024). Only HNSW fields have them.
@@ -15,17 +23,23 @@ import math
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from functools import lru_cache, reduce
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 from xxhash import xxh3_64_intdigest
 
+from elastickv.marks import reached
 from elastickv.redis_api.search.schema.definition import BFLOAT16, COSINE, L2, NUMBER_FORMATS, Field
 from elastickv.redis_api.search.segments.arrays import Array
 from elastickv.thresholds import THRESHOLDS
 
-SCALE, ERROR, SQUARE = range(3)
+SCALE, ERROR, SQUARE, CENTRE = range(4)
 """The columns of factors."""
+FEW_DIMENSIONS: Final = 16
+"""Up to here, a code has four bytes for each number, and there are no signs, which would hardly be shorter."""
+_CENTRE_SAMPLE: Final = 32
+_TIGHTNESS: Final = 16
+"""Within a tight cluster, squared distances are so many times smaller than those from the centre of all vectors."""
 _FLOAT32_ERROR: Final = 2.0**-23
 _HADAMARD: Final[Array] = (reduce(np.kron, [np.array([[1, 1], [1, -1]])] * 6) / 8).astype(np.float32)
 _ROTATIONS: Final = 3
@@ -53,12 +67,67 @@ def vectors_in(field: Field, packed: bytes) -> tuple[Array, Array]:
 
 
 def encoded(vectors: Array, squares: Array) -> tuple[Array, Array]:
-    """Return the codes and the factors of usable vectors."""
+    """Return the codes and the factors of usable vectors, for a segment of version 0."""
     scales = np.maximum(np.abs(vectors).max(axis=1, initial=0), 1e-300) / 127
     codes = np.rint(vectors / scales[:, None])
     rest = vectors - codes * scales[:, None]
     rounding = (vectors.shape[1] + 2) * _FLOAT32_ERROR * np.sqrt(squares)  # of a query's product in 32 bits
     return codes.astype(np.int8), np.stack([scales, np.sqrt(np.vecdot(rest, rest)) + rounding, squares], axis=1)
+
+
+def code_type(field: Field, version: int) -> np.dtype[Any]:
+    return np.dtype("<i4" if version and field.dimensions <= FEW_DIMENSIONS else "i1")
+
+
+def origin_of(field: Field) -> Array:
+    """Return the centres of a segment that has only the origin."""
+    return np.zeros((1, field.dimensions), np.float64 if field.number_type == b"FLOAT64" else np.float32)
+
+
+def centres_of(field: Field, vectors: Array) -> Array:
+    """Return the means of tight clusters among usable vectors, and last the median of a sample of all.
+
+    Unlike the mean, the median does not follow a few long vectors."""
+    step = math.ceil(len(vectors) / _CENTRE_SAMPLE)
+    median = np.sort(vectors[::step], axis=0)[len(vectors[::step]) // 2]
+    means = []
+    if field.dimensions > FEW_DIMENSIONS:
+        residuals = vectors - median
+        squares = np.vecdot(residuals, residuals)
+        to_sample = squares[::step, None] + squares - 2 * residuals[::step] @ residuals.T
+        is_close, is_free = _TIGHTNESS * to_sample < squares, np.ones(len(vectors), bool)
+        min_size = max(THRESHOLDS.cluster_vectors, len(vectors) // _CENTRE_SAMPLE)
+        for neighbours in is_close[is_close.sum(axis=1) >= min_size]:
+            if np.count_nonzero(members := neighbours & is_free) >= min_size:
+                reached("a tight cluster of vectors gets its own centre")
+                means.append(vectors[members].mean(axis=0))
+                is_free &= ~members
+    return np.array([*means, median], origin_of(field).dtype)
+
+
+def encoded_around(field: Field, vectors: Array, squares: Array, centres: Array) -> tuple[Array, Array]:
+    """Return the codes and the factors of usable vectors. CENTRE counts the `centres` from 1 on.
+
+    A vector gets the nearest centre, but only if that is much nearer than the origin."""
+    centres = centres.astype(np.float64)
+    offsets = centres - centres[-1]
+    nearest = np.zeros(1, np.intp)
+    if len(centres) > 1:
+        nearest = (np.vecdot(offsets, offsets) - 2 * (vectors - centres[-1]) @ offsets.T).argmin(axis=1)
+    residuals = vectors - centres[nearest]
+    is_near = 2 * np.vecdot(residuals, residuals) < squares
+    np.copyto(residuals, vectors, where=~is_near[:, None])
+    code_dtype = code_type(field, 1)
+    peaks = np.maximum(np.abs(residuals).max(axis=1, initial=0), 1e-290)
+    codes = np.rint(residuals * (np.iinfo(code_dtype).max / peaks)[:, None])
+    own_squares = np.vecdot(residuals, residuals)
+    scales = own_squares / np.maximum(np.vecdot(codes, residuals), 1e-300)
+    residuals -= codes * scales[:, None]
+    errors = np.sqrt(np.vecdot(residuals, residuals)) + 1e-12 * np.sqrt(own_squares)
+    own_squares += 2 * scales * np.vecdot(codes, centres[nearest]) * is_near
+    if field.metric == COSINE:  # a vector of zeros has the distance 1, like a unit vector at a right angle
+        own_squares += squares == 0
+    return codes.astype(code_dtype), np.stack([scales, errors, own_squares, (nearest + 1) * is_near], axis=1)
 
 
 class Codes(ABC):

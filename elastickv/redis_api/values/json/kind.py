@@ -16,7 +16,7 @@ from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.json.document import Document
 from elastickv.redis_api.values.json.parts import BYTES_PER_STEP
-from elastickv.redis_api.values.json.pieces import FOLLOWING, document_pieces
+from elastickv.redis_api.values.json.pieces import FOLLOWING, document_pieces, rounded_number
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind
 from elastickv.redis_api.values.pieces import Encoded, Piece
 from elastickv.redis_api.values.rdb_forms import Part, Pause
@@ -69,9 +69,15 @@ class JsonKind(Kind):
         return text
 
     def pieces(self, value: Encoded) -> Iterator[Piece]:
+        return document_pieces(value.name, self._text_of(value))
+
+    def rounded_number(self, value: Encoded) -> str:
+        return rounded_number(self._text_of(value))
+
+    def _text_of(self, value: Encoded) -> bytes:
         reader = value.reader()
         reader.room = max(rdb.MAX_STRING, 2 * value.size)
-        return document_pieces(value.name, self.restore(value.kind, reader, reader.room))
+        return bytes(self.restore(value.kind, reader, reader.room))
 
     def count_request(self, key: bytes) -> list[bytes]:
         return [b"JSON.DEBUG", b"MEMORY", key]
@@ -103,7 +109,13 @@ def _normal(text: bytes) -> Any:
     """Servers differ in the order of members after a deletion, and in how they write numbers and escape sequences.
 
     Numbers become tuples, so that 1 equals 1.0, but not true."""
-    return json.loads(text, parse_int=lambda digits: (int(digits),), parse_float=lambda digits: (float(digits),))
+    return json.loads(text, parse_int=_integer, parse_float=lambda digits: (float(digits),))
+
+
+def _integer(digits: str) -> tuple[float]:
+    """An integer beyond 64 bits is rounded here, which `rounded_number` reports."""
+    number = int(digits)
+    return (number if -(1 << 63) <= number < 1 << 64 else float(digits),)
 
 
 KIND: Final = JsonKind(

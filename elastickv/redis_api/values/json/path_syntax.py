@@ -23,6 +23,9 @@ class Step:
         self.selectors = selectors
         self.descends = descends
 
+    def has_only_names(self) -> bool:
+        return all(isinstance(selector, str) for selector in self.selectors)
+
 
 EVERY: Final[Any] = object()
 
@@ -41,6 +44,19 @@ class Query:
         """Of a whole path, the number of comparisons and other conditions in all its filters."""
         self.may_overlap = any(step.descends or len(step.selectors) > 1 for step in steps)
         """Whether a value may match twice, or be inside of another match."""
+
+    def depends_on(self, edited: Query) -> bool:
+        """Whether an edit at the matches of another path may change what this whole path selects.
+
+        Example: `$.messages[*].text` does not depend on `$.views`, because the paths part at their first name."""
+        if self.conditions:  # a filter may look at any value
+            return True
+        for own, other in zip(self.steps, edited.steps, strict=False):
+            if own.descends or other.descends:
+                break
+            if own.has_only_names() and other.has_only_names() and set(own.selectors).isdisjoint(other.selectors):
+                return False
+        return True
 
 
 class Condition:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any, Final
+from unicodedata import category
 
 from elastickv.redis_api.codecs.errors import RedisError
 
@@ -14,7 +16,21 @@ MOST_PRODUCT: Final = 4_000_000
 _PRODUCT_PER_STEP: Final = 256
 _MEMORY_BYTES: Final = 256 << 10
 _MOST_CACHED: Final = 32
+_MAX_WIDENED: Final = 200_000
+"""The product of a pattern's length and the different characters that one of its classes gets."""
 _cache: Final[dict[str, Any]] = {}
+
+_ASCII_OF_CLASS: Final = {
+    r"\w": r"\w",
+    r"\d": r"\d",
+    r"\s": r"\s",
+    r"\W": r"\x00-/:-@\[-^`{-\x7f",
+    r"\D": r"\x00-/:-\x7f",
+    r"\S": r"\x00-\x08\x0b\x0e-\x1f!-\x7f",
+}
+_CATEGORIES_OF_CLASS: Final = {"w": ("L", "M", "Nd", "Nl", "Pc"), "d": ("Nd",), "s": ("Z",)}
+_ESCAPE: Final = re.compile(r"\\.", re.DOTALL)
+_QUOTE_ESCAPE_OR_SET: Final = re.compile(r"\\Q.*?(?:\\E|\Z)|\\.|\[\^?\]?(?>(?:\[:\^?\w+:\]|\\.|[^\]])*)\]", re.DOTALL)
 
 
 def check_length(pattern_bytes: int) -> None:
@@ -41,6 +57,32 @@ def compiled(pattern: str, spend: Callable[[int], None]) -> Any:
         _cache[pattern] = found
         spend(found.programsize)
     return found
+
+
+def with_unicode_classes(pattern: str, subject: str, spend: Callable[[int], None]) -> str:
+    r"""Make `\w`, `\d` and `\s` of a valid pattern know Unicode, as in Redis. In RE2 they know only ASCII.
+
+    They get only the characters of this subject, because all of Unicode would take a thousand instructions each."""
+    if subject.isascii() or not any(name in pattern for name in _ASCII_OF_CLASS):
+        return pattern
+    categories = {letter: category(letter) for letter in sorted(set(subject)) if not letter.isascii()}
+
+    def members(escape: str) -> str:
+        if escape not in _ASCII_OF_CLASS:
+            return escape
+        spend(1 + len(categories) // 8)
+        wanted, is_positive = _CATEGORIES_OF_CLASS[escape[1].lower()], escape.islower()
+        letters = [letter for letter, name in categories.items() if name.startswith(wanted) == is_positive]
+        if len(letters) * len(pattern) > _MAX_WIDENED:
+            raise RedisError(b"ERR this regular expression cannot search a string with so many different characters")
+        return "".join(letters) + _ASCII_OF_CLASS[escape]
+
+    def widened(found: re.Match[str]) -> str:
+        if found[0].startswith("["):
+            return _ESCAPE.sub(lambda escape: members(escape[0]), found[0])
+        return f"[{members(found[0])}]" if found[0] in _ASCII_OF_CLASS else found[0]
+
+    return _QUOTE_ESCAPE_OR_SET.sub(widened, pattern)
 
 
 def steps_for(pattern: Any, subject_bytes: int) -> int:

@@ -5,19 +5,28 @@ A large array, object or string is first written empty, and then gets its conten
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from decimal import Decimal
 from typing import Any, Final
 
 from elastickv.redis_api.codecs import rdb, rdb_foreign
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.json import path_syntax
 from elastickv.redis_api.values.json.text import MOST_DEPTH, TOO_DEEP, encode, parse
-from elastickv.redis_api.values.pieces import PIECE_BYTES, PIECE_ELEMENTS, Following, Piece
+from elastickv.redis_api.values.pieces import PIECE_BYTES, PIECE_ELEMENTS, Edit, Following, Piece
 
 Command = list[bytes]
 
 _LONGEST_ESCAPE: Final = len(rb"\u0000")
 _LONGEST_INDEX: Final = len(b"[%d]" % (1 << 32))
+
+_EXACT_DIGITS: Final = 15
+_MANY_DIGITS: Final = re.compile(rb"\d[\d.]{%d}" % _EXACT_DIGITS)
+_PLAIN_COMMANDS: Final = (b"JSON.SET", b"JSON.DEL", b"JSON.FORGET", b"JSON.ARRAPPEND")
+_SIMPLE_PATH: Final = re.compile(rb"\$?(?:\.[A-Za-z_]\w*|\[\d+\])+")
 
 _DELETE_BUT_KEEP_ROOT: Final = b"""
 local key = KEYS[1]
@@ -109,4 +118,42 @@ def _delete_as_valkey(words: Command) -> list[Command]:
     return [[b"EVAL", _DELETE_BUT_KEEP_ROOT, b"1", *words[1:]]]
 
 
-FOLLOWING: Final = Following(rewritten_from_valkey=dict.fromkeys((b"JSON.DEL", b"JSON.FORGET"), _delete_as_valkey))
+def rounded_number(text: bytes) -> str:
+    """Return the first number in a JSON text that has more digits than this server keeps, or ""."""
+    found: list[str] = []
+
+    def check(digits: str) -> None:
+        if (
+            len(digits) > _EXACT_DIGITS
+            and not found
+            and Decimal(digits) != Decimal(encode(parse(digits.encode())).decode())
+        ):
+            found.append(digits)
+
+    if _MANY_DIGITS.search(text):
+        with suppress(ValueError, RecursionError, RedisError):  # writing the text will say what is wrong
+            json.loads(text, parse_int=check, parse_float=check)
+    return "".join(found)
+
+
+def _edits(words: Command) -> list[Edit]:
+    """Only commands that set, delete or append at one simple path are plain. Servers differ in many others."""
+    name = words[0].upper()
+    if not name.startswith(b"JSON.") or len(words) < 2:
+        return []
+    if name == b"JSON.MSET":
+        return [edit for at in range(1, len(words), 3) for edit in _edits([b"JSON.SET", *words[at : at + 3]])]
+    path, values = words[2] if len(words) > 2 else b"$", words[3:]
+    is_root = path in (b"$", b".")
+    is_plain = name in _PLAIN_COMMANDS and (is_root or _SIMPLE_PATH.fullmatch(path) is not None)
+    if name == b"JSON.SET":
+        is_plain &= all(option.upper() in (b"NX", b"XX") for option in values[1:])
+    is_plain &= not any(map(rounded_number, values))
+    replaces = is_root and name != b"JSON.ARRAPPEND" and len(values) <= 1
+    may_create = is_root and name in (b"JSON.SET", b"JSON.MERGE")
+    return [Edit(words, is_plain, replaces, [b"JSON.SET", words[1], b"$", b"null", b"NX"] if may_create else None)]
+
+
+FOLLOWING: Final = Following(
+    rewritten_from_valkey=dict.fromkeys((b"JSON.DEL", b"JSON.FORGET"), _delete_as_valkey), edits=_edits
+)

@@ -188,6 +188,12 @@ class _Selection:
 
     def _search(self, subject: Any, pattern: Any) -> bool:
         patterns.check_length(length_of(pattern))
-        compiled = patterns.compiled(self._string(pattern), self._spend)
+        source = self._string(pattern)
+        compiled = patterns.compiled(source, self._spend)
         self._spend(patterns.steps_for(compiled, length_of(subject)))
-        return compiled.search(self._values.whole_string(subject).encode()) is not None
+        text = self._values.whole_string(subject)
+        widened = patterns.with_unicode_classes(source, text, self._spend)
+        if widened != source:
+            compiled = patterns.compiled(widened, self._spend)
+            self._spend(patterns.steps_for(compiled, length_of(subject)))
+        return compiled.search(text.encode()) is not None

@@ -11,7 +11,7 @@ from typing import Any, Final
 from elastickv.formats import Since
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.errors import require_format
-from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, measured
@@ -101,13 +101,12 @@ class StreamKind(Kind):
         empty = rdb_streams.write(replace(stream, last=0, max_deleted=0, added=0), kind=rdb_streams.NEWEST)
         restore = [b"RESTORE", name, b"0", rdb.framed(rdb_streams.NEWEST, empty, rdb.NEWEST_VERSION)]
         yield Piece(restore, needs_format_2="it has released entries or idempotent producers" if is_new else "")
-        missing = count
+        found = 0
         for id, words in _entries(value):
-            missing -= 1
+            found += 1
             yield Piece([b"XADD", name, ids.text(id), *words], 1)
-        if missing:
-            raise BadFormat("a stream has another length than it says")
-        added = b"%d" % (count if stream.added is None else stream.added)
+        rdb_streams.check_length(count, found)
+        added = b"%d" % (found if stream.added is None else stream.added)
         counters = [b"ENTRIESADDED", added, b"MAXDELETEDID", ids.text(stream.max_deleted)]
         yield Piece([b"XSETID", name, ids.text(stream.last), *counters])
         for group, one in claims:

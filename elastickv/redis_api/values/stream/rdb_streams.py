@@ -228,8 +228,9 @@ def read(reader: Reader, kind: int, most_bytes: int) -> StreamValue:
     """Read a stream of one of the types in READ."""
     entries = [entry for node in read_nodes(reader) for entry in node]
     count, stream = read_rest(reader, kind)
-    if count != len(entries) or (entries and stream.last < entries[-1][0]):
-        raise BadFormat
+    check_length(count, len(entries))
+    if entries and stream.last < entries[-1][0]:
+        raise BadFormat("a stream has an entry after its last ID")
     stream.entries = entries
     # The entries of a node share the names of their fields, so they can be much larger than the node.
     for number, (_, words) in enumerate(entries):
@@ -241,17 +242,23 @@ def read(reader: Reader, kind: int, most_bytes: int) -> StreamValue:
     return stream
 
 
+def check_length(stated: int, entries: int) -> None:
+    """Like Valkey, this accepts a wrong length of a stream that has entries. Old servers have written such lengths."""
+    if stated and not entries:
+        raise BadFormat(f"a stream has the length {stated}, but no entries")
+
+
 def read_nodes(reader: Reader) -> Iterator[list[Entry]]:
     """Read the entries of a stream, one node at a time."""
     last = -1
     for _ in range(reader.length()):
         key = reader.string()
         if len(key) != 16:
-            raise BadFormat
+            raise BadFormat("a node of a stream has an invalid ID")
         node = _read_node(ids.id_of(key), list(reader.listpack()))
         for id, _ in node:
             if id <= last:
-                raise BadFormat
+                raise BadFormat("the IDs of a stream do not ascend")
             last = id
         yield node
 
@@ -266,7 +273,7 @@ def read_rest(reader: Reader, kind: int) -> tuple[int, StreamValue]:
         stream.added = reader.length()
     stream.groups = [_read_group(reader, kind) for _ in range(reader.length())]
     if len({one.name for one in stream.groups}) != len(stream.groups):
-        raise BadFormat
+        raise BadFormat("a stream has two groups with the same name")
     if kind >= WITH_PRODUCERS:
         stream.producers = _read_producers(reader)
     return count, stream
@@ -296,7 +303,7 @@ def _read_group(reader: Reader, kind: int) -> GroupValue:
     if kind >= NEWEST:
         group.released += [one.id for one in _read_owned(reader, pending)]
     if pending or len({one.name for one in group.consumers}) != len(group.consumers):
-        raise BadFormat
+        raise BadFormat("a group has a pending entry without a consumer, or two consumers with the same name")
     return group
 
 
@@ -307,14 +314,14 @@ def _read_owned(reader: Reader, pending: dict[int, PendingValue]) -> Iterator[Pe
             reader.pause()
         one = pending.pop(ids.id_of(reader.take(16)), None)
         if one is None:
-            raise BadFormat
+            raise BadFormat("a consumer has an entry that is not pending in its group")
         yield one
 
 
 def _read_producers(reader: Reader) -> ProducersValue | None:
     duration, max_size = reader.length(), reader.length()
     if not (0 < duration <= LONGEST_DURATION and 0 < max_size <= LARGEST_SIZE):
-        raise BadFormat
+        raise BadFormat("a stream has invalid settings for idempotent IDs")
     messages = []
     for _ in range(reader.length()):
         producer = reader.string()
@@ -335,8 +342,8 @@ def _read_node(master: int, items: Sequence[bytes]) -> list[Entry]:
     """The entries of a node without the deleted ones. Raises BadFormat."""
     try:
         return _entries(master, items)
-    except (IndexError, ValueError):
-        raise BadFormat from None
+    except (IndexError, ValueError, BadFormat):
+        raise BadFormat("a node of a stream is invalid") from None
 
 
 def _entries(master: int, items: Sequence[bytes]) -> list[Entry]:

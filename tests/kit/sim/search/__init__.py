@@ -7,6 +7,7 @@ not be before the leader's time when the request was sent.
     clients     what the clients send
     other_keys  indexes over the keys of the other clients
     searches    the settings of a seed, its clients and evictions, and the last reads
+    upgrade     from format 4, during the run
     judge       replays an order on the model
     leftovers   what the leader must have done at the end
     clusters    the runs of `--search`, which have no other clients

@@ -8,7 +8,7 @@ from elastickv.kv.keyspace import ELEMENT, REDIS, prefix_end, read_u64
 from elastickv.kv.view import View
 from elastickv.redis_api.search.rows import layout
 from elastickv.redis_api.search.rows.catalog import incarnations_of, read_catalog
-from elastickv.redis_api.search.rows.merging import next_merge
+from elastickv.redis_api.search.upkeep.merge_policy import next_merge
 from elastickv.redis_api.values import collections
 from tests.kit.sim.node import SimNode
 
@@ -24,16 +24,24 @@ def unfinished_work(leader: SimNode | None) -> str:
         generations = {database.generation for database in state.databases.numbered}
         if any(listing.generation not in generations for listing in listings):
             return "an index belongs to no database"
-        complaints = (_of_index(view, layout.prefix_of(listing.incarnation)) for listing in listings)
+        max_bytes = state.memory.max_segment_bytes
+        complaints = (_of_index(view, layout.prefix_of(listing.incarnation), max_bytes) for listing in listings)
         return next(filter(None, complaints), "") or _of_orphans(view)
     finally:
         view.dependency = None
 
 
-def _of_index(view: View, prefix: bytes) -> str:
+def _of_index(view: View, prefix: bytes, max_bytes: int) -> str:
     manifest, head = layout.read_manifest(view, prefix), layout.read_head(view, prefix)
-    if manifest.fill_from is not None or manifest.blocks or manifest.building or next_merge(manifest.segments):
+    if (
+        manifest.backfill_from is not None
+        or manifest.blocks
+        or manifest.building
+        or next_merge(manifest.segments, max_bytes)
+    ):
         return f"an index is not completely filled, sealed and merged: {manifest}"
+    if any(entry.version != layout.segment_version(view) for entry in manifest.segments):
+        return f"an index has an outdated segment: {manifest}"
     kinds = Counter(key[len(prefix) :][:1] for key, _ in view.scan(prefix, prefix_end(prefix)))
     if (kinds[layout.ROW], kinds[layout.KEY]) != (head.open_rows, head.documents):
         return f"an index has the records {dict(kinds)}, but {head}"

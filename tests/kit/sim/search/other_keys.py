@@ -41,7 +41,7 @@ def search(rng: Random, name: bytes) -> Words:
 
 
 def has_no_index(reply: bytes | None) -> bool:
-    return reply is not None and reply.startswith(b"-Unknown index name")
+    return reply is not None and (reply.startswith(b"-Unknown index name") or reply.endswith(b": no such index\r\n"))
 
 
 def database_in(reference: Reference, number: int) -> Database:

@@ -17,6 +17,7 @@ from tests.kit.sim.cluster import RECOVERY_SECONDS
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.search.clients import SearchClient
 from tests.kit.sim.search.leftovers import unfinished_work
+from tests.kit.sim.search.upgrade import upgrade
 from tests.kit.sim.server.history import Request
 from tests.kit.sim.violation import InjectedMemoryError, expect
 
@@ -62,6 +63,8 @@ class Searches:
             others = {name: value for name, value in cluster.thresholds.items() if name not in NAMES}
             cluster.thresholds = others | small_thresholds(rng)
         cluster.entry_bytes = max(cluster.entry_bytes, ENTRY_BYTES[0])
+        self.upgrades = cluster.only_search and cluster.seed % 5 == 3
+        """Whether the nodes begin with format 4."""
         self._evicts = rng.random() < 0.2
         self._exchanges_left = 12
         """If there are other clients, too."""
@@ -83,7 +86,8 @@ class Searches:
                 break
             commands = [workload.create()]
             await asyncio.sleep(0.05)
-        return [cluster.spawn(SearchClient(cluster, node).work()) for node in (leader, *cluster.nodes.values())]
+        tasks = [cluster.spawn(SearchClient(cluster, node).work()) for node in (leader, *cluster.nodes.values())]
+        return [*tasks, cluster.spawn(upgrade(cluster, self.rng))] if self.upgrades else tasks
 
     def start_in_other_keys(self) -> asyncio.Task[None]:
         return self._cluster.spawn(SearchClient(self._cluster, self._cluster.running_node()).search_other_keys())
@@ -110,8 +114,7 @@ class Searches:
                 self._cluster.counts["evicted documents"] += 1
 
         with suppress(KvError, InjectedMemoryError):
-            await state.jobs.wait_for_turn()
-            await state.store.execute(step)
+            await state.scheduler.execute(step)
 
     # -- the end ------------------------------------------------------------------------------------------------------
 

@@ -15,6 +15,7 @@ from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
 from tests.kit.sim.search.judge import SearchJudge
 from tests.kit.sim.search.searches import Searches
+from tests.kit.sim.search.upgrade import OLD_FORMATS
 from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
@@ -26,6 +27,7 @@ from tests.kit.sim.server.journals import DynamoDB, Journals, TransactionalKV, c
 from tests.kit.sim.server.judge import Judge
 from tests.kit.sim.server.reference import reference
 from tests.kit.sim.server.replies import succeeded
+from tests.kit.sim.server.users import UserChanges
 from tests.kit.sim.short_run import ShortRun
 from tests.kit.sim.upgrades import old_formats
 from tests.kit.sim.violation import expect
@@ -90,8 +92,7 @@ class ServerCluster(ShortRun):
             seed % 10 == 7 and not self.only_search
         ):  # not drawn, so that a new example does not change the other seeds
             self.features.append("examples")
-        if seed % 10 == 3:
-            self.features.append("administration")
+        self.features += ["administration"] * (seed % 10 == 3) + ["users"] * (seed % 10 == 8 and not self.only_search)
         self.world.turn_seconds = rng.choice([0.0001, 0.0003])
         if rng.random() < 0.4:  # short jobs are only suspended if both are tiny
             self.thresholds |= {"slice_ns": 0, "steps_between_pauses": rng.choice([1, 2, 4])}
@@ -167,8 +168,9 @@ class ServerCluster(ShortRun):
         tasks += [self.spawn(journals.work()) for journals in self._journals * 2]
         if self.search:
             tasks.append(self.search.start_in_other_keys())
-        if "administration" in self.features:
-            tasks.append(self.spawn(Administrator(self).work()))
+        for feature, client in (("administration", Administrator), ("users", UserChanges)):
+            if feature in self.features:
+                tasks.append(self.spawn(client(self).work()))
         for node in (leader, self.running_node()):
             if "tracking" in self.features:
                 tasks.append(self._start_client(node, ["cached_read"], CachingClient))
@@ -192,6 +194,8 @@ class ServerCluster(ShortRun):
                 node.clock.wall = 0.0
             if "format 1" in self.features:
                 node.formats = FormatRange(1, 1)
+            elif self.search and self.search.upgrades:
+                node.formats = OLD_FORMATS
             elif id in self._older:
                 node.formats = old_formats(self.seed)
             node.start()

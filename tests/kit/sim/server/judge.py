@@ -19,8 +19,8 @@ from tests.kit.sim.server.replies import NILS, Comparison, elements, is_too_larg
 from tests.kit.sim.violation import Violation, expect
 
 MOST_REPLAYS = 200
-LOCAL = (b"SELECT", b"HELLO", b"CLIENT", b"SUBSCRIBE")
-"""Commands whose effect shows in the later requests of their connection."""
+LOCAL = (b"SELECT", b"HELLO", b"CLIENT", b"SUBSCRIBE", b"ACL", b"AUTH")
+"""Commands that change no data. Their effect shows in later requests."""
 
 Choices = dict[Request, Execution | None]
 

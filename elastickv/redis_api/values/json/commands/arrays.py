@@ -51,7 +51,7 @@ def _insert(call: Call, index: int | None, texts: list[bytes]) -> Reply:
     lengths = edit_each(document, path, _ARRAYS, insert, "an array")
     for text in () if document.changed else call.view.paced(texts):
         argument(call.db, text)  # invalid JSON is an error all the same
-    save(call, document)
+    save(call, document, path)
     return one_or_all(path, lengths)
 
 
@@ -103,7 +103,7 @@ def json_arrpop(call: Call) -> Reply:
         return text
 
     popped = edit_each(document, path, _ARRAYS, pop, "an array")
-    save(call, document)
+    save(call, document, path)
     return one_or_all(path, popped)
 
 
@@ -130,7 +130,7 @@ def json_arrtrim(call: Call) -> Reply:
         return last - first + 1
 
     lengths = edit_each(document, path, _ARRAYS, trim, "an array")
-    save(call, document)
+    save(call, document, path)
     return one_or_all(path, lengths)
 
 

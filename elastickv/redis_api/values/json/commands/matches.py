@@ -50,12 +50,13 @@ def existing(call: Call) -> Document:
     return document
 
 
-def save(call: Call, document: Document, event: bytes = b"") -> None:
-    """The event is the name of the command, unless another one is given."""
+def save(call: Call, document: Document, path: Path, event: bytes = b"") -> None:
+    """Only the matches of the path have changed. The event is the name of the command, unless another one is given."""
     if document.changed:
         key = call.argv[1]
         document.finish(key)
         document.save(key)
+        call.db.note_edit(path.query)
         call.db.notify(events.MODULE, event or call.argv[0].lower(), key)
 
 

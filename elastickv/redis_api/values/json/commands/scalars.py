@@ -51,7 +51,7 @@ def _calculate(call: Call, operation: Callable[[Any, Any], Any]) -> Reply:
         return result
 
     results = edit_each(document, path, _NUMBERS, calculate, "a number")
-    save(call, document)
+    save(call, document, path)
     if call.protocol == 3:
         return results[-1:] if path.legacy else results
     if path.legacy:
@@ -128,7 +128,7 @@ def json_toggle(call: Call) -> Reply:
         return encode(value) if path.legacy else int(value)
 
     results = edit_each(document, path, (BOOLEAN,), toggle, "a bool")
-    save(call, document)
+    save(call, document, path)
     return one_or_all(path, results)
 
 
@@ -155,7 +155,7 @@ def json_strappend(call: Call) -> Reply:
         return length_of(document.at(location))
 
     lengths = edit_each(document, path, (STRING,), append, "a string")
-    save(call, document)
+    save(call, document, path)
     return one_or_all(path, lengths)
 
 

@@ -115,7 +115,7 @@ def json_set(call: Call) -> Reply:
     document = to_edit(call, argv[1])
     if not _set(call, document, path, text, may_add, may_replace):
         return None
-    save(call, document)
+    save(call, document, path)
     return OK
 
 
@@ -170,7 +170,7 @@ def json_merge(call: Call) -> Reply:
             document.merge(location, patch, patch.root())
     elif not _set(call, document, path, text, True, True):
         return None
-    save(call, document)
+    save(call, document, path)
     return OK
 
 
@@ -200,7 +200,7 @@ def json_del(call: Call) -> Reply:
         call.db.remove(document.record)
         call.db.notify(events.MODULE, b"json.del", key)
     else:
-        save(call, document, b"json.del")
+        save(call, document, path, b"json.del")
     return deleted
 
 
@@ -227,5 +227,5 @@ def json_clear(call: Call) -> Reply:
     locations = _outermost(_locations(document, path, lambda value: type_of(value) in _CLEARED and bool(value)), path)
     for _, location in locations.deepest_first():
         document.set(location, _CLEARED[type_of(document.at(location))]())
-    save(call, document)
+    save(call, document, path)
     return len(locations)

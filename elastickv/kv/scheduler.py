@@ -1,0 +1,284 @@
+"""Runs the background work of an API on the leader, and slows down the API's writers when that work falls behind.
+
+Each kind of work, such as expiry or sealing, is a *chore* that proceeds in short steps.
+
+- **Turns.** A step cannot run while a job writes (`kv.jobs`). It then runs right after that job, before the writes that
+  have waited for the same job. So a chore gets a step between any two long transactions.
+- **Backpressure.** Writers wait while a chore reports that it is behind. Reads never wait.
+- **Debt.** A chore whose backlog may jump, as when a million keys expire in the same second, must not stop all writers.
+  Once it has been busy for a while, writers may add one record for every two that it removes.
+
+A chore that fails holds up no writer, so that writers get their own errors.
+
+Decision: docs/decisions/0036-jobs.md
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from math import inf
+from typing import Final, TypeVar
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.jobs import Jobs
+from elastickv.kv.ports import Store
+from elastickv.kv.view import View
+from elastickv.marks import reached
+from elastickv.problems import Code, Problem
+from elastickv.process.tasks import cancel
+from elastickv.thresholds import THRESHOLDS
+
+log = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+WHEN_WOKEN: Final = inf
+"""The pause of a chore that has nothing to do until `Chore.wake`."""
+SAMPLE_SECONDS: Final = 10.0
+"""How often the backlogs are measured, to find those that keep growing."""
+_DEBT_PER_RECORD: Final = 2
+_SAMPLES: Final = 12
+_NEW_PEAKS: Final = 9
+"""A backlog keeps growing if so many of its last `_SAMPLES` samples were the highest since it was last empty."""
+_TEMPORARY: Final = frozenset(
+    {Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.DISK_FULL, Fault.SHUTTING_DOWN}
+)
+
+
+def is_temporary(error: Exception) -> bool:
+    """Whether a step has failed for a reason such as an election, which is not logged as an error."""
+    return isinstance(error, KvError) and error.fault in _TEMPORARY
+
+
+class Chore:
+    """One kind of background work."""
+
+    def __init__(
+        self,
+        name: str,
+        step: Callable[[], Awaitable[float]],
+        backlog: Callable[[], float],
+        unit: str,
+        *,
+        fed_by: tuple[bytes, ...] = (),
+        retry_seconds: float = 0.2,
+    ) -> None:
+        """`step` returns the seconds until the next step, and 0 if more work is left. `backlog` measures that work in
+        the `unit`. `fed_by` has the prefixes of the records that add to the backlog, if the chore uses debt."""
+        self.name = name
+        self.step = step
+        self.backlog = backlog
+        self.unit = unit
+        self.fed_by = fed_by
+        self.retry_seconds = retry_seconds
+        self.on_change: Callable[[], None] = lambda: None
+        """Called when `holds_writers` may have changed."""
+        self.due = asyncio.Event()
+        self.is_behind = False
+        self.is_failing = False
+        self.busy_since: float | None = None
+        """Since when each step has left more work, by the clock of the event loop."""
+        self.debt = 0
+        self._peak = 0.0
+        self._new_peaks: deque[bool] = deque(maxlen=_SAMPLES)
+
+    def wake(self) -> None:
+        self.due.set()
+
+    def report_behind(self, is_behind: bool) -> None:
+        if is_behind != self.is_behind:
+            self.is_behind = is_behind
+            self.on_change()
+
+    def report_removed(self, records: int) -> None:
+        self.debt = max(0, self.debt - records)
+
+    @property
+    def busy_seconds(self) -> float:
+        return 0 if self.busy_since is None else asyncio.get_running_loop().time() - self.busy_since
+
+    @property
+    def holds_writers(self) -> bool:
+        return not self.is_failing and (self.is_behind or self.debt > THRESHOLDS.debt_records)
+
+    def note_backlog(self, backlog: float) -> None:
+        if backlog:
+            self._new_peaks.append(backlog > self._peak)
+            self._peak = max(self._peak, backlog)
+        else:
+            self._new_peaks.clear()
+            self._peak = 0.0
+
+    @property
+    def keeps_growing(self) -> bool:
+        return len(self._new_peaks) == _SAMPLES and sum(self._new_peaks) >= _NEW_PEAKS
+
+
+class Scheduler:
+    """The chores of one API. `Jobs.writes_wait` tells the API when its writers must wait."""
+
+    def __init__(self, store: Store, jobs: Jobs) -> None:
+        self._store = store
+        self._jobs = jobs
+        self.chores: list[Chore] = []
+        self.on_writes_wait: Callable[[], None] = lambda: None
+        """Called after each change of `Jobs.writes_wait`."""
+        self._tasks: list[asyncio.Task[None]] = []
+        self._turns: dict[asyncio.Future[None], None] = {}
+        """One future for each step that waits for a job or for the log."""
+        self._lagging: dict[Chore, None] = {}
+        """The chores for which writers run up a debt."""
+        jobs.on_writer_ended = self._give_turns
+        store.hooks.on_overload.append(self._load_changed)
+
+    def add(self, chore: Chore) -> Chore:
+        self.chores.append(chore)
+        chore.on_change = self._update_writes_wait
+        return chore
+
+    def start(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._tasks = [loop.create_task(self._run(chore), name=chore.name) for chore in self.chores]
+        self._tasks.append(loop.create_task(self._sample_backlogs(), name="backlogs"))
+
+    async def stop(self) -> None:
+        tasks, self._tasks = self._tasks, []
+        await cancel(*tasks)
+        self._update_writes_wait()
+
+    # steps
+
+    async def execute(self, body: Callable[[View], T]) -> T:
+        """Like `Store.execute`, but wait for a turn first."""
+        await self.turn()
+        return await self._store.execute(partial(self._without_debt, body) if self._lagging else body)
+
+    def _without_debt(self, body: Callable[[View], T], view: View) -> T:
+        """`_add_debts` sees the whole batch, but the writes of background work are not those of clients."""
+        result = body(view)
+        self._add_debts(-1)
+        return result
+
+    async def turn(self) -> None:
+        """Wait until the caller may write, which it must do before its next await."""
+        if self._is_free():
+            return
+        reached("background work waits for its turn")
+        try:
+            while not self._is_free():
+                turn: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+                self._turns[turn] = None
+                self._update_writes_wait()
+                try:
+                    await turn
+                finally:
+                    del self._turns[turn]
+        finally:
+            self._update_writes_wait()
+
+    def _is_free(self) -> bool:
+        return self._jobs.writer is None and not self._store.view.overloaded
+
+    def _give_turns(self) -> None:
+        if self._turns and self._is_free():
+            for turn in self._turns:
+                if not turn.done():
+                    turn.set_result(None)
+
+    def _load_changed(self) -> None:
+        self._give_turns()
+        self._update_writes_wait()
+
+    async def _run(self, chore: Chore) -> None:
+        loop = asyncio.get_running_loop()
+        while True:
+            chore.due.clear()
+            pause = await self._step(chore)
+            self._note_progress(chore, is_busy=not pause)
+            if not pause or chore.is_failing or chore.due.is_set():
+                await asyncio.sleep(pause if chore.is_failing else 0)
+                continue
+            timer = None if pause == WHEN_WOKEN else loop.call_later(pause, chore.wake)
+            try:
+                await chore.due.wait()
+            finally:
+                if timer is not None:
+                    timer.cancel()
+
+    async def _step(self, chore: Chore) -> float:
+        try:
+            pause = await chore.step()
+        except Exception as error:
+            if is_temporary(error):
+                log.debug("background work was interrupted: %s", error, extra={"work": chore.name})
+            else:
+                log.exception("background work failed", extra={"work": chore.name})
+            chore.is_failing = True
+            return chore.retry_seconds
+        chore.is_failing = False
+        return pause
+
+    # backpressure
+
+    def _note_progress(self, chore: Chore, *, is_busy: bool) -> None:
+        if not is_busy:
+            chore.busy_since, chore.debt = None, 0
+            self._lagging.pop(chore, None)
+        elif chore.busy_since is None:
+            chore.busy_since = asyncio.get_running_loop().time()
+        elif chore.fed_by and chore.busy_seconds * 1e9 >= THRESHOLDS.lagging_ns:
+            self._lagging[chore] = None
+        # Without debts, a batch does not pay for the hook.
+        hooks = self._store.hooks.before_proposal
+        if self._lagging and self._add_debts not in hooks:
+            hooks.append(self._add_debts)
+        elif not self._lagging and self._add_debts in hooks:
+            hooks.remove(self._add_debts)
+        self._update_writes_wait()
+
+    def _add_debts(self, sign: int = 1) -> None:
+        """Charge the forming batch to the chores that have been busy for long."""
+        reached("writers run up a debt with background work")
+        written = [key for key, value in self._store.view.forming.puts.items() if value is not None]
+        for chore in self._lagging:
+            chore.debt += sign * _DEBT_PER_RECORD * sum(key.startswith(chore.fed_by) for key in written)
+        self._update_writes_wait()
+
+    def _update_writes_wait(self) -> None:
+        is_behind = bool(self._tasks) and any(chore.holds_writers for chore in self.chores)
+        if is_behind:
+            reached("writes wait for background work")
+        must_wait = is_behind or bool(self._turns) or self._store.view.overloaded
+        if must_wait != self._jobs.writes_wait:
+            self._jobs.hold_writes(must_wait)
+            self.on_writes_wait()
+
+    # backlogs
+
+    def backlog_of(self, chore: Chore) -> float:
+        """Return 0 on a node that is not the leader, or whose state cannot be read."""
+        if self._store.serving:
+            with suppress(KvError):
+                return self._store.view.peek(lambda _: chore.backlog())
+        return 0
+
+    def sample_backlogs(self) -> None:
+        for chore in self.chores:
+            chore.note_backlog(self.backlog_of(chore))
+
+    async def _sample_backlogs(self) -> None:
+        while True:
+            await asyncio.sleep(SAMPLE_SECONDS)
+            self.sample_backlogs()
+
+    def warnings(self) -> list[Problem]:
+        return [
+            Problem(Code.BACKLOG_GROWS, f"the backlog of {chore.name} keeps growing: {backlog:.0f} {chore.unit}")
+            for chore in self.chores
+            if chore.keeps_growing and (backlog := self.backlog_of(chore))
+        ]

@@ -1,0 +1,115 @@
+"""What the search commands have in common: their declaration, finding the index, permissions, and running a query."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from elastickv.errors import NotServing
+from elastickv.formats import Since
+from elastickv.kv.interruptions import NotReady
+from elastickv.kv.view import View
+from elastickv.redis_api.acl.permissions import refused_prefix
+from elastickv.redis_api.acl.rules import READ
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.execution.jobs import Searching
+from elastickv.redis_api.execution.login import log_denial
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.search import loading
+from elastickv.redis_api.search.query.options import QueryOptions
+from elastickv.redis_api.search.query.parser import parse_query
+from elastickv.redis_api.search.rows.backfill import backfilled_share
+from elastickv.redis_api.search.rows.catalog import Index, Listing, open_index, read_catalog
+from elastickv.redis_api.search.rows.layout import prefix_of, read_manifest
+from elastickv.redis_api.search.schema.arguments import shown
+from elastickv.redis_api.table import modules
+from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag
+
+if TYPE_CHECKING:
+    from elastickv.redis_api.search.execution.searcher import Searcher
+
+command = partial(COMMANDS.command, group="search", keys=NO_KEYS, module=modules.SEARCH, format_version=Since.SEARCH)
+reading = partial(command, flags=Flag.READONLY | Flag.SEARCH)
+
+UNKNOWN_INDEX: Final = RedisError(b"Unknown index name")
+"""Libraries compare this whole text after FT.INFO and FT.DROPINDEX."""
+
+
+def find_index(call: Call, name: bytes, needed: int = READ, unknown: RedisError | None = None) -> Index:
+    """The index with this name or alias, if the user has the `needed` permissions for all keys that it covers."""
+    listing = read_catalog(call.view).find(call.db.generation, name)
+    if listing is None:
+        raise unknown or _missing(call, name)
+    index = open_index(call.view, listing)
+    check_permissions(call, index.definition.prefixes, needed)
+    return index
+
+
+def _missing(call: Call, name: bytes) -> RedisError:
+    """Libraries compare these texts with those of Redis 7.4, and Valkey's libraries with that of valkey-search."""
+    if call.session.uses_valkey_client:
+        return RedisError(b"Unknown index name: no such index %b (Index not found)" % shown(name))
+    if call.argv[0].lower() in (b"ft.search", b"ft.aggregate"):
+        return RedisError(b"%b: no such index" % shown(name)[1:-1])
+    return UNKNOWN_INDEX
+
+
+def check_permissions(call: Call, prefixes: Sequence[bytes], needed: int) -> None:
+    session = call.session
+    declared = None if session.permits is None else COMMANDS.find(call.argv)
+    if declared is not None:
+        denial = refused_prefix(session.user, declared, call.argv, call.db.number, prefixes, needed)
+        if denial is not None:
+            context = b"lua" if call.script_time_us else b"multi" if session.in_exec else b"toplevel"
+            log_denial(session, denial, context, call.argv)
+            raise RedisError(b"NOPERM %b, which the index covers" % denial.text(verbose=True))
+
+
+def wants_maps(call: Call) -> bool:
+    """Whether the results of a query are a map, and not an array."""
+    return call.protocol == 3 and not call.session.uses_glide
+
+
+def run_query(call: Call, index: Index, text: bytes, options: QueryOptions) -> Searcher:
+    view, state = call.view, call.state
+    query = parse_query(text, index.definition, options, view.step)
+    manifest = read_manifest(view, index.prefix)
+    ends_at = _end_of_timeout(call, options.timeout_ms)
+    if manifest.backfill_from is not None:
+        if view.attempt:
+            is_filled = partial(view.peek, partial(_is_filled, index.listing))
+            raise NotReady(lambda: 0 < ends_at < state.stopwatch_ns() or is_filled())
+        raise RedisError(
+            b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
+            % (shown(index.listing.name), 100 * backfilled_share(manifest))
+        )
+    loading.load()
+    from elastickv.redis_api.search.execution.context import SearchContext
+    from elastickv.redis_api.search.execution.searcher import Searcher
+
+    return Searcher(
+        SearchContext(call.db, state.search_cache, index, options, state.stopwatch_ns, ends_at), manifest, query
+    )
+
+
+def _end_of_timeout(call: Call, timeout_ms: int) -> int:
+    """Return the reading of the stopwatch at which a query times out, or 0. A job has waited since its arrival."""
+    if not timeout_ms:
+        return 0
+    job = call.state.jobs.current
+    if not isinstance(job, Searching):
+        return call.state.stopwatch_ns() + timeout_ms * 1_000_000
+    ends_at = job.arrived_at + timeout_ms * 1_000_000
+    job.time_out_at(ends_at)
+    return ends_at
+
+
+def _is_filled(listing: Listing, view: View) -> bool:
+    """Also True if waiting makes no sense any more."""
+    try:
+        if read_catalog(view).find(listing.generation, listing.name) != listing:
+            return True
+        return read_manifest(view, prefix_of(listing.incarnation)).backfill_from is None
+    except NotServing:
+        return True

@@ -1,0 +1,46 @@
+"""The sums over all search indexes, for INFO and the metrics."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from elastickv.kv.view import View
+from elastickv.redis_api.search.rows.catalog import read_catalog
+from elastickv.redis_api.search.rows.layout import prefix_of, read_head, read_manifest
+
+
+@dataclass(slots=True)
+class SearchFigures:
+    indexes: int = 0
+    filling: int = 0
+    documents: int = 0
+    failures: int = 0
+    segments: int = 0
+    size_bytes: int = 0
+    unsealed_rows: int = 0
+    most_blocks: int = 0
+    """The closed blocks of one index. Filling makes many on purpose, so it does not count."""
+
+
+def search_figures(view: View) -> SearchFigures:
+    """They are those of this node's data, and no reply waits for the writes that they include."""
+    return view.peek(_read_figures)
+
+
+def _read_figures(view: View) -> SearchFigures:
+    figures = SearchFigures()
+    for listing in read_catalog(view).listings:
+        prefix = prefix_of(listing.incarnation)
+        head, manifest = read_head(view, prefix), read_manifest(view, prefix)
+        figures.indexes += 1
+        figures.documents += head.documents
+        figures.failures += head.failures
+        figures.segments += len(manifest.segments)
+        figures.size_bytes += head.open_bytes + sum([size for _, size in manifest.blocks])
+        figures.size_bytes += sum([entry.size_bytes for entry in manifest.segments])
+        figures.unsealed_rows += head.next_number - manifest.first_unsealed
+        if manifest.backfill_from is None:
+            figures.most_blocks = max(figures.most_blocks, len(manifest.blocks))
+        else:
+            figures.filling += 1
+    return figures

@@ -1,0 +1,23 @@
+"""Deletes the keys that an index has as its documents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from elastickv.kv.keyspace import prefix_end
+from elastickv.redis_api.search.rows.catalog import Index
+from elastickv.redis_api.search.rows.layout import KEY
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.records import key_of
+
+
+def delete_documents(db: Database, index: Index, after: bytes = b"") -> Iterator[bytes]:
+    """Delete one document for each item. The items are keys of records of the index, as `after` is."""
+    view, prefix = db.view, index.prefix + KEY
+    for record_key, _ in view.scan(after + b"\0" if after else prefix, prefix_end(prefix)):
+        physical = db.prefix + record_key[len(prefix) :]
+        raw = view.get(physical)
+        if raw is not None and db.delete(key := key_of(physical, raw)):
+            db.notify(events.GENERIC, b"del", key)
+        yield record_key

@@ -1,0 +1,67 @@
+"""What the leader knows about the size of each index, without reading all indexes for each decision."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from elastickv.kv.view import View
+from elastickv.redis_api.search.rows.layout import Head, Manifest, read_head, read_manifest
+from elastickv.redis_api.values.database import Databases
+
+
+class Tally(NamedTuple):
+    head: Head
+    manifest: Manifest
+    garbage_bytes: int
+    """What deleted and replaced documents take. For those that are not sealed yet, this is an estimate."""
+
+    @property
+    def unsealed_rows(self) -> int:
+        return self.head.next_number - self.manifest.first_unsealed
+
+
+def _tally(view: View, prefix: bytes) -> Tally:
+    head, manifest = read_head(view, prefix), read_manifest(view, prefix)
+    garbage = live = 0
+    stored = unsealed = head.next_number - manifest.first_unsealed
+    size_bytes = head.open_bytes + sum([block_bytes for _, block_bytes in manifest.blocks])
+    for entry in manifest.segments:
+        garbage += entry.garbage_bytes
+        live += entry.live
+        stored += entry.size
+        size_bytes += entry.size_bytes
+    if unsealed:
+        # A removal counts twice, as a row and as the document that it removes. Sealing corrects this.
+        garbage += size_bytes * (live + unsealed - head.documents) // stored
+    return Tally(head, manifest, garbage)
+
+
+class Tallies:
+    def __init__(self, databases: Databases) -> None:
+        self._databases = databases
+        self._by_prefix: dict[bytes, Tally] = {}
+        self._garbage_bytes = 0
+        self.changed: dict[bytes, None] = {}
+        """The prefixes of the indexes that must be read again."""
+
+    def reset(self, prefixes: Collection[bytes]) -> None:
+        self._by_prefix, self._garbage_bytes, self.changed = {}, 0, dict.fromkeys(prefixes)
+
+    @property
+    def by_prefix(self) -> dict[bytes, Tally]:
+        """While a job writes, this is the state before it, because only the job can read its own writes."""
+        if self.changed and not self._databases.in_job:
+            self._databases.view.peek(self._read_changed)
+        return self._by_prefix
+
+    @property
+    def garbage_bytes(self) -> int:
+        return self._garbage_bytes if self.by_prefix else 0
+
+    def _read_changed(self, view: View) -> None:
+        for prefix in self.changed:
+            tally, former = _tally(view, prefix), self._by_prefix.get(prefix)
+            self._by_prefix[prefix] = tally
+            self._garbage_bytes += tally.garbage_bytes - (0 if former is None else former.garbage_bytes)
+        self.changed.clear()

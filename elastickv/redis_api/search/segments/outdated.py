@@ -1,0 +1,67 @@
+"""Replaces the segments of version 0, once the cluster has a format with newer ones.
+
+If the new version would have the same content, only the version in the manifest changes. Otherwise each document gets a
+new row, as if it had been written again. Searches go on meanwhile, and merges drop the emptied segment.
+"""
+
+from __future__ import annotations
+
+from elastickv.kv.view import SHARED, View
+from elastickv.marks import reached
+from elastickv.redis_api.search.cache import Cache
+from elastickv.redis_api.search.rows.catalog import Index
+from elastickv.redis_api.search.rows.indexes import Indexes
+from elastickv.redis_api.search.rows.layout import KEY_FORMAT, SegmentEntry, read_manifest
+from elastickv.redis_api.search.rows.writing import index_key, key_record
+from elastickv.redis_api.search.schema.definition import VECTOR, Definition
+from elastickv.redis_api.search.schema.letters import folded
+from elastickv.redis_api.search.segments.segment import Component, Segment, dictionaries_of
+from elastickv.redis_api.search.segments.stored import StoredSegment
+from elastickv.redis_api.values.database import Database
+from elastickv.thresholds import THRESHOLDS
+
+
+def rewrite_step(
+    indexes: Indexes, db: Database, cache: Cache, index: Index, entry: SegmentEntry, first_doc: int
+) -> int:
+    """Work on the documents from the ID `first_doc` on. Return the ID at which the next step continues."""
+    view, segment = db.view, StoredSegment(db.view, cache, entry)
+    indexes.note_change(index.prefix)
+    indexes.on_work(index.prefix)
+    if not first_doc and not _would_change(view, index.definition, segment):
+        reached("an outdated segment only gets a new version")
+        manifest = read_manifest(view, index.prefix)
+        segments = [
+            other._replace(version=1) if other.incarnation == entry.incarnation else other
+            for other in manifest.segments
+        ]
+        manifest.store(view, index.prefix, segments=segments)
+        return entry.size
+    segment.read_deleted()
+    live = segment.live()
+    doc_ids = live[live.searchsorted(first_doc) :][: THRESHOLDS.filled_documents].tolist()
+    numbers = segment.column(Component.NUMBERS).values
+    full_at = view.forming.size_bytes + view.most_bytes // SHARED
+    for doc_id, key in zip(doc_ids, segment.keys(doc_ids), strict=True):
+        if view.forming.size_bytes > full_at:
+            return int(doc_id)
+        physical = db.physical(key)
+        known = view.get(key_record(index, physical))
+        if known is not None and KEY_FORMAT.unpack_from(known)[0] == numbers[doc_id]:
+            reached("a document of an outdated segment gets a new row")
+            index_key(db, index, physical, len(indexes.covering(db, physical)), renew=True)
+    return doc_ids[-1] + 1 if doc_ids else entry.size
+
+
+def _would_change(view: View, definition: Definition, segment: Segment) -> bool:
+    if definition.has_weights or any(field.type == VECTOR for field in definition.fields):
+        return True
+    for component, field in dictionaries_of(definition):
+        if component is Component.TERMS and field.ignores_case:
+            dictionary = segment.dictionary(component, field)
+            for number in range(len(dictionary.firsts)):
+                terms = dictionary.terms(number)
+                view.step(len(terms) // 16)
+                if folded(joined := b" ".join(terms)) != joined:
+                    return True
+    return False

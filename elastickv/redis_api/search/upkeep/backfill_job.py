@@ -1,0 +1,132 @@
+"""Adds rows for documents that exist already: in a backfill (`rows.backfill`), and for `segments.outdated`."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.jobs import Job
+from elastickv.kv.view import View
+from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
+from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.search import loading
+from elastickv.redis_api.search.rows.backfill import backfill_step, scan_group
+from elastickv.redis_api.search.rows.catalog import Index
+from elastickv.redis_api.search.rows.layout import Manifest, SegmentEntry, segment_version
+from elastickv.redis_api.search.rows.tallies import Tally
+from elastickv.redis_api.values.database import Database
+from elastickv.thresholds import THRESHOLDS
+
+if TYPE_CHECKING:
+    pass
+
+log = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+
+async def backfill(state: ServerState, index: Index, manifest: Manifest) -> bool:
+    """Execute one step. Return False if the index needs none, or must wait for sealing."""
+    if manifest.backfill_from is None or not _may_add_rows(state, index, manifest):
+        return False
+    first, followers = scan_group(state.indexes, index)
+    await _RowsJob(state, index, lambda db: backfill_step(state.indexes, db, first, followers)).run_and_commit()
+    return True
+
+
+class Rewriting:
+    """A new leader begins each outdated segment again, and passes the documents that have a newer row."""
+
+    def __init__(self, state: ServerState) -> None:
+        self._state = state
+        self._next_docs: dict[bytes, dict[int, int]] = {}
+        """Where the work continues, by the prefix of the index and the incarnation of the segment."""
+
+    def count_documents(self, tally: Tally) -> int:
+        return sum([entry.live for entry in self._outdated(tally.manifest)])
+
+    def _outdated(self, manifest: Manifest) -> list[SegmentEntry]:
+        version = segment_version(self._state.view)
+        return [entry for entry in manifest.segments if entry.version < version and entry.live]
+
+    def forget(self, prefix: bytes) -> None:
+        self._next_docs.pop(prefix, None)
+
+    async def step(self, index: Index, manifest: Manifest) -> bool:
+        state, outdated, known = self._state, self._outdated(manifest), self._next_docs.pop(index.prefix, {})
+        if not outdated:
+            return False
+        self._next_docs[index.prefix] = next_docs = {
+            entry.incarnation: known.get(entry.incarnation, 0) for entry in outdated
+        }
+        entry = next((entry for entry in outdated if next_docs[entry.incarnation] < entry.size), None)
+        if entry is None or manifest.backfill_from is not None or not _may_add_rows(state, index, manifest):
+            return False
+        loading.load()
+        from elastickv.redis_api.search.segments.outdated import rewrite_step
+
+        first_doc = next_docs[entry.incarnation]
+        job = _RowsJob(
+            state, index, lambda db: rewrite_step(state.indexes, db, state.search_cache, index, entry, first_doc)
+        )
+        next_docs[entry.incarnation] = await job.run_and_commit()
+        return True
+
+
+def _may_add_rows(state: ServerState, index: Index, manifest: Manifest) -> bool:
+    if len(manifest.blocks) >= THRESHOLDS.unsealed_blocks:
+        return False
+    # Without a database, the index is left to a leader with a larger --redisDatabases.
+    if all(db.generation != index.listing.generation for db in state.databases.numbered):
+        return False
+    if state.routes.growth_refused is not None:
+        raise KvError(Fault.OVERLOAD, "the disk is full, or maxmemory is exceeded")
+    return True
+
+
+class _RowsJob(Job, Generic[T]):
+    """A job, because one document may be large. Like a client's job, it has the databases to itself."""
+
+    _step_result: T
+
+    def __init__(self, state: ServerState, index: Index, step: Callable[[Database], T]) -> None:
+        super().__init__(state.jobs, True)
+        self._state = state
+        self._index = index
+        self._step = step
+        self.end: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+
+    async def run_and_commit(self) -> T:
+        state = self._state
+        state.view.now_ms = state.clock.wall_ms()
+        state.jobs.start(self)
+        if not self.done:
+            await self.end
+        if self.fault is not None:
+            raise self.fault
+        await state.store.execute(View.depend_on_all)
+        return self._step_result
+
+    def work(self, view: View) -> None:
+        db = next(db for db in self._state.databases.numbered if db.generation == self._index.listing.generation)
+        try:
+            self._step_result = self._step(db)
+        except KvError as error:
+            self.abort(error)
+        except Exception:
+            log.exception("rows could not be added to a search index")
+            self.abort(KvError(Fault.INTERNAL))
+
+    def enter(self) -> None:
+        enter_databases(self._state)
+
+    def leave(self) -> None:
+        leave_databases(self._state, self)
+
+    def ended(self) -> None:
+        self._state.on_job_ended()
+        if not self.end.done():
+            self.end.set_result(None)

@@ -1,0 +1,125 @@
+"""Backfills, rewriting, sealing, cleaning and merging are chores of `kv.scheduler`. Each visits the indexes in turn."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.scheduler import WHEN_WOKEN, Chore
+from elastickv.problems import Code, Problem
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.search import loading
+from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
+from elastickv.redis_api.search.rows.layout import Manifest, read_manifest, segment_version
+from elastickv.redis_api.search.rows.tallies import Tally
+from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
+from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
+from elastickv.redis_api.search.upkeep.visits import Visits, Work
+from elastickv.thresholds import THRESHOLDS
+
+if TYPE_CHECKING:
+    pass
+
+log = logging.getLogger(__name__)
+
+
+def _reason_and_pause(error: Exception) -> tuple[str, int]:
+    """Log why an attempt has failed. Return that for `status`, with the nanoseconds until the next attempt."""
+    if isinstance(error, RedisError):  # `loading` has logged the reason
+        return error.text.removeprefix(b"ERR ").decode(errors="replace"), THRESHOLDS.upkeep_fault_retry_ns
+    if not isinstance(error, KvError):
+        log.error("work on a search index failed", exc_info=error)
+    elif error.fault is not Fault.INTERNAL:
+        log.debug("work on a search index was interrupted: %s", error)
+        return error.message, THRESHOLDS.upkeep_retry_ns
+    return "an internal error, which is in the log", THRESHOLDS.upkeep_fault_retry_ns
+
+
+class IndexUpkeep:
+    def __init__(self, state: ServerState) -> None:
+        self._state = state
+        self._compaction = compaction = Compaction(state)
+        self._tasks: list[Visits] = []
+        backfills = Visits("backfill", partial(backfill, state), state.clock)
+        self._add_chore(backfills, lambda tally: tally.manifest.backfill_from is not None, "indexes")
+        self._rewriting = rewriting = Rewriting(state)
+        self._add_chore(Visits("rewriting", rewriting.step, state.clock), rewriting.count_documents, "documents")
+        self._add_chore(compaction.sealing, lambda tally: len(tally.manifest.blocks), "blocks")
+        self._add_chore(compaction.cleaning, compaction.count_incomplete, "segments")
+        self._add_chore(compaction.merging, compaction.count_unmerged, "segments")
+        self._segment_version = segment_version(state.view)
+        state.indexes.on_work = self._wake
+        state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
+
+    def _add_chore(self, task: Visits, backlog_of: Callable[[Tally], int], unit: str) -> None:
+        def backlog() -> int:
+            return sum(map(backlog_of, self._state.indexes.tallies.by_prefix.values()))
+
+        task.chore = self._state.scheduler.add(Chore(task.name, partial(self._visit_next, task), backlog, unit))
+        self._tasks.append(task)
+
+    def wake_all(self) -> None:
+        for prefix in self._state.indexes.by_prefix:
+            self._wake(prefix)
+
+    def notice_new_format(self) -> None:
+        """Call this regularly, so that outdated segments are replaced after `elastickv finalize`."""
+        if self._segment_version != segment_version(self._state.view):
+            self._segment_version = segment_version(self._state.view)
+            self.wake_all()
+
+    def stop(self) -> None:
+        for task in self._tasks:
+            task.stop()
+
+    def failing_indexes(self) -> int:
+        """How many indexes could not be backfilled, sealed, cleaned or merged at the last attempt."""
+        return len({prefix for task in self._tasks for prefix in task.failures.among(own_prefixes(self._state))})
+
+    def warnings(self) -> list[Problem]:
+        found = [warning for task in self._tasks if (warning := task.failures.warning(own_prefixes(self._state)))]
+        if self._state.routes.has_modules and (reason := loading.obstacle()):
+            found.append(Problem(Code.SEARCH_UNAVAILABLE, f"this node cannot search: {reason}"))
+        return found
+
+    def _wake(self, prefix: bytes) -> None:
+        for task in self._tasks:
+            task.add(prefix)
+
+    async def _visit_next(self, task: Visits) -> float:
+        prefix = task.take()
+        if prefix is None:
+            return WHEN_WOKEN
+        try:
+            await self._work_on(prefix, task.work)
+            task.failures.forget(prefix)
+        except Exception as error:
+            self._note_failure(task, prefix, *_reason_and_pause(error))
+        self._state.indexes.note_change(prefix)
+        if task is self._compaction.sealing:
+            self._compaction.report_unsealed()
+        return 0
+
+    async def _work_on(self, prefix: bytes, work: Work) -> None:
+        await self._state.scheduler.turn()
+        index = self._state.indexes.by_prefix.get(prefix)
+        if index is None:
+            self._compaction.forget(prefix)
+            self._rewriting.forget(prefix)
+        elif await work(index, self._manifest(index)):
+            self._wake(prefix)
+
+    def _note_failure(self, task: Visits, prefix: bytes, reason: str, pause_ns: int) -> None:
+        self._compaction.stop_reclaiming(prefix)
+        if prefix not in own_prefixes(self._state):
+            task.failures.forget(prefix)
+            return
+        task.failures.note(prefix, self._state.indexes.by_prefix[prefix].listing.name, reason)
+        task.postpone(prefix, pause_ns / 1e9)
+
+    def _manifest(self, index: Index) -> Manifest:
+        return self._state.view.peek(lambda view: read_manifest(view, index.prefix))

@@ -1,0 +1,1 @@
+"""The parts of `elastickv demo`: its directory, its ports, the processes of its nodes, and the sample data."""

@@ -1,0 +1,116 @@
+"""The recorded data of 0.4.0 have the records for which they are kept. No reply of a node could prove that."""
+
+import json
+from contextlib import closing
+from itertools import pairwise
+
+import pytest
+
+from elastickv.clock import SystemClock
+from elastickv.kv import effects
+from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.keyspace import prefix_end, redis_prefix
+from elastickv.kv.view import View
+from elastickv.raft.types import EntryKind
+from elastickv.redis_api.search.rows import layout
+from elastickv.redis_api.search.rows.catalog import open_index, read_catalog
+from elastickv.redis_api.search.rows.row import LINK
+from elastickv.redis_api.values.json.document import inline_text
+from elastickv.redis_api.values.records import RecordType, key_of, parse
+from elastickv.storage.backup_file import BackupReader
+from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.log_archive import records_in
+from tests.formats import released
+from tests.formats.json_and_search import INDEXES
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("format-4")
+    released.unpack(4, directory)
+    return directory
+
+
+@pytest.fixture(scope="module")
+def view(files):
+    with closing(LmdbEngine(files / "stopped/n1/state")) as engine:
+        yield View(engine, HybridClock(SystemClock()))
+
+
+def index_named(view, name):
+    (listing,) = [listing for listing in read_catalog(view).listings if listing.name == name.encode()]
+    return open_index(view, listing)
+
+
+def values_below(view, prefix):
+    return [value for _, value in view.scan(prefix, prefix_end(prefix))]
+
+
+def directory_of(view, segment):
+    """Return the columns and dictionaries of a segment by their names (`segments.stored`)."""
+    chunks = values_below(view, layout.prefix_of(segment.incarnation) + layout.CHUNK)
+    return json.loads(b"".join(chunks)[segment.directory_at :])
+
+
+def sources_of(files, index, segment):
+    """Return the segments that this one has replaced, according to the log entries in the archive."""
+    key = index.prefix + layout.MANIFEST
+    (timeline,) = [path for path in (files / "archive").glob("*/") if path.is_dir() and not path.suffix]
+    records = [record for path in sorted(timeline.glob("*.entries")) for record in records_in(path.read_bytes())]
+    entries = [entry for record in records for entry in record.entries if entry.kind is EntryKind.NORMAL]
+    manifests = [effects.decode(entry.data).puts.get(key) for entry in entries if key in entry.data]
+    history = [{fields[0] for fields in json.loads(manifest)[0]} for manifest in manifests if manifest]
+    return next(before - after for before, after in pairwise(history) if segment.incarnation in after)
+
+
+def test_the_release_has_written_the_data(files):
+    with (files / "backup").open("rb") as backup:
+        header = BackupReader(backup, "backup").header
+    assert (header.release, header.format_version) == ("0.4.0", 4)
+
+
+def test_documents_are_inline_and_in_parts(view):
+    prefix = redis_prefix(index_named(view, "documents").listing.generation)
+    records = {key_of(key, raw): parse(key, raw) for key, raw in view.scan(prefix, prefix_end(prefix))}
+    documents = {key: record for key, record in records.items() if record.type is RecordType.JSON}
+    in_parts = {key for key, record in documents.items() if inline_text(record) is None}
+    assert in_parts == {b"json:large", b"json:copy 3", b"documents:7"}
+    assert {b"json:object", b"json:scalar", b"documents:1"} <= set(documents)
+    assert documents[b"json:large"].raw.count(b'":\x01') == 3, "an array, an object and a text"
+
+
+@pytest.mark.parametrize("name", INDEXES)
+def test_unsealed_rows_add_replace_and_delete_documents(name, view):
+    rows = values_below(view, index_named(view, name).prefix + layout.ROW)
+    has_body_and_replaces = {(len(row) > LINK.size, LINK.unpack_from(row)[1] > 0) for row in rows}
+    assert has_body_and_replaces == {(True, False), (True, True), (False, True)}
+
+
+@pytest.mark.parametrize("name", INDEXES)
+def test_a_merged_segment_has_deleted_documents_and_all_types_of_fields(name, files, view):
+    index = index_named(view, name)
+    merged, sealed = layout.read_manifest(view, index.prefix).segments
+    assert (len(sources_of(files, index, merged)), len(sources_of(files, index, sealed))) == (2, 0)
+    assert 0 < merged.deleted < merged.size
+    assert merged.size_bytes > merged.chunk_bytes
+
+    *fields, added = index.definition.fields
+    assert {field.type for field in fields} == {b"TEXT", b"TAG", b"NUMERIC", b"GEO", b"VECTOR"}
+    assert len({field.number_type for field in fields if field.number_type}) == 6
+    parts = set(directory_of(view, merged))
+    for field in fields:
+        assert f"{'terms' if field.type in (b'TEXT', b'TAG') else 'values'}{field.number}" in parts, field.name
+    assert {part.rstrip("0123456789") for part in parts} >= {"lengths", "stems", "order", "present", "codes", "signs"}
+    later_parts = set(directory_of(view, sealed))
+    assert later_parts - parts >= {f"terms{added.number}", "expires"}, "FT.ALTER and EXPIRE came after the merge"
+
+
+def test_a_merged_segment_lacks_the_lengths_of_documents_from_before_the_first_text_field(files, view):
+    index = index_named(view, "altered")
+    (merged,) = layout.read_manifest(view, index.prefix).segments
+    (*_, shape), _ = directory_of(view, merged)["lengths"]
+    assert (len(sources_of(files, index, merged)), merged.size, shape) == (2, 512, [256])
+
+
+def test_the_bucket_has_merged_objects_and_objects_that_stay_where_they_are(files):
+    assert {"=" in path.name for path in files.glob("bucket/clusters/*/*/merged/*")} == {True, False}

@@ -1,0 +1,16 @@
+"""Lets tests execute background work step by step, without its timers."""
+
+from elastickv.dynamodb_api.housekeeping import Housekeeping
+from elastickv.kv.jobs import Jobs
+from elastickv.kv.scheduler import Scheduler
+
+
+def dynamodb_housekeeping(store, **options):
+    """Return the housekeeping of a store that has no server, and its scheduler, which is not started."""
+    scheduler = Scheduler(store, Jobs(store, store.clock))
+    return Housekeeping(store, scheduler, **options), scheduler
+
+
+async def step_all(scheduler):
+    """Execute one step of each chore. Return whether one has more work."""
+    return 0 in [await chore.step() for chore in scheduler.chores]

@@ -1,0 +1,65 @@
+"""A plugin of pytest that divides the tests between `make test` (--part quick) and `make test-rest` (--part rest).
+
+The second part has the tests in tests/rest.txt, and the slow ones. Every other test is in the first part.
+"""
+
+import os
+from pathlib import Path
+
+import pytest
+
+from tests.kit.tools import QUICK_VARIABLE
+
+LIST = Path(__file__).parents[1] / "rest.txt"
+
+
+def read_entries(text):
+    """Return the part of each path or test ID in the list."""
+    lines = filter(None, (line.partition("#")[0].strip() for line in text.splitlines()))
+    return {line.removeprefix("!"): "quick" if line.startswith("!") else "rest" for line in lines}
+
+
+ENTRIES = read_entries(LIST.read_text(encoding="utf-8"))
+
+
+def contains(outer, inner):
+    """Return whether a directory, file or test function contains another one, or is the same."""
+    return inner == outer or inner.startswith((f"{outer}/", f"{outer}::", f"{outer}["))
+
+
+def part_of(test_id, entries=ENTRIES):
+    """The most specific entry decides."""
+    matching = [entry for entry in entries if contains(entry, test_id)]
+    return entries[max(matching, key=len)] if matching else "quick"
+
+
+def has_quick_tests(path, entries=ENTRIES):
+    inside = [entries[entry] for entry in entries if contains(path, entry)]
+    return "quick" in (part_of(path, entries), *inside)
+
+
+def part_of_item(item):
+    return "rest" if item.get_closest_marker("slow") else part_of(item.nodeid)
+
+
+def pytest_addoption(parser):
+    parser.addoption("--part", choices=["quick", "rest"], help="only the tests of `make test`, or of `make test-rest`")
+
+
+def pytest_configure(config):
+    if config.getoption("part") == "quick":
+        os.environ[QUICK_VARIABLE] = "1"
+
+
+def pytest_ignore_collect(collection_path, config):
+    """`make test` does not even import a file that has none of its tests."""
+    if config.getoption("part") == "quick" and not has_quick_tests(os.path.relpath(collection_path, config.rootpath)):
+        return True
+    return None
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    if part := config.getoption("part"):
+        config.hook.pytest_deselected(items=[item for item in items if part_of_item(item) != part])
+        items[:] = [item for item in items if part_of_item(item) == part]

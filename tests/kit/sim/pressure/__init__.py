@@ -1,0 +1,14 @@
+"""Checks that a cluster makes progress while a load lasts, like the liveness mode of TigerBeetle's simulator.
+
+The other runs check that answers are right. Here clients send single commands, pipelines, transactions and scripts
+without a pause, and the seed chooses what the load presses against:
+
+| load | what must hold |
+|---|---|
+| `cache` | `used_memory` stays near `maxmemory`, no write is refused, and the cache keeps its share of keys. |
+| `expiry` | The number of expired keys that are not removed levels off. |
+| `disk` | The disk never runs out, deletes work, and after them the cluster accepts writes. |
+
+In all of them, each client is served, and all backlogs are empty soon after the load. The seed also chooses no index,
+one index or many, and maybe long reads, a change of the leader, and FT.DROPINDEX with DD.
+"""

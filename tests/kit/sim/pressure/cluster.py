@@ -1,0 +1,177 @@
+"""The settings and the run of one seed under a lasting load."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from random import Random
+
+from elastickv.redis_api.search import loading
+from elastickv.redis_api.search.rows import catalog
+from tests.kit.clients.resp import ErrorLine
+from tests.kit.sim.cluster import RECOVERY_SECONDS
+from tests.kit.sim.forwarding import cluster as forwarding
+from tests.kit.sim.pressure.clients import Client
+from tests.kit.sim.pressure.loads import LOADS
+from tests.kit.sim.pressure.machines import PressureNode
+from tests.kit.sim.search.leftovers import unfinished_work
+from tests.kit.sim.short_run import ShortRun
+from tests.kit.sim.violation import expect
+
+THRESHOLDS = {
+    "slice_ns": (0, 0, 20_000, 4_000_000),
+    "steps_between_pauses": (4, 16, 64),
+    "cleared_records": (4, 1000, 1000),
+    "block_rows": (8, 32, 256, 256),
+    "unsealed_blocks": (2, 24),
+    "unmerged_segments": (1, 48),
+    "merged_segments": (3, 8),
+    "large_row_bytes": (1, 4096),
+    "open_block_ns": (20_000_000, 10_000_000_000),
+    "deleted_data_ns": (100_000_000, 60_000_000_000),
+    "first_attempt_ns": (0, 20_000),
+    "many_elements": (16, 4096),
+    "filled_documents": (1, 64),
+}
+"""Only those of background work and jobs. With tiny buffers and pages, values of kilobytes would take minutes."""
+MANY_INDEXES = 8
+OTHER_KEYS = 150
+"""So many keys exist when the indexes are created."""
+LONG_READERS = 3
+CHECK_SECONDS = 0.001
+
+
+def draw(rng):
+    return replace(
+        forwarding.draw(rng),
+        voters=rng.choice([1, 1, 3]),
+        delay_seconds=0.0005,
+        disk_seconds=rng.choice([0.0001, 0.001]),
+        max_append_bytes=1 << 20,
+        faults=rng.choice([(), (), ("kill",), ("transfer",)]),
+    )
+
+
+class PressureCluster(ShortRun):
+    def __init__(self, seed):
+        rng = Random(f"pressure/{seed}")
+        super().__init__(seed, draw(rng), rng)
+        self._node_class = PressureNode
+        self.thresholds = {name: rng.choice(choices) for name, choices in THRESHOLDS.items()}
+        self.entry_bytes = self.network.largest_entry_bytes = 1 << 20
+        self.streams.splitting = 0.0
+        self.connects_redis_servers = self.tight_disks = False
+        self.has_faults = bool(self.profile.faults) and self.profile.voters > 1
+        self.indexes = rng.choice([0, 1, MANY_INDEXES])
+        self.has_long_reads = rng.random() < 0.15
+        self.drops_index = self.indexes > 0 and rng.random() < 0.25
+        [kind] = rng.choices(list(LOADS), list(LOADS.values()))
+        self.load = kind(self, rng)
+        self._is_loaded = False
+
+    def settings(self):
+        load = self.load
+        return (
+            f"{super().settings()}\n{type(load).__name__}, {self.indexes} indexes, long reads: {self.has_long_reads}, "
+            f"writers: {[writer.style for writer in load.writers]}"
+        )
+
+    def started(self, node):
+        node.process.redis.housekeeping.idle_seconds = 0.1 if self.load.has_small_disks else 0.005
+        node.process.redis.state.indexes.max_atomic_drop = 4
+
+    def running_node(self):
+        nodes = list(self.nodes.values())
+        return self.rng.choice([node for node in nodes if node.running] or nodes)
+
+    async def insist(self, client, *command, harmless=b"\0"):
+        """Return the reply to a command that must succeed. It is repeated after the errors of an election."""
+        while isinstance(reply := (await client.ask(command))[0], ErrorLine) and harmless not in reply.text:
+            expect(not self.load.unexpected([reply.text]), f"{command[0]} fails: {reply}")
+        return reply
+
+    def _run(self):
+        loading.load()  # what earlier seeds have loaded must not change this run
+        catalog._DEFINITIONS.clear()
+        for id in self.founders:
+            self.add_node(id).start()
+        self._finish(self._work(), "the load does not end")
+        self._repair()
+        deadline = self.world.now + RECOVERY_SECONDS
+        while complaint := self._unfinished_work():
+            expect(self.world.now < deadline, f"{RECOVERY_SECONDS} s after the load, {complaint}")
+            self.world.run_until(self.world.now + 0.05)
+        self.counts[f"load: {type(self.load).__name__}, {self.indexes} indexes"] += 1
+        return self._result()
+
+    async def _work(self):
+        await self.serving(every_seconds=0.01)
+        operator = Client(self)
+        if self.indexes:
+            await self._create_indexes(operator)
+        self._is_loaded = True
+        beside = [self._check_load(), *(self._read_long() for _ in range(LONG_READERS * self.has_long_reads))]
+        tasks = [self.spawn(work) for work in beside]
+        if self.has_faults:
+            tasks.append(self.spawn(self._cause_fault()))
+        await self.load.run(operator)
+        self._is_loaded = False
+        await asyncio.wait(tasks)
+        if self.drops_index and not self.load.has_small_disks:
+            await self._drop_index(operator)
+
+    async def _create_indexes(self, operator):
+        await self.insist(operator, "CONFIG", "SET", "json-and-search", "yes")
+        for node in self.nodes.values():
+            while not node.process.redis.state.routes.has_modules:  # noqa: ASYNC110  # no event reports this
+                await asyncio.sleep(0.001)
+        schema = ["SCHEMA", "text", "TEXT", "NOSTEM", "n", "NUMERIC"]
+        commands = [["FT.CREATE", f"i{n}", "PREFIX", 1, f"t{n}:", *schema] for n in range(self.indexes)]
+        others = ["MSET", *(word for number in range(OTHER_KEYS) for word in (f"other{number}", 1))]
+        earlier = [["HSET", f"t{number}:earlier", "n", 1] for number in range(0, self.indexes, 4)]
+        expect(not await operator.send([others, *earlier, *commands]), "an index cannot be created")
+        replies = await operator.ask(*(["FT.SEARCH", f"i{n}", "*", "LIMIT", 0, 0] for n in range(self.indexes)))
+        expect(replies == [[int(n % 4 == 0)] for n in range(self.indexes)], f"the new indexes have found {replies}")
+        await operator.ask(["DEL", *others[1::2]])
+
+    async def _check_load(self):
+        while self._is_loaded:
+            if (leader := self.leader()) is not None and leader.store.serving:
+                with leader.loop.inside():
+                    self.load.check(leader)
+            await asyncio.sleep(CHECK_SECONDS * (50 if self.load.has_small_disks else 1))
+
+    async def _read_long(self):
+        client = Client(self)
+        while self._is_loaded:
+            await client.ask(["KEYS", "*"])
+            await asyncio.sleep(0.2 if self.load.has_small_disks else 0.01)
+
+    async def _cause_fault(self):
+        await self.wait_for_replies(self.rng.randint(5, 25), 1.0)
+        leader = await self.serving()
+        self.counts[f"fault: {self.profile.faults[0]}"] += 1
+        getattr(self.faults, self.profile.faults[0])(leader, 0.5)
+
+    async def _drop_index(self, operator):
+        await self.insist(operator, "CONFIG", "SET", "maxmemory", 0)
+        keys = [f"t0:dropped{number}" for number in range(20)]
+        for key in keys[::10]:  # some are in a segment by now
+            await self.insist(operator, "HSET", key, "n", 0)
+        await operator.ask(*(["HSET", key, "n", 1] for key in keys))
+        writer = self.spawn(Client(self).ask(*(["SET", f"beside{number}", 1] for number in range(10))))
+        await self.insist(operator, "FT.DROPINDEX", "i0", "DD", harmless=b"Unknown index" if self.has_faults else b"\0")
+        await writer
+        left = await self.insist(operator, "KEYS", "t0:*")
+        expect(not left, f"FT.DROPINDEX with DD has left {len(left)} documents")
+
+    def _unfinished_work(self):
+        leader = self.leader()
+        if leader is None or not leader.store.serving:
+            return "no leader serves"
+        with leader.loop.inside():
+            scheduler = leader.process.redis.state.scheduler
+            for chore in scheduler.chores:
+                if backlog := scheduler.backlog_of(chore):
+                    return f"{chore.name} has a backlog of {backlog} {chore.unit}"
+        return unfinished_work(leader)

@@ -1,0 +1,15 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>elastickv</groupId>
+  <artifactId>libraries-spring-ai</artifactId>
+  <version>1</version>
+  <description>Spring AI's vector store for Redis</description>
+  <dependencies>
+    <dependency>
+      <groupId>org.springframework.ai</groupId>
+      <artifactId>spring-ai-redis-store</artifactId>
+      <version>1.1.3</version>
+    </dependency>
+  </dependencies>
+</project>

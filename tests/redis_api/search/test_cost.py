@@ -1,0 +1,228 @@
+"""An index costs what its live documents cost: in space, in the time of edits, and in the time of other clients."""
+
+import asyncio
+import json
+
+import pytest
+
+from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
+from elastickv.redis_api.search.rows import backfill, writing
+from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.searching import SearchClient
+from tests.kit.eventually import eventually
+
+
+@pytest.fixture
+async def client(node):
+    return SearchClient(node)
+
+
+def next_row(client):
+    [tally] = client.state.indexes.tallies.by_prefix.values()
+    return tally.head.next_number
+
+
+def advance(client, seconds):
+    client.store.clock.advance(seconds)
+    client.store.view.now_ms = client.store.clock.wall_ms()
+
+
+async def until_some_are_deleted(client):
+    while client.state.databases.numbered[0].size > 45:  # noqa: ASYNC110  # a timer would miss the moment
+        await asyncio.sleep(0)
+
+
+def stored(client):
+    return b"".join(key + value for key, value in client.store.engine.data.items())
+
+
+# ---- space
+
+
+async def test_a_block_that_is_not_full_is_sealed_by_age(client):
+    THRESHOLDS.open_block_ns = 20_000_000
+    client.do("FT.CREATE index SCHEMA text TEXT", "HSET a text shoe")
+    assert client.info("unsealed_rows") == 1
+    await eventually(lambda: client.info("segments") == 1)
+    assert (client.info("unsealed_rows"), client.keys("shoe")) == (0, "a")
+
+
+@pytest.mark.parametrize("is_sealed", [False, True])
+async def test_deleted_values_leave_the_index_in_time(node, client, is_sealed):
+    node.server.housekeeping.idle_seconds = 0.005
+    node.server.housekeeping.purge.wake()
+    THRESHOLDS.open_block_ns, THRESHOLDS.deleted_data_ns = 10_000_000, 50_000_000
+    client.do("FT.CREATE index SCHEMA text TEXT NOSTEM tag TAG", *(f"HSET k{n} text common tag t" for n in range(9)))
+    client.do("HSET hiddenkey text hiddenword tag hiddentag")
+    if is_sealed:
+        await eventually(lambda: client.info("segments") == 1)
+    client.do("DEL hiddenkey")
+    assert b"hidden" in stored(client)
+    advance(client, 1)
+    await eventually(lambda: b"hidden" not in stored(client))
+    [tally] = client.state.indexes.tallies.by_prefix.values()
+    assert ([entry.size for entry in tally.manifest.segments], len(client.keys("common").split())) == ([9], 9)
+
+
+async def test_a_cache_with_an_index_for_each_tenant_keeps_its_keys(client):
+    client.do(*(f"FT.CREATE i{n} PREFIX 1 t{n}: SCHEMA text TEXT" for n in range(10)))
+    client.do("CONFIG SET maxmemory 200000 maxmemory-policy allkeys-lru")
+    for number in range(400):
+        reply = client.ask("HSET", f"t{number % 10}:{number}", "text", "word " * 200)
+        assert (reply or await client.later()) == b":1\r\n"
+        await asyncio.sleep(0)
+    assert client.state.memory.peak < 1.2 * 200_000
+    assert client.do("DBSIZE") > 80
+
+
+# ---- edits
+
+DOCUMENT = {"views": 0, "messages": [{"text": "red", "read": False}], "owner": {"name": "ann", "age": 1}}
+
+
+@pytest.mark.parametrize(
+    ("path", "edit", "is_read"),
+    [
+        ("$.messages[*].text", "JSON.NUMINCRBY k $.views 1", False),
+        ("$.messages[*].text", "JSON.NUMINCRBY k .views 1", False),
+        ("$.messages[*].text", "JSON.TOGGLE k $.messages[0].read", False),
+        ("$.messages[*].text", "JSON.SET k $.new 1", False),
+        ("$.owner.name", "JSON.DEL k $.owner.age", False),
+        ("$.owner.name", "JSON.MERGE k $.views 7", False),
+        ("$.owner.name", 'JSON.MERGE k $.owner \'{"name":"bob"}\'', True),
+        ("$.owner.name", "JSON.SET k $.*.name '\"bob\"'", True),
+        ("$.owner.name", "JSON.STRAPPEND k $..name '\"a\"'", True),
+        ("$.owner.name", "JSON.CLEAR k $[\\'views\\',\\'owner\\']", True),
+        ("$..text", "JSON.SET k $.owner.text '\"blue\"'", True),
+        ("$.messages[0].text", 'JSON.ARRINSERT k $.messages 0 \'{"text":"blue"}\'', True),
+        ("'$.messages[?(@.read==false)].text'", "JSON.TOGGLE k $.messages[0].read", True),
+    ],
+)
+def test_only_an_edit_that_may_change_the_row_reads_the_document(client, monkeypatch, path, edit, is_read):
+    client.do(f"FT.CREATE index ON JSON SCHEMA {path} AS field TEXT")
+    client.run("JSON.SET", "k", "$", json.dumps(DOCUMENT))
+    rows, open_content, reads = next_row(client), writing.open_content, []
+    monkeypatch.setattr(writing, "open_content", lambda *arguments: reads.append(1) or open_content(*arguments))
+    client.do(edit)
+    assert next_row(client) == rows + is_read
+    assert len(reads) <= is_read
+
+
+@pytest.mark.parametrize(("write", "documents"), [("HSET k other 1", 1), ("JSON.SET k $ 1", 0)])
+def test_a_key_that_replaces_an_expired_one_is_not_taken_for_an_edit(client, write, documents):
+    client.do("FT.CREATE index SCHEMA text TEXT", "HSET k text shoe", "PEXPIRE k 10")
+    advance(client, 1)
+    client.do(write)
+    assert (client.keys("shoe"), client.keys("*"), client.info("num_docs")) == ("", "k" * documents, documents)
+
+
+@pytest.mark.parametrize("is_sealed", [False, True])
+async def test_the_deadline_of_a_large_document_changes_without_a_new_row(client, is_sealed):
+    THRESHOLDS.block_rows = 1 if is_sealed else 100
+    client.do("FT.CREATE index SCHEMA text TEXT")
+    for key in "abc":
+        client.run("HSET", key, "text", "shoe " * 1000)
+    await client.upkeep()
+    client.do("PEXPIRE a 100", "PEXPIRE b 100", "PEXPIRE b 2000", "PEXPIRE c 100", "PERSIST c")
+    assert next_row(client) == 4
+    found = [client.keys("shoe")]
+    for _ in range(2):
+        advance(client, 1)
+        found.append(client.keys("shoe"))
+    assert found == ["a b c", "b c", "c"]
+
+
+def test_a_row_of_format_4_has_its_deadline_and_keeps_it_until_it_changes(client):
+    client.store.view.format_version = Since.DEADLINES_BESIDE_ROWS - 1
+    client.do("FT.CREATE index SCHEMA text TEXT")
+    for key in "ab":
+        client.run("HSET", key, "text", "shoe " * 1000)
+    client.do("PEXPIRE a 100", "PEXPIRE b 100")
+    assert next_row(client) == 5
+    client.store.view.format_version += 1
+    client.do("PEXPIRE b 5000", "PEXPIRE b 6000")
+    advance(client, 1)
+    assert (next_row(client), client.keys("shoe")) == (6, "b")
+
+
+# ---- FT.CREATE and FT.DROPINDEX
+
+
+async def test_new_indexes_share_one_scan_of_the_other_keys(client, monkeypatch):
+    THRESHOLDS.filled_documents = 1
+    client.run("MSET", *(word for number in range(6400) for word in (f"other{number}", 1)))
+    client.do("HSET t3:k n 1")
+    next_keys, steps = backfill._next_keys, []
+    monkeypatch.setattr(backfill, "_next_keys", lambda *arguments: steps.append(1) or next_keys(*arguments))
+    client.do(*(f"FT.CREATE i{n} PREFIX 1 t{n}: SCHEMA n NUMERIC" for n in range(10)))
+    await client.upkeep()
+    assert [client.keys(index=f"i{n}") for n in range(10)] == [""] * 3 + ["t3:k"] + [""] * 6
+    assert len(steps) < 250, "one scan has 100 steps"
+
+
+@pytest.fixture
+def large_index(client):
+    THRESHOLDS.slice_ns = 0
+    client.state.indexes.max_atomic_drop = 10
+    client.do("FT.CREATE index PREFIX 1 d: SCHEMA n NUMERIC", *(f"HSET d:{n} n {n}" for n in range(50)), "SET other 1")
+
+
+@pytest.mark.usefixtures("large_index")
+async def test_other_clients_are_served_while_dd_deletes_the_documents(node, client):
+    other = SearchClient(node)
+    assert client.send("FT.DROPINDEX index DD") == b""
+    await until_some_are_deleted(client)
+    assert (other.send("GET other"), other.send("HSET d:late n 1")) == (b"$1\r\n1\r\n", b":1\r\n")
+    assert await client.later() == b"+OK\r\n"
+    assert (other.do("KEYS *"), other.do("FT._LIST")) == ([b"other"], [])
+
+
+@pytest.mark.usefixtures("large_index")
+async def test_an_interrupted_dd_says_so_and_leaves_a_valid_index(client):
+    client.send("FT.DROPINDEX index DD")
+    await until_some_are_deleted(client)
+    client.store.fault = KvError(Fault.OUTCOME_UNKNOWN)
+    assert b"may have deleted documents; repeat it" in await client.later()
+    assert sorted(client.keys().encode().split()) == sorted(client.do("KEYS d:*")) != []
+
+
+@pytest.mark.usefixtures("large_index")
+async def test_dd_in_a_transaction_deletes_all_documents_at_once(client):
+    sizes = set()
+    client.send("MULTI", "FT.DROPINDEX index DD", "EXEC")
+    for _ in range(1000):
+        sizes.add(sum(key[:1] == b"R" for key in client.store.engine.data))
+        await asyncio.sleep(0)
+    assert sizes - {51} == {1}
+
+
+# ---- long searches
+
+
+@pytest.fixture
+def long_search(client):
+    THRESHOLDS.slice_ns, THRESHOLDS.many_elements, THRESHOLDS.steps_between_pauses = 0, 50, 1
+    client.do("FT.CREATE index SCHEMA text TEXT", *(f"HSET k{n} text word" for n in range(50)))
+    return ["FT.AGGREGATE", "index", "*", "LOAD", 1, "@text", *["APPLY", "upper(@text)", "AS", "text"] * 100]
+
+
+async def test_the_timeout_counts_from_the_arrival(client, long_search):
+    assert client.ask(*long_search, "TIMEOUT", 500) == b""
+    advance(client, 1)
+    assert b"Timeout limit was reached" in await client.later()
+
+
+async def test_a_read_is_cancelled_after_the_end_of_the_input_but_later_writes_are_not(client, long_search):
+    THRESHOLDS.half_closed_ns = 0
+    client.ask(*long_search)
+    client.ask("SET", "after", 1)
+    client.connection.eof_received()
+    await eventually(lambda: client.state.databases.numbered[0].size == 51)
+    assert client.wire.take().startswith(b"-ERR the read was cancelled")
+
+
+@pytest.mark.parametrize("stop_words", ["", "STOPWORDS 1 _0_"])
+def test_a_text_may_have_the_word_that_separates_texts(client, stop_words):
+    client.do(f"FT.CREATE index {stop_words} SCHEMA text TEXT", "HSET a text 'red _0_ shoe'", "HSET b text 'blue hat'")
+    assert [client.keys(query) for query in ("shoe", '"blue hat"')] == ["a", "b"]

@@ -1,0 +1,81 @@
+"""Limits hold and background work gets done while a load lasts. Without each repair, a seed finds the fault."""
+
+import asyncio
+
+import pytest
+
+from elastickv.kv.scheduler import Chore, Scheduler
+from elastickv.redis_api.execution.memory_limit import MemoryLimit
+from elastickv.redis_api.search.rows.indexes import Indexes
+from elastickv.runtime.disk.reserve import Reserve
+from tests.kit.compiled import needs_source
+from tests.kit.sim.pressure.loads import Cache, Disk, Expiry
+from tests.kit.sim.runner import Failure, build, first_violation, run_seed
+
+MARKS = {
+    "background work waits for its turn",
+    "writes wait for background work",
+    "writers run up a debt with background work",
+    "an index must give memory back",
+    "an empty index shares the scan of another one",
+    "a block is closed because of its age",
+    "a deadline changes beside its row",
+    "a step deletes documents of an index that is dropped",
+    "writes wait for a flush, because there is little disk space",
+    "only removals may use the rest of the reserve",
+}
+
+
+def test_the_seeds_pass_and_reach_the_paths_of_a_busy_node():
+    results = [run_seed(seed, "pressure") for seed in range(20)]
+    assert [str(result) for result in results if isinstance(result, Failure)] == []
+    assert MARKS.difference(*(result.marks for result in results)) == set()
+
+
+def background_work_runs_only_if_it_finds_no_writer(monkeypatch):
+    async def try_later(scheduler):
+        while scheduler._jobs.writer is not None:  # noqa: ASYNC110  # this is the fault
+            await asyncio.sleep(0.001)
+
+    monkeypatch.setattr(Scheduler, "turn", try_later)
+    monkeypatch.setattr(Chore, "holds_writers", False)
+
+
+def rows_of_evicted_keys_stay_until_their_block_is_full(monkeypatch):
+    def of_segments(indexes):
+        return sum(one.garbage_bytes for tally in indexes.tallies.by_prefix.values() for one in tally.manifest.segments)
+
+    monkeypatch.setattr(Indexes, "reclaimable_bytes", of_segments)
+    monkeypatch.setattr(MemoryLimit, "must_reclaim", False)
+
+
+def permitted_writes_take_what_they_want_of_the_reserve(monkeypatch):
+    monkeypatch.setattr(Reserve, "_limit_writes", lambda *_: None)
+    monkeypatch.setattr(Reserve, "_set_low", lambda *_: None)
+
+
+def scripts_may_add_data_until_the_disk_has_nothing_left(monkeypatch):
+    monkeypatch.setattr(Reserve, "_set_low", lambda *_: None)
+
+
+def writers_owe_expiry_nothing(monkeypatch):
+    monkeypatch.setattr(Scheduler, "_add_debts", lambda *_: None)
+
+
+@needs_source
+@pytest.mark.parametrize(
+    ("inject", "load", "finding"),
+    [
+        (background_work_runs_only_if_it_finds_no_writer, Cache, "used_memory is"),
+        (rows_of_evicted_keys_stay_until_their_block_is_full, Cache, "OOM|the cache has only"),
+        (permitted_writes_take_what_they_want_of_the_reserve, Disk, "has used up its reserve"),
+        (scripts_may_add_data_until_the_disk_has_nothing_left, Disk, "has used up its reserve|still refuses writes"),
+        (writers_owe_expiry_nothing, Expiry, "have expired and are not removed"),
+    ],
+)
+def test_the_simulation_finds_the_fault(monkeypatch, inject, load, finding):
+    inject(monkeypatch)
+    clusters = (build(seed, "pressure") for seed in range(200))
+    found = first_violation(cluster for cluster in clusters if isinstance(cluster.load, load))
+    assert found is not None
+    assert any(words in found[1] for words in finding.split("|")), found

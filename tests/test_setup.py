@@ -1,0 +1,56 @@
+"""setup.py rewrites the C files of mypyc, so that ccache compiles only the modules that have changed."""
+
+from setuptools import Extension
+
+from tests.ansible.plugins import PROJECT, load
+
+setup = load(PROJECT / "setup.py", "tests_setup")
+
+TYPES = """\
+#include <CPy.h>
+#ifndef MYPYC_DECLARED_tuple_T1O
+#define MYPYC_DECLARED_tuple_T1O
+typedef struct tuple_T1O {
+    PyObject *f0;
+} tuple_T1O;
+#endif
+
+typedef struct {
+    tuple_T1O _pair;
+} a___PointObject;
+"""
+MODULE = """\
+#include "__native_g.h"
+#include "__native_internal_g.h"
+char CPyDef_a_____top_level__(void) {{
+    CPyDef_b___used(CPyStatics[{0}], CPyStatics[3], CPyStatics[{0}], (a___PointObject *)0);
+}}
+"""
+
+
+def isolated(directory, index, declarations):
+    """Return the rewritten C files of the module, and of the library."""
+    directory.mkdir()
+    (directory / "__native_g.h").write_text(TYPES)
+    (directory / "__native_internal_g.h").write_text(f"{declarations}extern char CPyDef_b___used(PyObject *x);\n")
+    (directory / "__native_elastickv___a.c").write_text(MODULE.format(index))
+    (directory / "__native_g.c").write_text(f"int CPyGlobalsInit(void) {{\n{setup.END_OF_INITIALIZATION}}}\n")
+    library = Extension("g__mypyc", sorted(map(str, directory.glob("*.c"))))
+    setup.isolate_modules(library)
+    return [(directory / source).read_text() for source in library.sources]
+
+
+def test_a_new_literal_and_function_elsewhere_change_only_the_file_of_the_library(tmp_path):
+    module, library = isolated(tmp_path / "before", 7, "")
+    same_module, new_library = isolated(tmp_path / "after", 8, "extern char CPyDef_b___new(void);\n")
+    assert same_module == module
+    assert "{7, 3, 0}" in library
+    assert "{8, 3, 0}" in new_library
+
+
+def test_a_module_has_its_declarations_in_the_order_of_their_use(tmp_path):
+    module, _ = isolated(tmp_path / "build", 7, "")
+    parts = ["#include <CPy.h>", "#ifndef MYPYC_DECLARED_tuple_T1O", "} a___PointObject;", "__top_level__"]
+    assert sorted(parts, key=module.index) == parts
+    assert "extern char CPyDef_b___used(PyObject *x);" in module
+    assert "CPyDef_b___used({0}[0], {0}[1], {0}[0], ".format("CPyLiterals__native_elastickv___a") in module
