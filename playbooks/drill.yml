@@ -15,5 +15,6 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv
         tasks_from: secrets
+        rolespec_validate: false
   roles:
     - role: elastickv.cluster.elastickv_drill

@@ -18,9 +18,9 @@
   gather_facts: false
   tags: [always]
   tasks:
-    - name: Release the lock of the node
+    - name: Release the locks on the machine
       elastickv.cluster.elastickv_lock:
         state: released
       # The lock also ends by itself.
       ignore_unreachable: true
-      when: _elastickv_host.reachable | default(false) and not ansible_check_mode
+      when: not ansible_check_mode and inventory_hostname in ansible_play_hosts | elastickv.cluster._elastickv_one_per_machine(hostvars)

@@ -57,6 +57,7 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: process_start
+        rolespec_validate: false
       tags: [processes, never]
 
     - name: Add the learners to the new cluster of processes
@@ -71,6 +72,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+        rolespec_validate: false
         apply: {tags: [processes]}
       run_once: true
       tags: [processes, never]
@@ -79,6 +81,7 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: settings
+        rolespec_validate: false
       tags: [node, processes]
 
     - name: Update the backup timers and the archiver

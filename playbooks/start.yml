@@ -19,11 +19,13 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: resume
+        rolespec_validate: false
 
     - name: Get the status of the cluster
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: status
+        rolespec_validate: false
       when: __elastickv_started | length < _elastickv_quorum | int
       run_once: true
 
@@ -32,6 +34,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+        rolespec_validate: false
       when: >-
         __elastickv_started | length >= _elastickv_quorum | int
         or __elastickv_started | union(_elastickv_status.answering) | intersect(__elastickv_voter_ids) | length >= _elastickv_quorum | int

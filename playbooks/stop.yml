@@ -24,6 +24,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: keep_quorum
+        rolespec_validate: false
       vars:
         _elastickv_seen: "{{ _elastickv_facts }}"
       run_once: true
@@ -35,18 +36,21 @@
           ansible.builtin.include_role:
             name: elastickv.cluster.elastickv_node
             tasks_from: stop
+            rolespec_validate: false
           when: elastickv_id != _elastickv_status.leader
 
         - name: Stop the leader
           ansible.builtin.include_role:
             name: elastickv.cluster.elastickv_node
             tasks_from: stop
+            rolespec_validate: false
           when: elastickv_id == _elastickv_status.leader
 
     - name: Stop the nodes that are processes
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: process_stop
+        rolespec_validate: false
       tags: [processes, never]
 
     - name: Show the status of the remaining nodes

@@ -11,11 +11,13 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv
         tasks_from: secrets
+        rolespec_validate: false
 
     - name: Check that the cluster is healthy
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+        rolespec_validate: false
       run_once: true
 
     - name: Follow steps 5 and 6 of the guide

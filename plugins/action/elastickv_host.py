@@ -9,15 +9,22 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action.normal import ActionModule as Normal
+from ansible_collections.elastickv.cluster.plugins.plugin_utils.elastickv_runs import with_lock
 
 
 class ActionModule(Normal):  # type: ignore[misc]  # Ansible has no types
     def run(self, tmp: None = None, task_vars: Any = None) -> dict[str, Any]:
-        began = time.time()
+        lock, run_module = self._task.args.get("lock"), super().run
+
+        def execute(runs: dict[str, Any]) -> dict[str, Any]:
+            if lock:
+                self._task.args["lock"] = {**lock, **runs}
+            began = time.time()
+            return {**run_module(tmp, task_vars), "reachable": True, "controller_clock": [began, time.time()]}
+
         try:
-            result = super().run(tmp, task_vars)
+            return dict(with_lock(execute) if lock else execute({}))
         except AnsibleConnectionFailure as error:
             if not self._task.args.get("optional"):
                 raise
             return {"changed": False, "reachable": False, "why": str(error).strip().splitlines()[-1]}
-        return {**result, "reachable": True, "controller_clock": [began, time.time()]}

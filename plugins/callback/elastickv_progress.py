@@ -1,6 +1,23 @@
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """Shows one line per role instead of one per task and host. The full output is written to the log file."""
 
 from __future__ import annotations
+
+DOCUMENTATION = """
+name: elastickv_progress
+type: stdout
+short_description: Show the steps of a playbook with their times
+description:
+  - Shows one line for each role, the messages of the roles, the differences of C(--diff), and failures in full.
+  - After 25 seconds without a line, it names the task and the hosts that it waits for.
+  - The output of the callback plugin V(default) is written to the file in E(ANSIBLE_LOG_PATH).
+author: The Elastickv authors (!UNKNOWN)
+extends_documentation_fragment:
+  - default_callback
+  - result_format_callback
+"""
 
 import threading
 import time
@@ -11,19 +28,6 @@ import yaml
 from ansible import constants, context
 from ansible.plugins.callback.default import CallbackModule as Default
 from ansible.utils.display import Display
-
-DOCUMENTATION = """
-name: elastickv_progress
-type: stdout
-short_description: Show the steps of a playbook with their times
-description:
-  - Shows one line for each role, the messages of the roles, the differences of C(--diff), and failures in full.
-  - After 25 seconds without a line, it names the task and the hosts that it waits for.
-  - The output of the callback plugin V(default) is written to the file in E(ANSIBLE_LOG_PATH).
-extends_documentation_fragment:
-  - default_callback
-  - result_format_callback
-"""
 
 SHOWN_ACTION = "ansible.builtin.debug"
 NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta", "elastickv_lock")
@@ -174,7 +178,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
             self._display.display(str(exception))
 
     def _show_failure(self, result: Any, how: str, found: dict[str, Any]) -> None:
-        self._show(f"{self.host_label(result)}: {how} at “{_name(_parts(result)[0])}”", constants.COLOR_ERROR)
+        self._show(f'{self.host_label(result)}: {how} at "{_name(_parts(result)[0])}"', constants.COLOR_ERROR)
         items = [item for item in found.get("results", ()) if item.get("failed")] or [found]
         for item in items:
             for member in ("msg", "stderr", "stdout"):

@@ -103,7 +103,7 @@ def _beside_others(host: str, hosts: Sequence[str], nodes: Sequence[Node], hostv
         for other in dict.fromkeys([*hosts, *(node["host"] for node in nodes)]):
             if machine_address(other, hostvars) == shared:
                 yield f"{GROUP}_virtual_ip is {shared}, which is the address of {other}; choose a free address"
-        first = next(other for other in hosts if virtual_ip(hostvars[other]) == shared)
+        first = next((other for other in hosts if virtual_ip(hostvars[other]) == shared), host)
         for name in ("router_id", *(f"{api}_{target}_port" for api, target in PORTS)):
             if str(setting(own, name)) != str(setting(hostvars[first], name)):
                 yield f"{GROUP}_{name} differs from that of {first}, which has the same virtual IP; use one value"

@@ -7,15 +7,19 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from ipaddress import ip_address
 from typing import Any, NamedTuple
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_tls import TLS_FILES
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import (
+    bracketed,
     is_one,
     mapping,
     member_list,
     names,
     raft_map,
+    topology,
 )
 from jinja2 import pass_context
 
@@ -185,14 +189,29 @@ def drain_seconds(variables: Any) -> float:
 
 
 def unlike(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:
-    """Return the first of each group of hosts that have the same flags and environment, apart from secrets."""
+    """Return the first of each group of hosts that have the same flags and environment, apart from secrets.
+
+    Hosts that serve their metrics on the same port of their own addresses are alike.
+    """
     first: dict[str, str] = {}
-    for host in hosts:
-        own = hostvars[host]
+    for node in topology(hosts, hostvars):
+        own = hostvars[node["host"]]
         settings = [texts(mapping(own, name)) for name in ("elastickv_extra_flags", "elastickv_node_environment")]
-        settings.append({one.flag: str(own.get(one.variable)) for one in SETTINGS if not one.file})
-        first.setdefault(repr(settings), host)
+        values = {setting.flag: str(own.get(setting.variable)) for setting in SETTINGS if not setting.file}
+        values["metricsAddress"] = _metrics_listener(own, node)
+        first.setdefault(repr([*settings, values]), node["host"])
     return list(first.values())
+
+
+def _metrics_listener(variables: Mapping[str, Any], node: Node) -> str:
+    """Return elastickv_metrics_address, or for the node's own IP address only what the program checks about it."""
+    listener = str(variables.get("elastickv_metrics_address"))
+    host, _colon, port = listener.rpartition(":")
+    if host == bracketed(node["address"]):
+        with suppress(ValueError):  # the address is a name
+            is_protected = ip_address(node["address"]).is_loopback or bool(variables.get("elastickv_metrics_token"))
+            return repr((is_protected, port, [node[api].rpartition(":")[2] for api in ("raft", "redis", "dynamo")]))
+    return listener
 
 
 def size_in_bytes(text: Any) -> int:

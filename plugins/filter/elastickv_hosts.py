@@ -9,6 +9,7 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ansible.module_utils.parsing.convert_bool import boolean
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
 from jinja2 import pass_context
 
@@ -95,7 +96,13 @@ def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Map
         name: variables[f"elastickv_preflight_{name}"]
         for name in ("disk_bytes", "memory_bytes", "fsync_ms", "clock_seconds")
     }
-    return host_problems(node, seen, limits, seen["controller_clock"])
+    problems = host_problems(node, seen, limits, seen["controller_clock"])
+    if seen.get("missing_cpu_flags") and boolean(variables.get("elastickv_json_and_search") or False, strict=False):
+        problems.append(
+            f"{host}: its CPU lacks {', '.join(seen['missing_cpu_flags'])}, but search needs x86-64-v2; give the "
+            "virtual machine a newer CPU type, such as host, or set elastickv_json_and_search=false"
+        )
+    return problems
 
 
 def name_problems(nodes: Sequence[Node], facts: Mapping[str, Any]) -> list[str]:

@@ -177,7 +177,7 @@ def _maps(host: str, own: Mapping[str, Any], nodes: Sequence[Node]) -> list[str]
         if not text or text == "auto":
             continue
         entries = [entry.partition("=") for entry in text.split(",")]
-        keys = [key.strip() for key, _, _ in entries]
+        keys = [key.strip() for key, _separator, _value in entries]
         broken = [f"{key}{equals}{value}" for key, equals, value in entries if not key or not value]
         if broken:
             texts.append(f'{host}: {name} has the entry "{broken[0]}"; write raftAddress=address,...')

@@ -40,13 +40,13 @@ def _title(neighbor: Mapping[str, Any]) -> str:
 
 def _split(address: str, seen: Seen) -> tuple[set[str], str]:
     """Return the IP addresses and the port of a listener."""
-    host, _, port = address.rpartition(":")
+    host, _colon, port = address.rpartition(":")
     host = host.strip("[]")
     return _LOOPBACK if host == "localhost" else {host, *seen["resolved"].get(host, ())}, port
 
 
 def _ports(variables: Any, node: Node, seen: Seen) -> Iterator[str]:
-    _, in_environment, default = LISTENERS["metrics"]
+    _flag, in_environment, default = LISTENERS["metrics"]
     environment = mapping(variables, "elastickv_node_environment")
     metrics = variables.get("elastickv_metrics_address") or environment.get(in_environment)
     own = {api: node[api] for api in ("raft", "redis", "dynamo")}
@@ -108,7 +108,7 @@ def _memory(variables: Any, on_machine: int, seen: Seen) -> Iterator[str]:
         return
     least = int(variables["elastickv_preflight_memory_bytes"])
     limits = [("this cluster", own)] * on_machine + [(_title(one), one["memory_bytes"]) for one in seen["neighbors"]]
-    if sum(limit or least for _, limit in limits) > seen["memory_bytes"]:
+    if sum(limit or least for _cluster, limit in limits) > seen["memory_bytes"]:
         each = ", ".join(
             f"{'' if limit else 'at least '}{(limit or least) >> 20} MiB for {who}" for who, limit in limits
         )
@@ -142,7 +142,7 @@ def forgotten_name(nodes: Sequence[Node], facts: Mapping[str, Seen]) -> list[str
             present = flag(seen["container"]["arguments"], "address") or node["raft"]
             ports[node["host"]] = (present.rpartition(":")[2], node["raft"].rpartition(":")[2], node["container"])
     # The only member of a cluster may change its address, and a single node may return to its former one.
-    if len(ports) < 2 or any(present == wanted for present, wanted, _ in ports.values()):
+    if len(ports) < 2 or any(present == wanted for present, wanted, _container in ports.values()):
         return []
     return [
         f"{host}: the container {container} is a node with the Raft port {present}, but the inventory says {wanted}; "

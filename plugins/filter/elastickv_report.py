@@ -88,7 +88,7 @@ def console_lines(variables: Any, node: Mapping[str, Any], tls: str) -> list[str
     )
     if not listener or str(on).lower() in ("0", "f", "false", "n", "no", "off"):
         return []
-    host, _, port = str(listener).rpartition(":")
+    host, _colon, port = str(listener).rpartition(":")
     if host in ("", "0.0.0.0", "[::]"):
         host = bracketed(node["address"])
     lines = ["Open the web console:"]

@@ -111,7 +111,7 @@ class _Found:
         if not ranges:
             self.unknown.append(ARCHIVE)
             self.rows.append(f"{ARCHIVE}: the data cannot be inspected: {_error(next(iter(results.values())))}")
-        self.archived = list(dict.fromkeys(one["cluster_id"] for one, _ in sorted(ranges, key=_first_ms)))
+        self.archived = list(dict.fromkeys(entry["cluster_id"] for entry, _host in sorted(ranges, key=_first_ms)))
         for cluster in self.archived:
             one, host = max((pair for pair in ranges if pair[0]["cluster_id"] == cluster), key=_last_ms)
             end = (one["last_ms"], one["last_term"], one["last_index"])

@@ -1,6 +1,6 @@
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
-"""Chooses which host is asked about the cluster, and in which order nodes may be stopped."""
+"""Chooses which host is asked about the cluster or acts for its machine, and in which order nodes may be stopped."""
 
 from __future__ import annotations
 
@@ -88,6 +88,16 @@ def drill_problem(
     return ""
 
 
+def one_per_machine(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:
+    """Return the first host of each machine among those that have answered elastickv_host in this run."""
+    first: dict[str, str] = {}
+    for host in hosts:
+        own = hostvars[host]
+        if own.get("_elastickv_host", {}).get("reachable"):
+            first.setdefault(str(own.get("elastickv_machine") or host), host)
+    return list(first.values())
+
+
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
@@ -98,4 +108,5 @@ class FilterModule:
             "elastickv_turns": turns,
             "elastickv_without": without,
             "elastickv_drill_problem": drill_problem,
+            "_elastickv_one_per_machine": one_per_machine,
         }

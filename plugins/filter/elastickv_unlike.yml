@@ -6,6 +6,7 @@ DOCUMENTATION:
   short_description: Return the first of each group of hosts that have the same flags and environment, apart from secrets
   description:
     - Return the first of each group of hosts that have the same flags and environment, apart from secrets.
+    - Hosts that serve their metrics on the same port of their own addresses are alike.
   positional: _input, hostvars
   options:
     _input:

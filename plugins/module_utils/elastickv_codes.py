@@ -24,7 +24,7 @@ _OLD_ERRORS = {
 def read_error(stderr: str) -> tuple[str, str]:
     """Return the code and the text of the error of a subcommand that has run with --json."""
     stderr = stderr.strip()
-    text, _, last_line = stderr.rpartition("\n")
+    text, _newline, last_line = stderr.rpartition("\n")
     with suppress(ValueError, KeyError, TypeError):
         return json.loads(last_line)["code"], text
     return next((code for code, pattern in _OLD_ERRORS.items() if re.search(pattern, stderr)), FAILED), stderr

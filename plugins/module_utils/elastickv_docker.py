@@ -25,7 +25,7 @@ def get(path: str, query: str = "") -> bytes | None:
         except OSError:
             return None
         engine.sendall(f"GET {quote(path, safe='/:@')}{query and '?'}{query} HTTP/1.0\r\n\r\n".encode())
-        head, _, body = engine.makefile("rb").read().partition(b"\r\n\r\n")
+        head, _empty_line, body = engine.makefile("rb").read().partition(b"\r\n\r\n")
     status = head.split()[1:2]
     if status not in ([b"200"], [b"404"]):
         raise OSError(f"Docker does not answer GET {path}: {body.decode(errors='replace').strip()}")
@@ -54,6 +54,29 @@ def state_of(found: Mapping[str, Any]) -> dict[str, Any]:
         "volumes": found["HostConfig"].get("Binds") or [],
         "image": found["Image"],
         "cluster_name": (found["Config"].get("Labels") or {}).get("org.elastickv.cluster", ""),
+        "settings": _settings_of(found),
+    }
+
+
+def _settings_of(found: Mapping[str, Any]) -> dict[str, Any]:
+    """Return settings by the names of community.docker.docker_container. The environment may have secrets."""
+    config, host = found["Config"], found["HostConfig"]
+    log = host.get("LogConfig") or {}
+    return {
+        "image": config.get("Image"),
+        "command": config.get("Cmd"),
+        "user": config.get("User"),
+        "labels": config.get("Labels") or {},
+        "stop_timeout": config.get("StopTimeout"),
+        "restart_policy": (host.get("RestartPolicy") or {}).get("Name"),
+        "network_mode": host.get("NetworkMode"),
+        "cap_drop": host.get("CapDrop"),
+        "read_only": host.get("ReadonlyRootfs"),
+        "security_opts": host.get("SecurityOpt"),
+        "volumes": [volume.removesuffix(":rw") for volume in host.get("Binds") or ()],
+        "log_driver": log.get("Type"),
+        "log_options": log.get("Config") or {},
+        "memory": host.get("Memory"),
     }
 
 

@@ -47,7 +47,7 @@ def describe(container: Mapping[str, Any]) -> dict[str, Any]:
     """Describe a node by the result of `docker inspect`."""
     arguments, state = container["Args"], docker.state_of(container)
     environment = dict(entry.partition("=")[::2] for entry in container["Config"].get("Env") or ())
-    given = {api: flag(arguments, name) for api, (name, _, _) in LISTENERS.items()}
+    given = {api: flag(arguments, name) for api, (name, _variable, _default) in LISTENERS.items()}
     given = {api: environment.get(LISTENERS[api][1]) if value is None else value for api, value in given.items()}
     addresses = {api: LISTENERS[api][2] if value is None else value for api, value in given.items()}
     sources = {mount["Destination"]: mount["Source"] for mount in container["Mounts"]}

@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_stdin import run_with_input
 
 _ATTEMPTS = 5
 
@@ -31,7 +32,7 @@ def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str
     """Run a subcommand, and return its result. If there is none, end the module with the error of the program."""
     code, result, error, error_code = _run(module, words, secret)
     # The leadership returns to a preferred zone at any time. These subcommands continue where they have stopped.
-    for _ in range(_ATTEMPTS - 1):
+    for _attempt in range(_ATTEMPTS - 1):
         if words[0] in ("member", "leader") and error_code == codes.NOT_LEADER:
             time.sleep(1)
             code, result, error, error_code = _run(module, words, secret)
@@ -41,7 +42,10 @@ def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str
 
 
 def output_of(module: AnsibleModule, words: list[str], secret: str = "") -> tuple[int, str, str]:
-    code, output, error = module.run_command([*program(module), *words], data=secret or None)
+    if secret:
+        code, output, error = run_with_input(module, [*program(module), *words], secret)
+    else:
+        code, output, error = module.run_command([*program(module), *words])
     return code, output, error
 
 

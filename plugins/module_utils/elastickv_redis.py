@@ -81,4 +81,4 @@ class Redis:
             return None
         if kind == b"$":
             return self._replies.read(int(rest) + 2)[:-2].decode("utf-8", "surrogateescape")
-        return [self._reply() for _ in range(int(rest))]
+        return [self._reply() for _element in range(int(rest))]

@@ -1,25 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import hashlib
-import hmac
-import http.client
-import ssl
-import time
-from collections.abc import Iterator, Mapping
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
-    TLS_OPTIONS,
-    Redis,
-    RedisError,
-    tls_of,
-)
 
 DOCUMENTATION = r"""
 module: elastickv_access
@@ -67,7 +52,7 @@ options:
     type: float
     default: 0
 extends_documentation_fragment: [elastickv.cluster.redis_tls]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -81,6 +66,22 @@ EXAMPLES = r"""
 RETURN = r"""
 checks: {description: How many passwords and access keys were tried., type: int, returned: success}
 """
+
+import hashlib
+import hmac
+import http.client
+import ssl
+import time
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
+    TLS_OPTIONS,
+    Redis,
+    RedisError,
+    tls_of,
+)
 
 POLL_SECONDS = 0.2
 

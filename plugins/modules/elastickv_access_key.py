@@ -1,14 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 DOCUMENTATION = r"""
 module: elastickv_access_key
@@ -51,7 +47,7 @@ options:
     description: Whether the access key is accepted. New ones are enabled by default.
     type: bool
 extends_documentation_fragment: [elastickv.cluster.program]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -90,6 +86,11 @@ secret:
   type: str
   returned: success
 """
+
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 
 def words(p: dict[str, Any]) -> list[str]:

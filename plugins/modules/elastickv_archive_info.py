@@ -1,17 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import os
-import re
-from collections.abc import Iterator
-from glob import escape, glob
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
 
 DOCUMENTATION = r"""
 module: elastickv_archive_info
@@ -28,7 +21,7 @@ options:
     description: The variables of AWS, such as C(AWS_ACCESS_KEY_ID).
     type: dict
     default: {}
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -50,6 +43,14 @@ deleted:
   returned: always
 error: {description: Why the archive cannot be read; empty if it can., type: str, returned: always}
 """
+
+import os
+import re
+from collections.abc import Iterator
+from glob import escape, glob
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
 
 SECRETS = ("AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
 

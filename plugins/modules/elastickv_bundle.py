@@ -1,18 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import io
-import os
-import re
-import subprocess
-import tarfile
-import time
-
-from ansible.module_utils.basic import AnsibleModule
 
 DOCUMENTATION = r"""
 module: elastickv_bundle
@@ -43,7 +35,7 @@ options:
     description: Seconds after which a command is ended.
     type: int
     default: 60
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -58,6 +50,15 @@ EXAMPLES = r"""
 RETURN = r"""
 failed_commands: {description: Names of the files whose commands have failed., type: list, returned: always}
 """
+
+import io
+import os
+import re
+import subprocess
+import tarfile
+import time
+
+from ansible.module_utils.basic import AnsibleModule
 
 ROLES = {b"read", b"write", b"admin"}
 """Words in the file with the tokens for gRPC that are not secret."""

@@ -1,17 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import json
-import time
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import flag
 
 DOCUMENTATION = r"""
 module: elastickv_clusters
@@ -32,7 +25,7 @@ options:
   containers: {description: Names of the nodes' containers., type: list, elements: str, default: []}
   left: {description: "For V(return), the RV(nodes) of V(leave).", type: list, elements: dict, default: []}
   wait: {description: How many seconds to wait for each cluster., type: float, default: 90}
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -61,6 +54,14 @@ nodes:
   returned: after V(look) and V(leave)
 """
 
+import json
+import time
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import flag
+
 
 class Failed(Exception):
     """The message names the container and the cause."""
@@ -68,7 +69,7 @@ class Failed(Exception):
 
 def program(module: AnsibleModule, container: str, *words: str) -> dict[str, Any]:
     """Run a subcommand in the container, where it knows the address and the certificate of the node."""
-    _, output, error = module.run_command(["docker", "exec", container, "/app", *words, "--json"])
+    _code, output, error = module.run_command(["docker", "exec", container, "/app", *words, "--json"])
     try:
         return dict(json.loads(output))
     except ValueError:

@@ -1,17 +1,10 @@
+#!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
+"""See DOCUMENTATION."""
+
 from __future__ import annotations
-
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
-    LOGIN_OPTIONS,
-    TLS_OPTIONS,
-    Redis,
-    RedisError,
-    tls_of,
-)
 
 DOCUMENTATION = r"""
 module: elastickv_config
@@ -45,7 +38,7 @@ options:
     description: The password of this user.
     type: str
 extends_documentation_fragment: [elastickv.cluster.redis_tls]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -61,6 +54,17 @@ EXAMPLES = r"""
 RETURN = r"""
 previous: {description: The value before., type: str, returned: if the node could be asked}
 """
+
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
+    LOGIN_OPTIONS,
+    TLS_OPTIONS,
+    Redis,
+    RedisError,
+    tls_of,
+)
 
 
 def apply(p: dict[str, Any], check_mode: bool) -> str:

@@ -1,18 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import json
-import os
-import re
-import tempfile
-import time
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 DOCUMENTATION = r"""
 module: elastickv_data
@@ -40,7 +32,7 @@ options:
   replacement:
     description: Name of a directory C(aside-<name>) in the data directory, whose content then becomes the data.
     type: str
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -53,6 +45,15 @@ EXAMPLES = r"""
 RETURN = r"""
 aside: {description: The directory with the former data; empty when there was none., type: str, returned: success}
 """
+
+import json
+import os
+import re
+import tempfile
+import time
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 
 def move(source: str, names: list[str], target: str) -> None:

@@ -1,12 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 DOCUMENTATION = r"""
 module: elastickv_defrag
@@ -29,7 +27,7 @@ options:
     type: float
     default: 3600
 extends_documentation_fragment: [elastickv.cluster.program]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -46,6 +44,9 @@ nodes: {description: "For each node, its id, changed, bytes_before and bytes_aft
 returned_bytes: {description: The sum for all nodes; in check mode an estimate., type: int, returned: success}
 lines: {description: The same for people., type: list, returned: success}
 """
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 
 def main() -> None:

@@ -1,26 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import errno
-import hashlib
-import ipaddress
-import os
-import re
-import socket
-import tempfile
-import time
-from glob import glob
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_endpoint_services as services
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_haproxy as haproxy
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_addresses import interfaces
 
 DOCUMENTATION = r"""
 module: elastickv_endpoint
@@ -38,7 +22,7 @@ options:
   scripts: {description: "The text of C(endpoint.lua) and of C(status), by these names.", type: dict, default: {}}
   authorities: {description: The CA certificates that the clients of the nodes trust., type: str, default: ""}
   certificate: {description: The client certificate and the key of the health checks., type: str, default: ""}
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -51,6 +35,23 @@ EXAMPLES = r"""
 RETURN = r"""
 directory: {description: "Has the configuration, C(ca.crt) and C(status).", type: str, returned: if there is one}
 """
+
+import errno
+import hashlib
+import ipaddress
+import os
+import re
+import socket
+import tempfile
+import time
+from glob import glob
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_endpoint_services as services
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_haproxy as haproxy
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_addresses import interfaces
 
 ETC = "/etc"
 UNITS = "/etc/systemd/system"
@@ -201,7 +202,7 @@ def validate(module: AnsibleModule, endpoint: dict[str, Any]) -> None:
 
 
 def systemctl(module: AnsibleModule, *words: str) -> None:
-    code, _, error = module.run_command(["systemctl", *words])
+    code, _output, error = module.run_command(["systemctl", *words])
     if code:
         module.fail_json(msg=f"systemctl {' '.join(words)} has failed: {error}", changed=True)
 

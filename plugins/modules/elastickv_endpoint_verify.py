@@ -1,20 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import os
-import socket
-import ssl
-import time
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_haproxy as haproxy
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_addresses import interfaces
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import Redis, RedisError
 
 DOCUMENTATION = r"""
 module: elastickv_endpoint_verify
@@ -28,7 +18,7 @@ options:
   key: {description: The Redis key to write. It expires after five minutes., type: str, required: true}
   password: {description: "Redis password. Without it, a node that asks for one counts as reached.", type: str}
   wait: {description: How many seconds the endpoint may need to find the nodes., type: int, default: 30}
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -42,13 +32,24 @@ RETURN = r"""
 virtual_ip: {description: The virtual IP address if this machine has it; else empty., type: str, returned: success}
 """
 
+import os
+import socket
+import ssl
+import time
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_haproxy as haproxy
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_addresses import interfaces
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import Redis, RedisError
+
 
 class Problem(Exception):
     """The message is for the operator."""
 
 
 def check_nodes(module: AnsibleModule, endpoint: dict[str, Any], directory: str) -> None:
-    _, output, error = module.run_command([f"{directory}/status"])
+    _code, output, error = module.run_command([f"{directory}/status"])
     if error:
         raise Problem(error.strip())
     states = {words[0]: words[2] for words in (line.split(None, 2) for line in output.splitlines())}

@@ -1,12 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 DOCUMENTATION = r"""
 module: elastickv_files
@@ -25,7 +23,7 @@ options:
       content: {description: Text of the file., type: str}
       mode: {description: Permissions. By default V(0644) for files and V(0755) for directories., type: str}
       owner: {description: Name or ID of the user and the group. By default they are not set., type: str}
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -40,6 +38,9 @@ EXAMPLES = r"""
 RETURN = r"""
 before: {description: "The former text of each changed file, by path.", type: dict, returned: success}
 """
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 
 def main() -> None:

@@ -1,16 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import os
-import re
-import shlex
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 DOCUMENTATION = r"""
 module: elastickv_firewall
@@ -31,7 +25,7 @@ options:
     description: Name of the table in the family C(inet). The service is C(<table>-firewall.service).
     type: str
     default: elastickv
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -44,6 +38,14 @@ RETURN = r"""
 loaded: {description: Whether the active rules have changed., type: bool, returned: success}
 previous: {description: The former rules; empty when there were none., type: str, returned: success}
 """
+
+import os
+import re
+import shlex
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_stdin import run_with_input
 
 NFT = "/usr/sbin/nft"
 LIST = [NFT, "--stateless", "list", "table", "inet"]
@@ -108,8 +110,8 @@ def active_rules(module: AnsibleModule) -> str:
 def would_be_active(module: AnsibleModule, rules: str) -> str | None:
     """Return the rules as nft lists them, by loading them in an empty network namespace; None if that fails."""
     script = f"{NFT} --file - && {shlex.join([*LIST, module.params['table']])}"
-    code, output, _ = module.run_command(["unshare", "--net", "sh", "-c", script], data=rules)
-    return None if code else str(output)
+    code, output, _error = run_with_input(module, ["unshare", "--net", "sh", "-c", script], rules)
+    return None if code else output
 
 
 def main() -> None:

@@ -1,38 +1,17 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import contextlib
-import errno
-import importlib.util
-import json
-import os
-import re
-import resource
-import shutil
-import socket
-import tempfile
-import time
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import (
-    enclosing_data_directory,
-    flag,
-    neighbors,
-)
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
 
 DOCUMENTATION = r"""
 module: elastickv_host
 short_description: Check a host for an Elastickv node
 description:
   - Returns the state of a host that the preflight checks and the decision about a new cluster need. It changes nothing,
-    apart from a temporary file for the measurement of the disk.
+    apart from O(lock) and a temporary file for the measurement of the disk.
   - Requires only Python's standard library.
 options:
   id:
@@ -72,7 +51,17 @@ options:
     description: Fail if the container, the data or the marker belong to a cluster with another name. It may be empty.
     type: str
   optional: {description: "If the host cannot be reached, only set RV(reachable) and RV(why).", type: bool}
-author: The Elastickv authors
+  lock:
+    description:
+      - Take the lock of the node before the host is examined, as M(elastickv.cluster.elastickv_lock) does, and fail
+        while another run has it. Check mode takes no lock.
+    type: dict
+    suboptions:
+      name: {description: Any text that tells the nodes of a machine apart., type: str, required: true}
+      force: {description: Take the lock from another run., type: bool, default: false}
+      run: {description: The action plugin describes this run here., type: dict}
+      ended: {description: The action plugin names a run here that has ended., type: str}
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -92,8 +81,9 @@ finished: {description: The old name of RV(ended). ansible-core 2.21 reserves it
 controller_clock: {description: The controller's clock before and after the module., type: list, returned: success}
 reachable: {description: Whether the host has answered., type: bool, returned: always}
 why: {description: Why the host cannot be reached., type: str, returned: with O(optional)}
+holder: {description: The other run that has the lock., type: dict, returned: when O(lock) is refused}
 container:
-  description: running, status, health, arguments, volumes, image and cluster_name; or empty.
+  description: running, status, health, arguments, volumes, image, cluster_name and settings; or empty.
   type: dict
   returned: always
 neighbors:
@@ -103,7 +93,9 @@ neighbors:
   type: list
   returned: always
 paths:
-  description: By name, the real path, and the data directory of another node that it is inside, if there is one.
+  description:
+    - By name, the real path, and the data directory of another node that it is inside, if there is one.
+    - For an existing directory, permissions has its user ID, group ID and mode, such as C(10001 10001 0750).
   type: dict
   returned: always
 archiver: {description: Whether there is a container that archives the node's cluster., type: bool, returned: always}
@@ -111,6 +103,7 @@ image: {description: "id, content, architecture and digests; or empty.", type: d
 resolved: {description: "The addresses of each name, the preferred one first.", type: dict, returned: always}
 files: {description: "The text of each file, or null.", type: dict, returned: always}
 architecture: {description: "The processor, as Docker calls it.", type: str, returned: always}
+missing_cpu_flags: {description: "The flags of x86-64-v2 that the processor lacks.", type: list, returned: always}
 debian: {description: "The release of Debian, such as 13; 0 on other systems.", type: int, returned: always}
 apparmor: {description: Whether the kernel uses AppArmor., type: bool, returned: always}
 programs: {description: "Whether docker, nft, restic and apparmor_parser exist.", type: dict, returned: always}
@@ -138,6 +131,30 @@ docker_usable: {description: Whether Ansible's Docker modules can be used., type
 nofile: {description: Limit for the open files of a process., type: int, returned: always}
 """
 
+import contextlib
+import errno
+import importlib.util
+import json
+import os
+import re
+import resource
+import shutil
+import socket
+import stat
+import tempfile
+import time
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_locks as locks
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import (
+    enclosing_data_directory,
+    flag,
+    neighbors,
+)
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
+
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
@@ -155,7 +172,7 @@ def data_state(path: str) -> dict[str, object]:
     if "identity.json" not in names:
         # The node was interrupted before it had written its identity.
         if set(names) <= {"log", "state", "snapshots", "incoming"} and not any(
-            files for name in names for _, _, files in os.walk(os.path.join(path, name))
+            files for name in names for _root, _directories, files in os.walk(os.path.join(path, name))
         ):
             return {"state": "empty"}
         return {"state": "foreign", "why": f"it contains {', '.join(names[:5])}, but no identity.json"}
@@ -234,7 +251,7 @@ def is_own(command: list[str], node_id: str) -> bool:
 
 
 def split(endpoint: str) -> tuple[str, int]:
-    host, _, port = endpoint.rpartition(":")
+    host, _colon, port = endpoint.rpartition(":")
     return host.strip("[]"), int(port)
 
 
@@ -288,7 +305,7 @@ def disk_state(path: str, measure: bool) -> dict[str, object]:
         try:
             with tempfile.TemporaryFile(dir=place) as file:
                 times = []
-                for _ in range(5):
+                for _attempt in range(5):
                     file.write(b"x" * 4096)
                     begin = time.perf_counter()
                     file.flush()
@@ -310,6 +327,12 @@ def resolve(name: str) -> list[str]:
 def installed(program: str) -> bool:
     path = f"{os.environ.get('PATH', os.defpath)}:/sbin:/usr/sbin:/usr/local/bin"
     return shutil.which(program, path=path) is not None
+
+
+def missing_cpu_flags(cpuinfo: str = "/proc/cpuinfo") -> list[str]:
+    present = set((read(cpuinfo) or "").split()) if os.uname().machine == "x86_64" else set()
+    needed = ("pni", "ssse3", "cx16", "sse4_1", "sse4_2", "popcnt")
+    return [flag for flag in needed if "flags" in present and flag not in present]
 
 
 def debian_release() -> int:
@@ -343,15 +366,19 @@ def engine_state(container: str | None, image: str | None) -> dict[str, Any]:
 def path_state(path: str, data_path: str) -> dict[str, str]:
     real = os.path.realpath(path)
     inside = enclosing_data_directory(real)
-    return {"real": real, "inside": "" if inside == os.path.realpath(data_path) else inside}
+    state = {"real": real, "inside": "" if inside == os.path.realpath(data_path) else inside, "permissions": ""}
+    if os.path.isdir(real):
+        status = os.stat(real)
+        state["permissions"] = f"{status.st_uid} {status.st_gid} {stat.S_IMODE(status.st_mode):04o}"
+    return state
 
 
-def of_another_cluster(p: dict[str, Any], container: dict[str, Any]) -> list[str]:
+def of_another_cluster(p: dict[str, Any]) -> list[str]:
     """Name what the inventory shares with a cluster that has another name. That cluster may have no containers now."""
     notes = {
         f"elastickv_data_path {p['data_path']}": read_marker(os.path.join(p["data_path"], "playbooks.json")),
         f"elastickv_config_path {os.path.dirname(p['marker'])}": read_marker(p["marker"]),
-        f"elastickv_container_name {p['container']}": container,
+        f"elastickv_container_name {p['container']}": docker.container(p["container"]) if p["container"] else {},
     }
     owners = {what: note.get("cluster_name", "") for what, note in notes.items() if note and "unreadable" not in note}
     return [
@@ -359,6 +386,18 @@ def of_another_cluster(p: dict[str, Any], container: dict[str, Any]) -> list[str
         for what, owner in owners.items()
         if owner != p["cluster_name"]
     ]
+
+
+def claim(module: AnsibleModule) -> None:
+    """End the module if the node belongs to another cluster, or if another run of ansible-playbook has its lock."""
+    p = module.params
+    if p["cluster_name"] is not None and (shared := of_another_cluster(p)):
+        module.fail_json(
+            msg=f"Nothing was changed. This inventory is for the cluster {p['cluster_name'] or 'without a name'}, but "
+            f"{', and '.join(shared)}. Correct elastickv_cluster_name, or give this cluster its own container and paths"
+        )
+    if p["lock"] and not module.check_mode and (holder := locks.take(module, **p["lock"])):
+        module.exit_json(changed=False, holder=holder)  # the action plugin decides whether that run has ended
 
 
 def main() -> None:
@@ -378,21 +417,26 @@ def main() -> None:
             "own_containers": {"type": "list", "elements": "str"},
             "cluster_name": {"type": "str"},
             "optional": {"type": "bool"},
+            "lock": {
+                "type": "dict",
+                "options": {
+                    "name": {"type": "str", "required": True},
+                    "force": {"type": "bool", "default": False},
+                    "run": {"type": "dict"},
+                    "ended": {"type": "str"},
+                },
+            },
         },
         supports_check_mode=True,
     )
     now = time.time()
     p = module.params
     try:
+        claim(module)
         engine = engine_state(p["container"], p["image"])
         others = neighbors(p["own_containers"]) if p["own_containers"] else []
     except OSError as error:
         module.fail_json(msg=f"The state of the Docker engine cannot be read: {error}")
-    if p["cluster_name"] is not None and (shared := of_another_cluster(p, engine["container"])):
-        module.fail_json(
-            msg=f"Nothing was changed. This inventory is for the cluster {p['cluster_name'] or 'without a name'}, but "
-            f"{', and '.join(shared)}. Correct elastickv_cluster_name, or give this cluster its own container and paths"
-        )
     hosts = [address.rpartition(":")[0].strip("[]") for other in others for address in other["addresses"].values()]
     names = dict.fromkeys([*(p["names"] or ()), *filter(None, hosts)])
     result = dict(
@@ -408,6 +452,7 @@ def main() -> None:
         resolved={name: resolve(name) for name in names if not re.fullmatch(r"[0-9.]+|.*:.*", name)},
         files={name: read(path) if os.access(path, os.R_OK) else None for name, path in p["files"].items()},
         architecture=ARCHITECTURES.get(os.uname().machine, os.uname().machine),
+        missing_cpu_flags=missing_cpu_flags(),
         debian=debian_release(),
         apparmor=os.path.isdir("/sys/kernel/security/apparmor"),
         programs={name: installed(name) for name in ("docker", "nft", "restic", "apparmor_parser")},

@@ -1,20 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import time
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import (
-    output_of,
-    program,
-    run,
-)
 
 DOCUMENTATION = r"""
 module: elastickv_info
@@ -67,7 +57,7 @@ options:
     type: int
     default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -97,7 +87,7 @@ silent_leader: {description: "ID of the leader when only its followers answer.",
 term: {description: The highest term of all nodes., type: int, returned: always}
 cluster_id: {description: The cluster's ID; empty when there is none or more than one., type: str, returned: always}
 cluster_ids: {description: The cluster IDs of all nodes., type: list, elements: str, returned: always}
-members: {description: The members (id, address, suffrage)., type: list, elements: dict, returned: always}
+members: {description: "The members (id, address, suffrage).", type: list, elements: dict, returned: always}
 quorum: {description: The number of voters in a majority., type: int, returned: always}
 can_lose: {description: How many more voters may fail., type: int, returned: always}
 answering: {description: IDs of the nodes that answered., type: list, elements: str, returned: always}
@@ -117,6 +107,16 @@ nodes:
   returned: always
 """
 
+import time
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import (
+    output_of,
+    program,
+    run,
+)
 
 USAGE_ERROR = 2
 
@@ -166,7 +166,7 @@ def end_unless_running(module: AnsibleModule, container: str, error: str = "") -
         return
     why = "there is no container"
     if state:
-        _, output, log = module.run_command(["docker", "logs", "--tail", "3", container])
+        _code, output, log = module.run_command(["docker", "logs", "--tail", "3", container])
         why = f"{error or 'the container is ' + state['status']}; the end of its log: {(output + log).strip()}"
     module.exit_json(changed=False, ask_another=True, why=why)
 

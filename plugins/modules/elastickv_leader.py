@@ -1,12 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 DOCUMENTATION = r"""
 module: elastickv_leader
@@ -30,7 +28,7 @@ options:
     type: float
     default: 15
 extends_documentation_fragment: [elastickv.cluster.program]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -50,9 +48,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-leader: {description: ID of the leader after the transfer, also in check mode., type: str, returned: success}
+leader: {description: "ID of the leader after the transfer, also in check mode.", type: str, returned: success}
 previous: {description: ID of the previous leader., type: str, returned: success}
 """
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 
 def main() -> None:

@@ -1,12 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 DOCUMENTATION = r"""
 module: elastickv_member
@@ -38,7 +36,7 @@ options:
     type: float
     default: 300
 extends_documentation_fragment: [elastickv.cluster.program]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -66,6 +64,9 @@ before:
   returned: success
 after: {description: "The member after the change, in the same way.", type: dict, returned: success}
 """
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
 
 
 def main() -> None:

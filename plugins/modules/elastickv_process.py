@@ -1,20 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import contextlib
-import hashlib
-import os
-import resource
-import signal
-import subprocess
-import time
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
 
 DOCUMENTATION = r"""
 module: elastickv_process
@@ -45,7 +35,7 @@ options:
   files: {description: Files that the process reads when it starts., type: list, elements: path, default: []}
   restart: {description: Restart the process in any case., type: bool, default: false}
   stop_seconds: {description: How long the process may take to end before it is killed., type: float, default: 30}
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -64,6 +54,17 @@ EXAMPLES = r"""
 RETURN = r"""
 pid: {description: ID of the process that runs or was stopped; 0 when there was none., type: int, returned: always}
 """
+
+import contextlib
+import hashlib
+import os
+import resource
+import signal
+import subprocess
+import time
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
 
 SETTINGS = "ANSIBLE_ELASTICKV_SETTINGS"
 """Environment variable of the process with a hash of its settings."""

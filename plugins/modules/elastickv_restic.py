@@ -1,21 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import json
-import os
-import re
-import shutil
-import subprocess
-from contextlib import suppress
-from datetime import datetime
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 DOCUMENTATION = r"""
 module: elastickv_restic
@@ -60,7 +49,7 @@ options:
     description: Whether V(try) accepts that there is no repository, and V(write) that it cannot be opened.
     type: bool
     default: false
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -78,6 +67,18 @@ clusters: {description: "By cluster ID, the Unix time of the newest backup.", ty
 error: {description: Why the repository cannot be read., type: str, returned: after V(list)}
 notice: {description: What the owner of the repository should know., type: str, returned: success}
 """
+
+import json
+import os
+import re
+import shutil
+import subprocess
+from contextlib import suppress
+from datetime import datetime
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 
 TIMEOUT_SECONDS = 60
 """Newer releases of restic try a server for 15 minutes."""
@@ -294,7 +295,7 @@ def retire(module: AnsibleModule, repository: Repository) -> dict[str, Any]:
     return {"changed": changed}
 
 
-def list_clusters(_: AnsibleModule, repository: Repository) -> dict[str, Any]:
+def list_clusters(_module: AnsibleModule, repository: Repository) -> dict[str, Any]:
     try:
         words = ("snapshots", "--no-lock", "--json", "--host", "elastickv", "--tag", "elastickv")
         backups = json.loads(repository.restic(repository.open()[0], *words) or "[]") or []

@@ -1,23 +1,10 @@
 #!/usr/bin/python
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: E402 - Ansible wants the documentation before the imports
 """See DOCUMENTATION."""
 
 from __future__ import annotations
-
-import hashlib
-import re
-from collections.abc import Iterable
-from typing import Any
-
-from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
-    LOGIN_OPTIONS,
-    TLS_OPTIONS,
-    Redis,
-    RedisError,
-    tls_of,
-)
 
 DOCUMENTATION = r"""
 module: elastickv_user
@@ -87,7 +74,7 @@ options:
 notes:
   - Selectors, which are further sets of permissions, are neither shown nor changed.
 extends_documentation_fragment: [elastickv.cluster.redis_tls]
-author: The Elastickv authors
+author: The Elastickv authors (!UNKNOWN)
 """
 
 EXAMPLES = r"""
@@ -123,6 +110,20 @@ user:
   returned: success
   sample: {enabled: true, passwords: 1, keys: ["~shop:*"], channels: ["&shop:*"], commands: ["+@all", "-@dangerous"]}
 """
+
+import hashlib
+import re
+from collections.abc import Iterable
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_redis import (
+    LOGIN_OPTIONS,
+    TLS_OPTIONS,
+    Redis,
+    RedisError,
+    tls_of,
+)
 
 User = dict[str, Any]
 """`enabled`, and the rules of ACL SETUSER for `passwords` (#hash), `keys`, `channels` and `commands`."""
@@ -223,7 +224,7 @@ def main() -> None:
                 "no_log": False,
             },
             "enabled": {"type": "bool"},
-            "keys": {"type": "list", "elements": "str"},
+            "keys": {"type": "list", "elements": "str", "no_log": False},
             "channels": {"type": "list", "elements": "str"},
             "commands": {"type": "list", "elements": "str"},
             **LOGIN_OPTIONS,

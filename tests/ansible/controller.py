@@ -21,8 +21,9 @@ class Controller:
     def __init__(self, root):
         self.root = root
         self.network = fresh_network()
-        # The playbooks must work without the project's ansible.cfg. This one only saves processor time while they wait.
-        self.write("ansible.cfg", "[defaults]\ninternal_poll_interval = 0.01\n")
+        # The playbooks must work without the project's ansible.cfg. This one only saves processor time.
+        # test_collection.py and test_lock.py run without pipelining.
+        self.write("ansible.cfg", "[defaults]\ninternal_poll_interval = 0.01\n[connection]\npipelining = true\n")
 
     def hosts(self, count=1, **changes):
         """Return an inventory like inventories/local, with other directories and addresses."""
@@ -95,6 +96,7 @@ class Controller:
         environment = {k: v for k, v in os.environ.items() if not k.startswith("ANSIBLE_")} | {
             "ANSIBLE_COLLECTIONS_PATH": str(this_collection(self.root)),
             "ANSIBLE_LOCAL_TEMP": str(self.root / "tmp"),
+            "ANSIBLE_REMOTE_TEMP": str(self.root / "tmp"),
             "DOCKER_HOST": f"unix://{self.root}/no-engine",
             "NO_COLOR": "1",
             "COLUMNS": "10000",

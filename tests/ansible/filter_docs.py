@@ -30,8 +30,10 @@ WORDS = {
 
 
 def all_filters():
+    """Return the public filters. Those with a leading underscore are only for the roles."""
     files = sorted((PLUGINS / "filter").glob("*.py"))
-    return {name: function for file in files for name, function in filters(file.stem).FilterModule().filters().items()}
+    found = {name: function for file in files for name, function in filters(file.stem).FilterModule().filters().items()}
+    return {name: function for name, function in found.items() if not name.startswith("_")}
 
 
 def resolved(annotation, function):

@@ -16,7 +16,7 @@ ROLES = Path(__file__).resolve().parents[2] / "roles"
 
 
 def load(file: Path) -> Any:
-    return yaml.safe_load(file.read_text(encoding="utf-8")) if file.exists() else None
+    return yaml.load(file.read_text(encoding="utf-8"), yaml.CSafeLoader) if file.exists() else None
 
 
 def plain(text: str) -> str:

@@ -1,7 +1,7 @@
 """A cluster that nobody touches keeps working for two years, with the defaults of the roles."""
 
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo, available_timezones
 
 import jinja2
@@ -31,17 +31,17 @@ def test_each_run_leaves_certificates_for_two_years():
             assert int(fixed) > TWO_YEARS + WARNING_DAYS, path
 
 
+def zones_that_skip(first, names):
+    """For a time that does not exist, fold=0 gives the offset before the change, and fold=1 the larger one after it."""
+    times = [(local, local.replace(fold=1)) for local in (first + timedelta(days) for days in range(TWO_YEARS))]
+    offsets = {name: ZoneInfo(name).utcoffset for name in names}
+    return {name for name, offset in offsets.items() for before, after in times if offset(before) < offset(after)}
+
+
 @pytest.mark.parametrize("variable", ["elastickv_backup_calendar", "elastickv_backup_verify_calendar"])
 def test_the_times_of_the_timers_exist_on_every_day_in_every_time_zone(variable):
     """systemd skips a time that daylight saving time leaves out."""
     first = datetime.fromisoformat(defaults("elastickv_backup")[variable].replace("*-*-*", "2027-01-01"))
-    zones = [ZoneInfo(name) for name in available_timezones()]
-    assert len(zones) > 300
-    times = [first + timedelta(days) for days in range(TWO_YEARS)]
-    skipped = {
-        zone.key
-        for zone in zones
-        for local in times
-        if local.replace(tzinfo=zone).astimezone(UTC).astimezone(zone).replace(tzinfo=None) != local
-    }
-    assert skipped == set()
+    assert len(available_timezones()) > 300
+    assert zones_that_skip(first, available_timezones()) == set()
+    assert zones_that_skip(first.replace(hour=2, minute=30), ["Europe/Berlin", "UTC"]) == {"Europe/Berlin"}

@@ -1,4 +1,4 @@
-"""ansible-doc describes every filter."""
+"""ansible-doc describes every public filter."""
 
 import json
 import os

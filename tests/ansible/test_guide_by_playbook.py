@@ -1,4 +1,4 @@
-"""Follows the guide with the playbooks, on five containers on this machine. This is the deployment in `make test`.
+"""Follows the guide with the playbooks, on five containers on this machine.
 
 The Molecule scenario `default` does the same on separate machines, over SSH.
 """
@@ -37,17 +37,22 @@ def starts():
 
 def test_deploy_verify_lose_two_nodes_and_clean_up(play, tmp_path):
     status = tmp_path / "status.json"
-    output = play("site.yml", elastickv_report_file=str(status))
-    assert says(output, "5 nodes answer, the members match the inventory")
+    first_output = play("site.yml", elastickv_report_file=str(status))
+    assert says(first_output, "5 nodes answer, the members match the inventory")
+    assert "--raftBootstrap" not in containers()["n1"]["Args"]
     assert redis_cli(ip("n1"), 6379, "SET", "health", "ok") == "OK"
 
     # A second run changes nothing, and restarts no node.
     first_starts = starts()
-    assert re.findall(r"\bchanged=(\d+)", play("site.yml")) == ["0"] * len(NODES)
+    output = play("site.yml")
+    assert re.findall(r"\bchanged=(\d+)", output) == ["0"] * len(NODES)
     assert starts() == first_starts
+    # The facts have shown this, so the two tasks were skipped, which hides their names.
+    for task in ("Create the directories for the data", "Create, start or update the container"):
+        assert (task in first_output, task in output) == (True, False)
 
     # The drill stops the leader and a follower while clients work, and starts both again.
-    play("playbooks/drill.yml", elastickv_drill_report_path=str(tmp_path / "drills"))
+    play("playbooks/drill.yml", elastickv_drill_report_path=str(tmp_path / "drills"), elastickv_drill_before_seconds=1)
     (report,) = (json.loads(file.read_text()) for file in tmp_path.glob("drills/*/report.json"))
     assert (report["passed"], report["verdict"]["verdict"]) == (True, "linearizable")
     assert len(starts().items() - first_starts.items()) == 2

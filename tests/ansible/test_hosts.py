@@ -155,3 +155,12 @@ def test_only_other_options_change_a_running_engine():
     assert not plan({})["needed"]
     assert not plan({"a": 1, "b": {"y": 2}})["needed"]
     assert json.loads(plan({"b": {"y": 3}})["options"]) == {"a": 1, "b": {"x": 1, "y": 3}}
+
+
+@pytest.mark.parametrize(("search", "refused"), [("true", True), (False, False), (None, False)])
+def test_a_cpu_without_x86_64_v2_is_refused_if_search_is_turned_on(search: Any, refused: bool) -> None:
+    variables = {f"elastickv_preflight_{name}": limit for name, limit in LIMITS.items()}
+    seen = GOOD | {"reachable": True, "controller_clock": [100.0, 101.0], "missing_cpu_flags": ["sse4_2", "popcnt"]}
+    decision = {"add": [], "replace": [], "refusals": []}
+    problems = judge.preflight(variables | {"elastickv_json_and_search": search}, NODE, seen, decision)
+    assert ["its CPU lacks sse4_2, popcnt" in problem for problem in problems] == [True] * refused

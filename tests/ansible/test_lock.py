@@ -1,22 +1,29 @@
-"""Only one playbook changes a cluster at a time (plugins/modules/elastickv_lock.py and its action plugin)."""
+"""Only one playbook changes a cluster at a time. The modules elastickv_host and elastickv_lock take the same lock."""
 
 import os
 import subprocess
 import time
 
-from tests.ansible.plugins import module, this_collection
+from tests.ansible.plugins import filters, module_utils, run_module, this_collection
 from tests.kit.eventually import wait_until
 from tests.kit.tools import program
 
-lock = module("elastickv_lock")
+lock = module_utils("elastickv_locks")
 
 PLAYBOOK = """
 - hosts: localhost
   gather_facts: false
   vars: {ansible_python_interpreter: "{{ ansible_playbook_python }}"}
   tasks:
+    - elastickv.cluster.elastickv_host:
+        id: n1
+        data_path: "{{ playbook_dir }}/data"
+        marker: "{{ playbook_dir }}/marker"
+        lock: {name: "{{ playbook_dir }}"}
+      when: name_of_run != 'second'
     - elastickv.cluster.elastickv_lock: {name: "{{ playbook_dir }}"}
-    - ansible.builtin.copy: {content: "", dest: "{{ playbook_dir }}/{{ name_of_run }}"}
+      when: name_of_run == 'second'
+    - ansible.builtin.file: {path: "{{ playbook_dir }}/{{ name_of_run }}", state: touch}
     - name: Wait for the test
       ansible.builtin.wait_for: {path: "{{ playbook_dir }}/end", timeout: 120}
     - elastickv.cluster.elastickv_lock: {state: released}
@@ -66,3 +73,33 @@ def test_the_lock_of_another_controller_ends_with_time_or_by_force(tmp_path):
     assert lock.hold(path, there | {"id": "3"}, "", force=False)["id"] == "2", "its controller knows whether it runs"
     assert lock.hold(path, here, "", force=False) == {}
     assert lock.hold(path, there, "", force=True) == {}
+
+
+def test_the_facts_of_a_host_need_its_lock_except_in_check_mode(tmp_path, monkeypatch):
+    monkeypatch.setattr(module_utils("elastickv_docker"), "SOCKET", str(tmp_path / "no-engine"))
+    first, second = ({"id": f"{tmp_path} {name}", "controller": name} for name in ("first", "second"))
+
+    def gather(run, **more):
+        paths = {"data_path": str(tmp_path / "data"), "marker": str(tmp_path / "marker")}
+        return run_module("elastickv_host", id="n1", lock={"name": str(tmp_path), "run": run}, **paths, **more)
+
+    assert "data" in gather(second, check_mode=True)
+    assert "data" in gather(first)
+    refused = gather(second)
+    assert (refused["holder"]["id"], "data" in refused) == (first["id"], False)
+    run_module("elastickv_lock", state="released", run=first)
+    assert "data" in gather(second)
+    run_module("elastickv_lock", state="released", run=second)
+
+
+def test_one_host_releases_the_locks_of_its_machine():
+    answered = {"_elastickv_host": {"reachable": True}}
+    shared = {"elastickv_machine": "a"}
+    hostvars = {
+        "n1": shared | {"_elastickv_host": {"reachable": False}},
+        "n2": shared | answered,
+        "n3": shared | answered,
+        "n4": answered,
+        "n5": {},
+    }
+    assert filters("elastickv_turns").one_per_machine(list(hostvars), hostvars) == ["n2", "n4"]

@@ -104,8 +104,9 @@ def test_members_are_changed_by_the_program(parameters: dict[str, str], words: s
 def test_access_keys_are_changed_by_the_program(parameters: dict[str, Any], words: str, secret: str | None) -> None:
     done = json.dumps({"changed": True, "before": None, "after": {"id": "shop"}, "secret": ""})
     command, ansible = run("elastickv_access_key", done, id="shop", **parameters)
-    assert command == f"docker exec elastickv /app access-key {words} --address a:1,b:1 --json"
-    assert ansible.run_command.call_args.kwargs == {"data": secret}
+    assert command.endswith(f"docker exec elastickv /app access-key {words} --address a:1,b:1 --json")
+    assert "s3cret" not in command
+    assert ansible.run_command.call_args.kwargs.get("data") == secret
     assert ansible.exit_json.call_args.kwargs["diff"] == {"before": {}, "after": {"id": "shop"}}
     command, _ = run("elastickv_access_key", done, id="shop", check_mode=True, **parameters)
     assert " --dryRun " in command
@@ -366,3 +367,38 @@ def test_a_bundle_has_the_output_of_commands_without_secrets(tmp_path: Path) -> 
     assert "No such file" in found["missing.txt"]
     assert found["slow.txt"] == "begun\n\nThe command did not end within 3 s.\n"
     assert found["failed.txt"] == "reason\n"
+
+
+# ---- elastickv_verify ----------------------------------------------------------------------------------------------
+
+GRPCURL = """case "$*" in
+    *list) echo RaftAdmin ;;
+    *GetConfiguration) echo '{"servers": [{"id": "n1", "address": "a:1"}, {"id": "n2", "suffrage": "NONVOTER"}]}' ;;
+    *a:1*Leader) echo '{"address": "a:1"}' ;;
+    *) echo "it is gone" >&2; exit 1 ;;
+esac"""
+REDIS_CLI = """if [ "$2" != open ] && [ "${REDISCLI_AUTH-}" != " it's \\s3cret " ]; then echo NOAUTH required
+elif [ "$5" = SET ]; then echo OK; else echo ok; fi"""
+
+
+def verify(**changes):
+    programs = {"grpcurl": ["sh", "-c", GRPCURL, "grpcurl"], "redis_cli": ["sh", "-c", REDIS_CLI, "redis-cli"]}
+    options = {"raft": "a:1", "redis": "a:2", "write_to": "b:2", "key": "it's a key", "password": " it's \\s3cret "}
+    return run_module("elastickv_verify", **programs | options | changes)
+
+
+def test_verification_tells_the_results_of_its_commands_apart(tmp_path, monkeypatch):
+    monkeypatch.delenv("REDISCLI_AUTH", raising=False)
+    assert (verify()["voters"], verify()["leader"]) == ({"n1": "a:1"}, "a:1")
+    assert verify(raft="c:1")["msg"] == "RaftAdmin/Leader at c:1 has failed: it is gone"
+    assert verify(password=None)["msg"] == 'SET at b:2 returned "NOAUTH required" instead of "OK".'
+    assert verify(redis="open:2")["msg"] == 'GET at open:2 returned "ok" instead of "NOAUTH".'
+
+    (tmp_path / "docker").write_text("#!/bin/sh\necho 'No such container' >&2\nexit 1\n")
+    (tmp_path / "docker").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setattr(module("elastickv_verify"), "WAIT_SECONDS", 0)
+    unread = "more than a pipe holds " * 5000
+    for password in ("short", unread):
+        failure = verify(container="gone", password=password)
+        assert failure["msg"] == "a:1 does not list the service RaftAdmin: No such container"

@@ -140,7 +140,7 @@ def test_no_error_is_ignored_and_nothing_goes_through_a_shell(file: Path) -> Non
 
 def test_every_task_has_a_name() -> None:
     for file in (PROJECT / "roles").rglob("tasks/*.yml"):
-        for task in yaml.safe_load(file.read_text(encoding="utf-8")) or []:
+        for task in role_docs.load(file) or []:
             assert task.get("name"), file
 
 

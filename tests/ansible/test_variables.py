@@ -68,6 +68,26 @@ def test_one_host_checks_the_flags_for_all_that_have_the_same():
     assert filters("elastickv_flags").unlike("ab", {"a": {}, "b": {"elastickv_drain_seconds": 9}}) == ["a", "b"]
 
 
+@pytest.mark.parametrize(
+    ("address", "changes", "is_alike"),
+    [
+        ("127.0.0.12", {}, True),
+        ("10.0.0.12", {"elastickv_metrics_token": "token"}, True),
+        ("10.0.0.12", {}, False),  # the program demands a token
+        ("db-2", {}, False),
+        ("127.0.0.12", {"elastickv_redis_port": 9090}, False),
+        ("127.0.0.12", {"elastickv_metrics_address": "127.0.0.12:6379"}, False),
+        ("127.0.0.12", {"elastickv_metrics_address": "127.0.0.300:9090"}, False),
+    ],
+)
+def test_metrics_at_the_own_address_of_each_host_need_only_one_check(address, changes, is_alike):
+    hostvars = {
+        "n1": {"ansible_host": "127.0.0.11", "elastickv_metrics_address": "127.0.0.11:9090"},
+        "n2": {"ansible_host": address, "elastickv_metrics_address": f"{address}:9090"} | changes,
+    }
+    assert filters("elastickv_flags").unlike(["n1", "n2"], hostvars) == (["n1"] if is_alike else ["n1", "n2"])
+
+
 def test_an_internal_variable_is_not_suggested():
     assert "_elastickv_processes" not in problems(processes=True)[0]
 

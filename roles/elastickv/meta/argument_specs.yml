@@ -72,7 +72,7 @@ argument_specs:
           C(/etc/elastickv-NAME) in a cluster with a name.
       elastickv_image:
         type: str
-        default: localhost/elastickv:0.4.0
+        default: localhost/elastickv:0.5.0
         description: Image of the node. The default is the one in the archive of this release. In a registry, use a version or a digest.
       elastickv_redis_password:
         type: str

@@ -27,10 +27,5 @@
     peers: "{{ dict(_elastickv_addresses.items() | rejectattr(0, 'in', _elastickv_excluded + [elastickv_id])) if _elastickv_probe else {} }}"
     measure_disk: "{{ _elastickv_probe and not ansible_check_mode }}"
     optional: "{{ _elastickv_optional }}"
+    lock: "{{ {'name': elastickv_data_path ~ ' ' ~ _elastickv_node.raft, 'force': elastickv_unlock} if _elastickv_exclusive else omit }}"
   register: _elastickv_host
-
-- name: Check that no other playbook is changing the node
-  elastickv.cluster.elastickv_lock:
-    name: "{{ elastickv_data_path }} {{ _elastickv_node.raft }}"
-    force: "{{ elastickv_unlock }}"
-  when: _elastickv_exclusive and _elastickv_host.reachable and not ansible_check_mode

@@ -25,6 +25,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: keep_quorum
+    rolespec_validate: false
   vars:
     _elastickv_seen: "{{ _elastickv_facts }}"
   run_once: true

@@ -10,6 +10,7 @@
   ansible.builtin.import_role:
     name: elastickv.cluster.elastickv_node
     tasks_from: process_stop
+    rolespec_validate: false
   tags: [processes, never]
 
 - name: Remove the data of this cluster

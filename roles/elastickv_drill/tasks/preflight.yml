@@ -25,6 +25,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+    rolespec_validate: false
   run_once: true
 
 - name: Check that there is a Prometheus that can raise the alert

@@ -10,4 +10,5 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_node
     tasks_from: process_start
+    rolespec_validate: false
   when: inventory_hostname in _elastickv_drill_targets and _elastickv_processes

@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+    rolespec_validate: false
   vars:
     _elastickv_absent: "{{ _elastickv_members_joining | map(attribute='id') | list }}"
     _elastickv_learners: "{{ _elastickv_members_learners }}"
@@ -48,6 +49,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+    rolespec_validate: false
   vars:
     _elastickv_learners: "{{ _elastickv_members_learners }}"
     # Nothing has waited for the data of a learner yet.

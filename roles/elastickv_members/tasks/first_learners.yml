@@ -7,6 +7,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+        rolespec_validate: false
       vars:
         _elastickv_absent: "{{ _elastickv_learners }}"
         _elastickv_stable_seconds: 0

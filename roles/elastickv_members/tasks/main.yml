@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: observe
+    rolespec_validate: false
   when: _elastickv_decision is not defined
 
 - name: Show what would change

@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gather
+    rolespec_validate: false
 
 - name: Check that there is a container
   ansible.builtin.fail:

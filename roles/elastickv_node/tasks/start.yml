@@ -21,7 +21,10 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+        rolespec_validate: false
       vars:
+        # A new cluster must be stable after the restart of its founder, which comes next.
+        _elastickv_stable_seconds: "{{ 0 if _elastickv_decision.bootstrap else elastickv_gate_stable_seconds }}"
         __elastickv_node_started: "{{ _elastickv_nodes | selectattr('host', 'in', _elastickv_decision.start) | map(attribute='id') | list }}"
         # Nodes that were already broken may be repaired by the new settings, which are applied next.
         _elastickv_absent: "{{ _elastickv_status | elastickv.cluster.elastickv_broken | difference(__elastickv_node_started) }}"

@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gather
+    rolespec_validate: false
   when: not _elastickv_gathered
 
 - name: Check that the engine answers

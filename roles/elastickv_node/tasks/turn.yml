@@ -27,7 +27,10 @@
     away_from: "{{ __elastickv_node_turn.id }}"
   delegate_to: "{{ _elastickv_asked.host }}"
   run_once: true
-  when: _elastickv_status.leader == __elastickv_node_turn.id and _elastickv_status.quorum > 1
+  when:
+    - _elastickv_status.leader == __elastickv_node_turn.id and _elastickv_status.quorum > 1
+    # A stopping leader also tries this by itself, which is enough for a cluster without clients.
+    - not __elastickv_node_cluster_is_new | default(false)
 
 - name: Change the node
   block:

@@ -10,10 +10,13 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+    rolespec_validate: false
   vars:
     # This node itself may be broken: perhaps it is changed for this reason.
     _elastickv_absent: ["{{ _elastickv_node_turns[0].id }}"]
     _elastickv_stable_seconds: "{{ elastickv_gate_stable_seconds if _elastickv_status.problems else 0 }}"
+  # start.yml has just waited for a new cluster.
+  when: not __elastickv_node_cluster_is_new | default(false)
   run_once: true
 
 - name: Change one node

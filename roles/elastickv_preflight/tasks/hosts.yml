@@ -32,3 +32,11 @@
     msg: "{{ __elastickv_preflight_unlimited }}"
   when: __elastickv_preflight_unlimited | length > 0
   run_once: true
+
+# With elastickv_json_and_search=true, such a CPU is a problem. Without a value, the cluster may not need search.
+- name: Warn about a CPU on which search cannot run
+  ansible.builtin.debug:
+    msg: >-
+      Warning: this node will refuse searches, because its CPU lacks {{ _elastickv_host.missing_cpu_flags | join(', ') }}.
+      Give the virtual machine a CPU type with x86-64-v2, such as host, or set elastickv_json_and_search=false.
+  when: elastickv_json_and_search is none and _elastickv_host.missing_cpu_flags | default([]) | length > 0

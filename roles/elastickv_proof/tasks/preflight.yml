@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+    rolespec_validate: false
   run_once: true
 
 - name: Check that there is a cluster

@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+    rolespec_validate: false
   vars:
     _elastickv_table: true
   run_once: true
@@ -11,6 +12,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gather
+    rolespec_validate: false
   vars:
     _elastickv_optional: true
   when: _elastickv_status.problems | length > 0
