@@ -296,7 +296,7 @@ def compiled_wheel(source: Path, system: Debian = DEBIAN) -> Path:
     if complete_file.exists() and complete_file.read_text() == inputs:
         say(f"{directory.relative_to(ROOT)} is up to date")
         return next(directory.glob("*.whl"))
-    say(f"compiling for Python {system.python} (the first time about six minutes, divided by the number of cores)")
+    say(f"compiling for Python {system.python} (the first time up to ten minutes, divided by the number of cores)")
     shutil.rmtree(directory, ignore_errors=True)
     COMPILED.mkdir(parents=True, exist_ok=True)
     options = ["--network", "none", "--volume", f"{COMPILER_CACHE}:/cache"]
@@ -420,7 +420,7 @@ def names(*, python_only: bool) -> list[str]:
     return found if taken else [*found, latest]
 
 
-def save(directory: Path, tags: Sequence[str], label: str = "") -> Path:
+def save(directory: Path, tags: Sequence[str], label: str = "", level: int = 6) -> Path:
     """Write a compressed archive with `docker save`, and SHA256SUMS. `docker load -i FILE` loads the archive."""
     directory.mkdir(parents=True, exist_ok=True)
     name = f"{NAME}-{label or version()}-{architecture()}.tar.gz"
@@ -431,7 +431,7 @@ def save(directory: Path, tags: Sequence[str], label: str = "") -> Path:
     saved = subprocess.Popen(["docker", "save", *tags], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
     assert saved.stdout is not None
     # Without a timestamp, the same image always results in the same file.
-    with partial.open("wb") as raw, gzip.GzipFile(filename="", fileobj=raw, mode="wb", compresslevel=6, mtime=0) as out:
+    with partial.open("wb") as raw, gzip.GzipFile("", "wb", level, raw, mtime=0) as out:
         shutil.copyfileobj(saved.stdout, out, 1 << 20)
     if saved.wait():
         raise BuildError("docker save failed")

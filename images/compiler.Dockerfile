@@ -10,6 +10,6 @@ RUN set -eu; \
     apt-get clean; \
     rm -rf /var/lib/apt/lists/*
 COPY . /tools
-ENV USE_MYPYC=1 PYTHONPATH=/tools PATH=/usr/lib/ccache:/usr/bin:/bin CCACHE_DIR=/cache CCACHE_MAXSIZE=200M
+ENV USE_MYPYC=1 PYTHONPATH=/tools CCACHE_DIR=/cache CCACHE_MAXSIZE=200M
 WORKDIR /source
 CMD ["python3", "-c", "from setuptools.build_meta import build_wheel; build_wheel('/compiled')"]

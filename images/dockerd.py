@@ -66,7 +66,7 @@ def ensure() -> str:
     if os.geteuid() != 0:
         raise NoDocker("no engine answers; start it, add yourself to the group docker, or run this as root")
     with Path("/run/elastickv-dockerd.lock").open("w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # several phases of `make test` need the engine at the same moment
+        fcntl.flock(lock, fcntl.LOCK_EX)  # several phases of `make test-rest` need the engine at the same moment
         return answer() or _install_and_start()
 
 

@@ -28,6 +28,7 @@ ansible:
       retries: 3
   playbooks:
     create: ../shared/create.yml
+    prepare: ../shared/preload.yml
     converge: ../shared/converge.yml
     side_effect: ../shared/side_effect.yml
     verify: ../shared/verify.yml

@@ -9,6 +9,7 @@ scenario:
   test_sequence:
     - destroy
     - create
+    - prepare
     - converge
     - side_effect second_cluster.yml
     - side_effect refusals.yml

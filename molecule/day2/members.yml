@@ -11,6 +11,9 @@
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
+    - name: Write values of every type, unless an earlier step has
+      ansible.builtin.include_tasks: ../shared/tasks/write_data.yml
+
     - name: Remove a node
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:

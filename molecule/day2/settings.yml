@@ -8,6 +8,9 @@
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
+    - name: Write values of every type, unless an earlier step has
+      ansible.builtin.include_tasks: ../shared/tasks/write_data.yml
+
     - name: Cut the power of a machine
       ansible.builtin.command:
         argv: [docker, kill, "{{ molecule_prefix }}-n5"]

@@ -1,6 +1,6 @@
 ---
 # The cluster runs the release before this one. Upgrades two of five nodes, goes back, tries a release that does not start,
-# upgrades all nodes, and finalizes the upgrade. Then turns on JSON and search, and indexes hashes of the release before.
+# upgrades all nodes, and finalizes the upgrade. Then indexes hashes of the release before.
 - name: Upgrade the cluster
   hosts: elastickv
   gather_facts: false
@@ -72,12 +72,6 @@
         molecule_change: all nodes upgraded
         molecule_arguments: ["{{ molecule_site }}"]
 
-    - name: Check that the playbook has said what JSON and search still need
-      ansible.builtin.assert:
-        that: "'JSON and search stay off' in molecule_playbook_run.stdout"
-        quiet: true
-      run_once: true
-
     - name: Finalize the upgrade
       ansible.builtin.command:
         argv: "{{ molecule_app + ['finalize'] }}"
@@ -86,23 +80,6 @@
       failed_when: "'the format version has changed from' not in molecule_finalized.stdout"
       delegate_to: "{{ molecule_witness }}"
       run_once: true
-
-    - name: Check that finalize alone leaves search off
-      ansible.builtin.command:
-        argv: "{{ molecule_redis_cli + ['-h', hostvars[inventory_hostname].ansible_host, 'FT._LIST'] }}"
-      environment: "{{ molecule_environment }}"
-      register: molecule_indexes
-      changed_when: false
-      failed_when: "'unknown command' not in molecule_indexes.stdout"
-      delegate_to: localhost
-      become: false
-
-    - name: Turn on JSON and search
-      ansible.builtin.include_tasks: ../shared/tasks/change.yml
-      vars:
-        molecule_drill: json-and-search
-        molecule_change: JSON and search turned on
-        molecule_arguments: ["{{ molecule_site }}"]
 
     - name: Index the hashes
       ansible.builtin.include_tasks: ../shared/tasks/change.yml

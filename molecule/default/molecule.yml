@@ -10,6 +10,7 @@ scenario:
   test_sequence:
     - destroy
     - create
+    - prepare
     - converge
     - side_effect ../shared/save_state.yml
     - idempotence

@@ -26,7 +26,7 @@
     - name: Start SeaweedFS with the address and the certificate of the registry
       community.docker.docker_container:
         name: "{{ molecule_prefix }}-storage"
-        image: molecule-node:bookworm
+        image: molecule-node:bookworm-full
         pull: never
         network_mode: container:{{ molecule_prefix }}-registry
         command: >-

@@ -12,6 +12,7 @@ scenario:
   test_sequence:
     - destroy
     - create
+    - prepare
     - converge
     - idempotence
     - side_effect refusals.yml

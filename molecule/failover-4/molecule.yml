@@ -10,7 +10,7 @@ ansible:
         - --inventory=${MOLECULE_PROJECT_DIRECTORY}/molecule/shared/inventory
         - --inventory=${MOLECULE_SCENARIO_DIRECTORY}/inventory
   playbooks:
-    prepare: ../shared/install_collection.yml
+    prepare: prepare.yml
     converge: converge.yml
 scenario:
   test_sequence:

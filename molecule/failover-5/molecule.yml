@@ -6,10 +6,13 @@ ansible:
         - --inventory=${MOLECULE_PROJECT_DIRECTORY}/inventories/five_nodes
         - --inventory=${MOLECULE_PROJECT_DIRECTORY}/molecule/shared/inventory
         - --inventory=${MOLECULE_SCENARIO_DIRECTORY}/inventory
+  playbooks:
+    prepare: prepare.yml
 scenario:
   test_sequence:
     - destroy
     - create
+    - prepare
     - side_effect ../shared/drills/interrupted_deployment.yml
     - converge
     - idempotence

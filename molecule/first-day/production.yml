@@ -22,7 +22,7 @@
     - name: Start SeaweedFS
       community.docker.docker_container:
         name: "{{ molecule_prefix }}-storage"
-        image: molecule-node:bookworm
+        image: molecule-node:bookworm-full
         pull: never
         command: >-
           /weed server -dir=/data -ip=127.0.0.1 -ip.bind=0.0.0.0 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=256

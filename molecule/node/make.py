@@ -1,8 +1,9 @@
 """Builds the images that the scenarios need: those of the machines, and the node image with an archive.
 
-    python molecule/node/make.py [--upgrades] [bookworm] [trixie]
+    python molecule/node/make.py [--upgrades] [bookworm-full] [trixie-bare] ...
     python molecule/node/make.py --commit COMMIT
 
+A machine is named by its release of Debian and its stage in the Dockerfile.
 The archive is in build/molecule/image. With --upgrades, the one in build/molecule/upgrades also has the images
 `released` and `broken`. --commit builds only the node image and molecule-elastickv:COMMIT. Both need the history of
 the repository. An image is only built when its inputs have changed. The tag of the node image differs from the one of
@@ -28,15 +29,16 @@ import build  # noqa: E402  images/build.py
 import dockerd  # noqa: E402  images/dockerd.py
 # isort: on
 
-RELEASES = ("bookworm", "trixie")
+MACHINES = [f"{debian}-{kind}" for debian in ("bookworm", "trixie") for kind in ("bare", "docker", "full")]
 NODE = "molecule-elastickv:built"
-RELEASED_COMMIT = "a9d0b4e0"
+RELEASED_COMMIT = "82c2a5ca"
 BUILD = ROOT / "build" / "molecule"
 
 
-def machine(debian: str) -> None:
-    tag = f"molecule-node:{debian}"
-    files = [HERE / "Dockerfile", HERE / "init.sh", HERE / "python" / "sitecustomize.py"]
+def machine(name: str) -> None:
+    tag = f"molecule-node:{name}"
+    debian, _, kind = name.partition("-")
+    files = [HERE / "Dockerfile", HERE / "init.sh", HERE / "install.sh", HERE / "python" / "sitecustomize.py"]
     inputs = build.digest(*(file.read_bytes() for file in files))
     if build.inputs_of(tag).strip() == inputs:
         build.say(f"{tag} is up to date")
@@ -48,7 +50,7 @@ def machine(debian: str) -> None:
     with tempfile.TemporaryDirectory(prefix="elastickv-machine-") as context:
         for file in files:
             shutil.copy2(file, context)
-        build.docker_build(HERE / "Dockerfile", [tag], Path(context), inputs, BASE=base)
+        build.docker_build(HERE / "Dockerfile", [tag], Path(context), inputs, ["--target", kind], BASE=base)
 
 
 def release(name: str, commit: str = "") -> str:
@@ -74,16 +76,18 @@ def archive(directory: Path, tags: list[str]) -> None:
     id_file = directory / "ID"
     if not id_file.exists() or id_file.read_text() != identity:
         shutil.rmtree(directory, ignore_errors=True)
-        build.save(directory, tags)
+        build.save(directory, tags, level=1)  # faster, and the size does not matter here
         id_file.write_text(identity)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="make.py", description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("releases", nargs="*", default=RELEASES, help="the releases of Debian for the machines")
+    parser.add_argument("machines", nargs="*", help=f"the images of the machines: {', '.join(MACHINES)}")
     parser.add_argument("--upgrades", action="store_true", help="also build the images for the scenario day2")
     parser.add_argument("--commit", help="only build the node image, and the image of this commit")
     arguments = parser.parse_args()
+    if unknown := [name for name in arguments.machines if name not in MACHINES]:
+        parser.error(f"there is no machine {unknown[0]}; choose from {', '.join(MACHINES)}")
     try:
         with build.only_build():  # scenarios may start at the same time
             dockerd.ensure()
@@ -96,8 +100,8 @@ def main() -> int:
             if arguments.commit:
                 release(arguments.commit, arguments.commit)
                 return 0
-            for debian in dict.fromkeys(arguments.releases):
-                machine(debian)
+            for name in arguments.machines:
+                machine(name)
             archive(BUILD / "image", [NODE])
             if arguments.upgrades:
                 archive(BUILD / "upgrades", [NODE, release("broken"), release("released", RELEASED_COMMIT)])

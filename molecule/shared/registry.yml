@@ -43,7 +43,7 @@
     - name: Start the registry
       community.docker.docker_container:
         name: "{{ molecule_prefix }}-registry"
-        image: molecule-node:bookworm
+        image: molecule-node:bookworm-full
         pull: never
         command: [/usr/bin/docker-registry, serve, /etc/registry/config.yml]
         volumes:

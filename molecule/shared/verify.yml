@@ -46,16 +46,16 @@
         quiet: true
 
     - name: Read the values that were written before each drill
+      vars:
+        # No value is written for refusals, whose names begin with no-, and for the interrupted deployment.
+        molecule_written: "{{ molecule_drills | reject('match', 'no-|interrupted') | product(groups['elastickv']) }}"
       ansible.builtin.command:
-        argv: "{{ molecule_redis_cli + ['-h', ansible_host, 'GET', 'molecule:' ~ item.0 ~ ':' ~ item.1] }}"
+        argv: "{{ molecule_redis_cli + ['-h', ansible_host, 'MGET'] + molecule_written | map('join', ':') | map('regex_replace', '^', 'molecule:') | list }}"
       environment: "{{ molecule_environment }}"
-      # No value is written for refusals, whose names begin with no-, and for the interrupted deployment.
-      loop: "{{ molecule_drills | reject('match', 'no-|interrupted') | product(groups['elastickv']) }}"
-      loop_control:
-        label: "{{ item | join(' ') }}"
-      register: molecule_stored_value
+      register: molecule_stored_values
       changed_when: false
-      failed_when: molecule_stored_value.stdout != item.0
+      failed_when: molecule_stored_values.stdout_lines != molecule_written | map('first') | list
+      when: molecule_written | length > 0
       delegate_to: localhost
       become: false
       run_once: true

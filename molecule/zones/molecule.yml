@@ -10,6 +10,7 @@ scenario:
   test_sequence:
     - destroy
     - create
+    - prepare
     - converge
     - idempotence
     - side_effect moves.yml

@@ -1,6 +1,6 @@
 """Runs the scenario `default` and checks that it leaves no containers, networks or volumes behind.
 
-It takes minutes and needs a Docker engine, so it only runs with pytest -m molecule, or make deployment.
+It takes minutes and needs a Docker engine, so it only runs with pytest -m molecule, as in make deployment and in CI.
 """
 
 import os

@@ -35,7 +35,7 @@ def expected(scenario: Path) -> list[str]:
 def test_all_scenarios_are_found() -> None:
     assert (
         " ".join(NAMES)
-        == "backups clusters day2 default disaster endpoint failover-4 failover-5 first-day refusals zones"
+        == "backups bare clusters day2 default disaster endpoint failover-4 failover-5 first-day refusals zones"
     )
 
 
@@ -86,3 +86,11 @@ def test_no_machine_is_privileged() -> None:
         assert not re.search(r"^\s*privileged:", text, re.MULTILINE), path
         assert "ignore_errors" not in text, path
         assert "SYS_TIME]" not in text, path
+
+
+def test_the_drills_use_shortened_copies_of_existing_alerts() -> None:
+    shortened = load(PROJECT / "molecule/failover-5/inventory/group_vars/all.yml")["molecule_shortened_alerts"]
+    drills = [load(path)[0].get("vars", {}) for path in side_effects(PROJECT / "molecule" / "failover-5")]
+    assert set(shortened) == {drill["molecule_alert"] for drill in drills if "molecule_alert" in drill}
+    rules = [rule for group in load(PROJECT / "monitoring" / "alerts.yml")["groups"] for rule in group["rules"]]
+    assert set(shortened) <= {rule.get("alert") for rule in rules}

@@ -10,6 +10,9 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+  vars:
+    # The role elastickv_drill waits until the cluster is stable, too.
+    elastickv_gate_stable_seconds: 0
   run_once: true
 
 - name: Store the status before the drill
@@ -22,15 +25,18 @@
     molecule_targets: "{{ molecule_chosen }}"
   run_once: true
 
-- name: Write a value that must exist after the drill
-  ansible.builtin.command:
-    argv: "{{ molecule_redis_cli + ['-h', ansible_host, 'SET', 'molecule:' ~ molecule_drill ~ ':' ~ inventory_hostname, molecule_drill] }}"
+- name: Write a value through each node, which must exist after the drill
+  ansible.builtin.shell: |
+    {% for host in ansible_play_hosts %}
+    {{ molecule_redis_cli | map('quote') | join(' ') }} -h {{ hostvars[host].ansible_host }} SET molecule:{{ molecule_drill }}:{{ host }} {{ molecule_drill }}
+    {% endfor %}
   environment: "{{ molecule_environment }}"
   register: molecule_write
   changed_when: true
-  failed_when: molecule_write.stdout != 'OK'
+  failed_when: molecule_write.stdout_lines != ['OK'] * ansible_play_hosts | length
   delegate_to: localhost
   become: false
+  run_once: true
 
 - name: Run the drill
   ansible.builtin.include_role:
@@ -38,7 +44,9 @@
   vars:
     elastickv_drill_stop: "{{ molecule_targets }}"
     elastickv_drill_beyond_quorum: "{{ molecule_beyond_quorum | default(false) }}"
-    elastickv_drill_alert: "{{ molecule_alert if 'elastickv_monitoring' in groups else '' }}"
+    elastickv_drill_alert: >-
+      {{ '' if 'elastickv_monitoring' not in groups
+      else molecule_alert ~ ('' if molecule_drill in molecule_drills_with_real_alerts else 'Shortened') }}
     elastickv_drill_report_path: "{{ molecule_build }}/drills/{{ molecule_drill }}"
     _elastickv_drill_fault_tasks: "{{ molecule_faults ~ molecule_fault ~ '_break.yml' if molecule_fault is defined else 'stop.yml' }}"
     _elastickv_drill_repair_tasks: "{{ molecule_faults ~ molecule_fault ~ '_repair.yml' if molecule_fault is defined else 'start.yml' }}"

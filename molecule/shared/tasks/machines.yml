@@ -6,7 +6,7 @@
     argv: >-
       {{ [ansible_playbook_python, molecule_project ~ '/molecule/node/make.py']
       + (['--upgrades'] if molecule_scenario in ['clusters', 'day2'] else [])
-      + groups['all'] | map('extract', hostvars, 'molecule_debian') | unique | list }}
+      + groups['all'] | map('extract', hostvars, 'molecule_machine_image') | unique | list }}
   changed_when: true
 
 # The machines run without --privileged. systemd, Docker and nft need SYS_ADMIN and NET_ADMIN. Docker's health checks need
@@ -16,7 +16,7 @@
   community.docker.docker_container:
     name: "{{ molecule_prefix }}-{{ item }}"
     hostname: "{{ item }}"
-    image: "molecule-node:{{ hostvars[item].molecule_debian }}"
+    image: "molecule-node:{{ hostvars[item].molecule_machine_image }}"
     pull: never
     capabilities: [SYS_ADMIN, NET_ADMIN, SYS_PTRACE]
     security_opts: [seccomp=unconfined, apparmor=unconfined]
@@ -30,6 +30,8 @@
       # A volume, because overlay2 does not work on the overlay file system of a container.
       - "{{ molecule_prefix }}-{{ item }}:/var/lib/docker"
       - "{{ molecule_keys }}:/etc/molecule:ro"
+      # preload.yml reads the archives of the node image there.
+      - "{{ molecule_project }}/build/molecule:/srv/images:ro"
       # All machines share this directory.
       - "{{ molecule_build }}/shared:/srv/shared"
     networks:

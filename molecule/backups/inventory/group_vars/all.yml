@@ -4,6 +4,10 @@ molecule_scenario: backups
 molecule_net: 10.213.68
 molecule_base: five_nodes
 molecule_witness: n1
+# When a step runs alone, molecule/run.py first runs these earlier steps.
+molecule_needs:
+  archive: [backups]
+  restores: [backups]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - backup-under-load

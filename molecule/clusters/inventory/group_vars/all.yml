@@ -13,6 +13,12 @@ molecule_run_jobs: >-
   '-i', molecule_project ~ '/molecule/shared/inventory', '-i', molecule_project ~ '/molecule/clusters/inventory',
   '-i', molecule_project ~ '/molecule/clusters/jobs'] }}
 molecule_jobs_cli: [redis-cli, --tls, --cacert, "{{ molecule_build }}/authority-jobs/ca.crt", -p, "6479"]
+# When a step runs alone, molecule/run.py first runs these earlier steps.
+molecule_needs:
+  refusals: [second-cluster]
+  upgrade-and-restore: [second-cluster]
+  maintenance: [upgrade-and-restore]
+  removal: [second-cluster]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - second-cluster-created

@@ -7,13 +7,15 @@ molecule_base: five_nodes
 molecule_witness: "{{ ['n3', 'n2'] | difference(molecule_down | default([])) | first }}"
 # Writes hashes with the release before, and searches them with the new one.
 molecule_catalogue: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.catalogue]
+# When a step runs alone, molecule/run.py first runs these earlier steps.
+molecule_needs:
+  search: [upgrade]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - upgrade-of-two-nodes
   - way-back
   - release-that-does-not-start
   - upgrade
-  - json-and-search
   - index-of-old-hashes
   - five-to-four
   - four-to-five

@@ -3,6 +3,9 @@ molecule_scenario: disaster
 # First three parts of the addresses: .1 is the controller, and .2 has the registry and the object storage.
 molecule_net: 10.213.69
 molecule_base: hardened
+# When a step runs alone, molecule/run.py first runs these earlier steps.
+molecule_needs:
+  no-survivor: [current-survivor]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - flushed-database-brought-back

@@ -9,6 +9,9 @@ molecule_run: >-
   '-i', molecule_project ~ '/molecule/endpoint/inventory',
   '-i', molecule_project ~ '/molecule/endpoint/inventories/' ~ molecule_members ~ '.yml'] }}
 molecule_playbooks: "{{ molecule_project }}/playbooks"
+# When a step runs alone, molecule/run.py first runs these earlier steps.
+molecule_needs:
+  endpoints: [refusals, nodes]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - no-access-from-outside

@@ -6,6 +6,10 @@ molecule_base: four_nodes
 molecule_witness: n1
 # The nodes that the interrupted deployment starts. They are a quorum, so the cluster is created.
 molecule_started: [n1, n2, n3]
+# When a step runs alone, molecule/run.py first runs these earlier steps.
+molecule_needs:
+  converge: [close-ports]
+  check-ports: [verify]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - interrupted-deployment

@@ -6,6 +6,11 @@ molecule_prefix: "molecule-{{ molecule_scenario }}"
 molecule_keys: "{{ molecule_build }}/keys"
 molecule_gateway: "{{ molecule_net }}.1"
 molecule_debian: "{{ 'trixie' if inventory_hostname is search('[24]') else 'bookworm' }}"
+# A stage of molecule/node/Dockerfile.
+molecule_kind: full
+molecule_machine_image: "{{ molecule_debian }}-{{ molecule_kind }}"
+# The steps of the scenario that this run of molecule/run.py leaves out.
+molecule_skipped_steps: "{{ lookup('ansible.builtin.env', 'ELASTICKV_SKIPPED_STEPS').split() }}"
 # Runs a playbook in a process of its own, as an operator does.
 molecule_run: >-
   {{ [ansible_playbook_python | dirname ~ '/ansible-playbook',
