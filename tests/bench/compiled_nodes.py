@@ -31,7 +31,7 @@ def nodes_of(build: Path) -> tuple[list[str], dict[str, str]]:
 def source_files(project: Path) -> list[Path]:
     """Return the files that decide what the nodes of a project do."""
     package = [file for file in (project / "elastickv").rglob("*") if file.suffix in (".py", ".lua")]
-    return [*sorted(package), *project.glob("setup.py"), project / "pyproject.toml"]
+    return [*sorted(package), *project.glob("setup.py"), *project.glob("pyproject.toml")]
 
 
 def digest_of(files: Iterable[Path]) -> str:

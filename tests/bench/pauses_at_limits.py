@@ -3,7 +3,8 @@
     python -m tests.bench.pauses_at_limits [--through-follower]
 
 Three nodes run, and /livez of each is asked every 10 ms. The figure is the slowest answer during a case. The exit
-code is 1 if one takes longer than a quarter of the election timeout. It needs a quiet machine.
+code is 1 if one takes longer than a quarter of the election timeout in each of three attempts, because other programs
+can delay a node, too. It needs a quiet machine.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.ports import fresh_network
 
 LIMIT_SECONDS = 0.25
+ATTEMPTS = 3
 RULES, SELECTORS = 49_990, 9_999
 KEYS = [f"key:{number}" for number in range(MOST_AT_ONCE - 2)]
 WAIT = ["wait"]
@@ -82,30 +84,44 @@ def run(cluster: LocalCluster, node: Node, commands: list[list[str]]) -> None:
                     raise RuntimeError(f"the node has answered {line!r}")
 
 
+def longest_pauses(
+    cluster: LocalCluster, probes: ProcessPoolExecutor, commands: list[list[str]], *, through_follower: bool
+) -> tuple[float, float]:
+    """Return the slowest answer of the leader, and that of the followers."""
+    nodes, stop = [cluster.wait_for_leader(), *cluster.followers()], cluster.root / "stop"
+    answers = [probes.submit(slowest_answer, node.metrics_address, stop) for node in nodes]
+    try:
+        run(cluster, nodes[through_follower], commands)
+        time.sleep(0.5)  # the followers apply the last entry
+    finally:
+        stop.touch()
+    leader, *followers = [answer.result() for answer in answers]
+    stop.unlink()
+    return leader, max(followers)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--through-follower", action="store_true", help="send the commands to a follower")
-    options, longest = parser.parse_args(), 0.0
+    options, missed = parser.parse_args(), []
     with (
         tempfile.TemporaryDirectory() as root,
         LocalCluster(Path(root), nodes=3, base=f"{fresh_network()}11") as cluster,
         ProcessPoolExecutor(3) as probes,
     ):
         cluster.wait_until_ready()
-        nodes, stop = [cluster.wait_for_leader(), *cluster.followers()], Path(root, "stop")
         print(f"{'longest pause in ms':52} leader followers")
         for name, commands in cases():
-            answers = [probes.submit(slowest_answer, node.metrics_address, stop) for node in nodes]
-            try:
-                run(cluster, nodes[options.through_follower], commands)
-                time.sleep(0.5)  # the followers apply the last entry
-            finally:
-                stop.touch()
-            leader, *followers = [answer.result() for answer in answers]
-            stop.unlink()
-            print(f"{name:52} {leader * 1000:6.0f} {max(followers) * 1000:9.0f}", flush=True)
-            longest = max(longest, leader, *followers)
-    return int(longest > LIMIT_SECONDS)
+            for _ in range(ATTEMPTS):
+                leader, followers = longest_pauses(cluster, probes, commands, through_follower=options.through_follower)
+                print(f"{name:52} {leader * 1000:6.0f} {followers * 1000:9.0f}", flush=True)
+                if max(leader, followers) <= LIMIT_SECONDS:
+                    break
+            else:
+                missed.append(name)
+    for name in missed:
+        print(f"ABOVE THE LIMIT of {LIMIT_SECONDS * 1000:.0f} ms: {name}")
+    return int(bool(missed))
 
 
 if __name__ == "__main__":

@@ -1,15 +1,16 @@
 """The benchmark `growth` covers all Redis commands, and measures what it says."""
 
-import re
 from dataclasses import replace
 
 import pytest
 
 from elastickv.redis_api.table.documentation import documentation_of
+from tests.bench.baselines import Baselines
+from tests.bench.growth import __main__ as benchmark
 from tests.bench.growth import many_cases, redis_cases
 from tests.bench.growth.__main__ import all_cases
-from tests.bench.growth.accepted import ACCEPTED, is_accepted
-from tests.bench.growth.cases import Cost, Growth, missed_marks
+from tests.bench.growth.cases import Case, Cost, Growth, missed_goals
+from tests.bench.growth.measuring import BASELINES, NOISE
 from tests.kit.clients.examples import all_commands, calls, examples
 
 
@@ -28,11 +29,12 @@ def test_every_command_with_repeated_arguments_has_a_case_with_many() -> None:
     assert wanted - large - many == set()
 
 
-def test_accepted_misses_belong_to_cases() -> None:
-    cases = all_cases()
-    for titles in ACCEPTED.values():
-        assert [title for title in titles if not any(re.fullmatch(title, case.title) for case in cases)] == []
-    assert not any(is_accepted(case, "cpu-growth") for case in many_cases.cases())
+def test_each_baseline_belongs_to_one_case() -> None:
+    recorded = Baselines(BASELINES, NOISE).recorded
+    titles = [case.title for case in all_cases()]
+    assert len(set(titles)) == len(titles)
+    assert recorded.keys() - titles == set(), "run: python -m tests.bench.growth --new --record"
+    assert [title for title, figures in recorded.items() if figures.keys() != NOISE.keys()] == []
 
 
 SMALL = Cost(cpu_seconds=0.001, written_bytes=10_000, pause_seconds=0.001)
@@ -48,5 +50,31 @@ SMALL = Cost(cpu_seconds=0.001, written_bytes=10_000, pause_seconds=0.001)
         (Growth.LINEAR, Cost(0.1, 100_000, 0.03), ["cpu-growth", "pause", "reference"]),
     ],
 )
-def test_missed_marks_are_named(growth: Growth, large: Cost, missed: list[str]) -> None:
-    assert missed_marks(growth, SMALL, large, Cost(0.001)) == missed
+def test_missed_goals_are_named(growth: Growth, large: Cost, missed: list[str]) -> None:
+    assert missed_goals(growth, SMALL, large, Cost(0.001)) == missed
+
+
+@pytest.mark.parametrize(
+    ("slowdowns", "machine", "code"),
+    [([1], 1, 0), ([5], 5, 0), ([3, 3, 1], 1, 0), ([3, 3, 3, 1], 1, 0), ([3] * 6, 1, 1)],
+    ids=["unchanged", "slow machine", "slow moment", "slow until the end", "loss"],
+)
+def test_only_a_loss_that_stays_fails(tmp_path, monkeypatch, capsys, slowdowns, machine, code) -> None:
+    """The case misses the goal for pauses in all runs."""
+
+    def run(slowdowns, machine, *options):
+        remaining = iter(slowdowns)
+
+        def costs(*_):
+            return (Cost(0.01 * next(remaining), 100, 0.05 * machine, calibration_seconds=0.001 * machine),) * 2
+
+        monkeypatch.setattr(benchmark.Run, "costs", costs)
+        monkeypatch.setattr("sys.argv", ["growth", "--baselines-only", *options])
+        return benchmark.main(), list(remaining)
+
+    monkeypatch.setattr(benchmark, "BASELINES", tmp_path / "baselines.json")
+    monkeypatch.setattr(benchmark, "is_compiled", lambda: False)
+    monkeypatch.setattr(benchmark, "all_cases", lambda: [Case("get", "GET key", Growth.CONSTANT, None)])
+    assert run([1], 1, "--record", "--attempts", "1") == (0, [])
+    assert run(slowdowns, machine) == (code, [])
+    assert "GET key  (above the goal: pause)" in capsys.readouterr().out

@@ -1,6 +1,11 @@
-"""The comparison with the releases takes the best release for each row, so that losses cannot add up."""
+"""The comparison with the releases: its baselines, its table and its requests."""
 
-from tests.bench.releases import report
+import json
+
+import pytest
+
+from tests.bench.baselines import Baselines
+from tests.bench.releases import counts, report
 from tests.bench.releases.builds import WORKING_TREE, Build
 from tests.bench.releases.cases import CASES
 from tests.bench.releases.rounds import FLUSH, running
@@ -14,9 +19,44 @@ INSTRUCTIONS = {
 }
 
 
-def test_small_losses_of_several_releases_add_up():
-    assert report.losses(INSTRUCTIONS, {}) == ["GET, flushed: 1.20 times the instructions of 0.1.0; 1.10 is accepted"]
-    assert report.losses(INSTRUCTIONS, {"GET": {"flushed": 1.2}}) == []
+def test_each_baseline_belongs_to_a_row():
+    rows = [FLUSH]
+    for case in CASES:
+        rows += [(case.name, state) for state in ["in memory", "flushed"] + ["read again"] * case.reads]
+    names = {counts.name_of(kind, row) for kind in ("compiled", "uncompiled") for row in rows}
+    assert set(Baselines(counts.BASELINES, counts.NOISE).recorded) - names == set()
+
+
+@pytest.mark.parametrize(
+    ("before", "counts_of_get", "record", "code", "after"),
+    [
+        (1, [104], False, 0, 1),
+        (1, [120, 101], False, 0, 1),
+        (1, [120, 120, 120], False, 1, 1),
+        (1, [90, 99], True, 0, 1),
+        (1, [80, 90, 90], True, 0, 0.9),
+        (None, [90, 117, 102], True, 0, 1.02),
+    ],
+)
+def test_one_disturbed_count_decides_nothing(tmp_path, monkeypatch, before, counts_of_get, record, code, after):
+    file = tmp_path / "baselines.json"
+    ratios = {counts.name_of("compiled", row): ratio for row, ratio in ((GET, before), (SET, 1)) if ratio}
+    file.write_text(json.dumps({name: {counts.MEASURE: ratio} for name, ratio in ratios.items()}))
+    pinned, tree = Build("0.4.0", tmp_path), Build(WORKING_TREE, tmp_path)
+    remaining, counted = iter(counts_of_get), []
+
+    def count(build, cases, *, again):
+        counted.append(([case.name for case in cases], again))
+        rows = {(case.name, "flushed"): 100 for case in cases}
+        return rows if build is pinned else rows | {GET: next(remaining)}
+
+    monkeypatch.setattr(counts, "count", count)
+    baselines = Baselines(file, counts.NOISE)
+    cases = [case for case in CASES if case.name in ("GET", "SET")]
+    counts.compare(baselines, "compiled", (pinned, tree), cases, record)
+    assert baselines.conclude("", record=record) == code
+    assert json.loads(file.read_text())[counts.name_of("compiled", GET)] == {counts.MEASURE: after}
+    assert counted == [(["GET", "SET"], False)] * 2 + [(["GET"], True)] * 2 * (len(counts_of_get) - 1)
 
 
 def test_the_cpu_time_is_compared_with_the_release_that_needs_the_fewest_instructions():

@@ -4,125 +4,150 @@ from __future__ import annotations
 
 import argparse
 import re
+import shlex
 import sys
+import time
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Sequence
 from contextlib import ExitStack
 from functools import cache
 
 from elastickv import is_compiled
 from tests.bench import growth
+from tests.bench.baselines import Baselines
 from tests.bench.growth import dynamodb_cases, many_cases, redis_cases
-from tests.bench.growth.accepted import is_accepted
-from tests.bench.growth.cases import GROWTH_MARKS, Case, Cost, Refused, missed_marks
-from tests.bench.growth.servers import Node, Target, running_node, running_reference
+from tests.bench.growth.cases import GROWTH_GOALS, Case, Cost, Refused, missed_goals
+from tests.bench.growth.measuring import BASELINES, NOISE, figures_of, measure
+from tests.bench.growth.servers import running_node, running_reference
 from tests.kit.references.redis_server import Server
 
 HEADING = "  CPU µs at n, 10 n  growth      bytes at n, 10 n  pause ms  reference µs  times  documented"
+QUICK_SECONDS = 0.2
+"""A case that takes less runs twice for its first baseline, because a first call may import modules or fill caches."""
 
 
 def all_cases() -> list[Case]:
     return [*redis_cases.cases(), *many_cases.cases(), *dynamodb_cases.cases()]
 
 
-def measure(case: Case, target: Target, size: int) -> Cost:
-    work = case.prepare(target, size)
-    holds, target.holds = target.holds, None
-    written = target.counters()[0] if isinstance(target, Node) else 0
-    began = target.cpu_seconds()
-    requests = work()
-    cpu = (target.cpu_seconds() - began) / requests
-    if not isinstance(target, Node):
-        return Cost(cpu)
-    total, pause = target.counters()
-    if total == written:
-        target.holds = holds
-    else:  # what the requests have left for the background must not hold the node either
-        pause = max(pause, target.counters(settle=True)[1])
-    return Cost(cpu, (total - written) / requests, pause)
-
-
 class Run:
-    def __init__(self, servers: ExitStack, scale: float, attempts: int) -> None:
-        self._scale, self._attempts = scale, attempts
+    """Measures cases on servers of its own."""
+
+    def __init__(self, servers: ExitStack, baselines: Baselines, attempts: int) -> None:
+        self._baselines, self._attempts = baselines, attempts
         # Each size has its own node, so that cases which only read can share their data.
         self._node = cache(lambda flags, _: servers.enter_context(running_node(*flags)))
         self._reference = cache(lambda server: servers.enter_context(running_reference(server)))
 
-    def _costs(self, case: Case, size: int) -> tuple[Cost, Cost, Cost | None]:
+    def costs(self, case: Case, size: int) -> tuple[Cost, Cost]:
         small, large = (measure(case, self._node(case.flags, times), times * size) for times in (1, 10))
+        return small, large
+
+    def reference_cost(self, case: Case, size: int) -> Cost | None:
         if not case.compared:
-            return small, large, None
+            return None
         try:
-            return small, large, measure(case, self._reference(Server.VALKEY), 10 * size)
+            return measure(case, self._reference(Server.VALKEY), 10 * size)
         except Refused:
-            return small, large, measure(case, self._reference(Server.REDIS_8), 10 * size)
+            return measure(case, self._reference(Server.REDIS_8), 10 * size)
 
-    def check(self, case: Case) -> list[str]:
-        """Print the figures of a case, and return the marks that it misses."""
-        size = int(case.size * self._scale)
-        try:
-            missed = self._check_at(case, size, case.title, GROWTH_MARKS if case.beyond_thresholds else ())
-            if case.beyond_thresholds and set(missed) & set(GROWTH_MARKS):
-                title = f"{case.title}, with {case.beyond_thresholds} n"
-                again = self._check_at(case, case.beyond_thresholds * size, title, ())
-                missed = sorted({*missed} - {*GROWTH_MARKS} | {*again})
-        except Refused as error:
-            print(f"{case.title}: refused: {error}", flush=True)
-            return ["refused"]
-        return missed
+    def check(self, case: Case) -> tuple[Cost, Cost]:
+        """Measure a case until it has no loss, or no attempt is left. Return its least costs at n and 10 n."""
+        attempts = []
+        while len(attempts) < self._attempts:
+            began = time.monotonic()
+            attempts.append(self.costs(case, case.size))
+            self._baselines.add(case.title, figures_of(*attempts[-1]))
+            is_first = len(attempts) == 1 and case.title not in self._baselines.recorded
+            if not (self._baselines.losses(case.title) or (is_first and time.monotonic() - began < QUICK_SECONDS)):
+                break
+        small, large = map(Cost.least, zip(*attempts, strict=True))
+        return small, large
 
-    def confirm(self, case: Case, missed: list[str]) -> list[str]:
-        """Check a case with a new miss again, later, because a slow moment can outlast all its attempts."""
-        if all(is_accepted(case, mark) for mark in missed):
-            return missed
-        return sorted({*missed} & {*self.check(case)})
 
-    def _check_at(self, case: Case, size: int, title: str, undecided: Collection[str]) -> list[str]:
-        small, large, reference = self._costs(case, size)
-        for _ in range(self._attempts - 1):  # a busy machine has slow moments
-            missed = missed_marks(case.growth, small, large, reference, case.times_the_reference)
-            if any(mark not in undecided and not is_accepted(case, mark) for mark in missed):
-                again = self._costs(case, size)
-                small, large = small.least(again[0]), large.least(again[1])
-                reference = reference and reference.least(again[2])
-        missed = missed_marks(case.growth, small, large, reference, case.times_the_reference)
-        shown = " ".join(f"({mark})" if is_accepted(case, mark) else mark for mark in missed if mark not in undecided)
-        beside = reference and f"{reference.cpu_seconds * 1e6:13.0f} {large.cpu_seconds / reference.cpu_seconds:6.1f}"
-        print(
-            f"{small.cpu_seconds * 1e6:9.0f} {large.cpu_seconds * 1e6:9.0f}"
-            f" {large.cpu_seconds / small.cpu_seconds:7.1f} {small.written_bytes:10.0f} {large.written_bytes:10.0f}"
-            f" {max(small.pause_seconds, large.pause_seconds) * 1e3:9.0f} {beside or '':20}"
-            f"  {case.growth.name.lower():10}  {title}{shown and '  MISSED '}{shown}",
-            flush=True,
-        )
-        return missed
+def show(case: Case, title: str, small: Cost, large: Cost, reference: Cost | None) -> list[str]:
+    """Print the figures of a case, and return the goals that it misses."""
+    missed = missed_goals(case.growth, small, large, reference, case.times_the_reference)
+    beside = reference and f"{reference.cpu_seconds * 1e6:13.0f} {large.cpu_seconds / reference.cpu_seconds:6.1f}"
+    goals = f"  (above the goal: {' '.join(missed)})" if missed else ""
+    print(
+        f"{small.cpu_seconds * 1e6:9.0f} {large.cpu_seconds * 1e6:9.0f}"
+        f" {large.cpu_seconds / small.cpu_seconds:7.1f} {small.written_bytes:10.0f} {large.written_bytes:10.0f}"
+        f" {max(small.pause_seconds, large.pause_seconds) * 1e3:9.0f} {beside or '':20}"
+        f"  {case.growth.name.lower():10}  {title}{goals}",
+        flush=True,
+    )
+    return missed
+
+
+def run_case(run: Run, case: Case, *, baselines_only: bool) -> list[str]:
+    """Measure and print a case, and return the goals that it misses."""
+    small, large = run.check(case)
+    if baselines_only:
+        return show(case, case.title, small, large, None)
+    missed = show(case, case.title, small, large, run.reference_cost(case, case.size))
+    if case.beyond_thresholds and set(missed) & set(GROWTH_GOALS):
+        size, title = case.beyond_thresholds * case.size, f"{case.title}, with {case.beyond_thresholds} n"
+        again = show(case, title, *run.costs(case, size), run.reference_cost(case, size))
+        return sorted({*missed} - {*GROWTH_GOALS} | {*again})
+    return missed
+
+
+def run_cases(cases: Sequence[Case], baselines: Baselines, options: argparse.Namespace) -> tuple[list[Case], int]:
+    """Return the cases with a loss, and the number of those that were refused."""
+    above_goals, suspects, refused = defaultdict(list), [], 0
+    with ExitStack() as servers:
+        run = Run(servers, baselines, options.attempts)
+        for case in cases:
+            try:
+                for goal in run_case(run, case, baselines_only=options.baselines_only):
+                    above_goals[goal].append(case.command)
+            except Refused as error:
+                print(f"REFUSED: {case.title}: {error}", flush=True)
+                refused += 1
+                continue
+            if options.record:
+                baselines.record_missing(case.title)
+            if baselines.losses(case.title):
+                suspects.append(case)
+    for goal, commands in sorted(above_goals.items()):
+        print(f"Above the goal {goal}: {len(commands)} cases of {' '.join(dict.fromkeys(commands))}")
+    return suspects, refused
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=growth.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", metavar="PATTERN", help="commands, or regular expressions for titles")
     parser.add_argument("--part", default="1/1", help="for example 2/3: the second third of the cases")
-    parser.add_argument("--scale", type=float, default=1, help="multiplies n")
-    parser.add_argument("--attempts", type=int, default=3, help="for a case that misses a mark; the least cost counts")
+    parser.add_argument("--new", action="store_true", help="only the cases without a baseline")
+    parser.add_argument("--record", action="store_true", help="write the baselines of new cases, losses and gains")
+    parser.add_argument("--baselines-only", action="store_true", help="leave out Valkey, Redis and 5 n, to save time")
+    parser.add_argument("--attempts", type=int, choices=range(1, 10), default=3, metavar="N", help="after a loss")
     options = parser.parse_args()
+    if options.record and is_compiled():
+        parser.error("the baselines are for Python source, but the modules are compiled")
+    baselines, every_case = Baselines(BASELINES, NOISE), all_cases()
     wanted = re.compile("|".join(options.only or [".*"]), re.IGNORECASE)
-    cases = [case for case in all_cases() if wanted.fullmatch(case.command) or wanted.fullmatch(case.title)]
+    cases = [case for case in every_case if wanted.fullmatch(case.command) or wanted.fullmatch(case.title)]
     part, parts = map(int, options.part.split("/"))
     cases = cases[len(cases) * (part - 1) // parts : len(cases) * part // parts]
     if not cases:
         parser.error("no case has such a command or title")
+    if options.new:
+        cases = [case for case in cases if case.title not in baselines.recorded]
+    if options.record:
+        baselines.forget_all_but({case.title for case in every_case})
     print(f"{len(cases)} cases, {'compiled' if is_compiled() else 'not compiled'}\n{HEADING}")
-    missed = defaultdict(list)
-    with ExitStack() as servers:
-        run = Run(servers, options.scale, options.attempts)
-        found = [(case, run.check(case)) for case in cases]
-        for case, marks in found:
-            for mark in run.confirm(case, marks):
-                missed[not is_accepted(case, mark), mark].append(case.command)
-    for (new, mark), commands in sorted(missed.items()):
-        print(f"{'NEW' if new else 'accepted'}, {mark}: {len(commands)} cases of {' '.join(dict.fromkeys(commands))}")
-    return int(any(new for new, _ in missed))
+    suspects, refused = run_cases(cases, baselines, options)
+    if suspects:
+        # A slow moment can outlast all attempts, and earlier cases may have left work or a large heap.
+        print("These cases seem to have a loss, so they run again on new nodes:")
+        refused += run_cases(suspects, baselines, argparse.Namespace(**vars(options) | {"baselines_only": True}))[1]
+    command = shlex.join(["python", "-m", growth.__name__, *sys.argv[1:], "--record"])
+    failed = baselines.conclude(command, record=options.record)
+    if refused:
+        print(f"Cases that were refused: {refused}.")
+    return int(bool(failed or refused))
 
 
 if __name__ == "__main__":

@@ -1,16 +1,16 @@
-"""What a case is, and the marks that it must meet."""
+"""What a case is, and the goals with which its costs are compared."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import astuple, dataclass
 from enum import Enum
 
 from tests.bench.growth.servers import Target
 
 LONGEST_PAUSE_SECONDS = 0.020
 TIMES_THE_REFERENCE = 20
-GROWTH_MARKS = ("cpu-growth", "bytes-growth")
+GROWTH_GOALS = ("cpu-growth", "bytes-growth")
 SPARE_BYTES = 8192
 """A write may touch a few more nodes of a tree or chunks of a list, depending on where their borders are."""
 
@@ -35,6 +35,7 @@ class Case:
     command: str
     """The name of the Redis command in the command table, or of the DynamoDB operation."""
     title: str
+    """Also the name of its baseline."""
     growth: Growth
     prepare: Callable[[Target, int], Work]
     """Replaces the server's data with data of the given size, and calls `Target.settle`. This is not measured."""
@@ -57,16 +58,15 @@ class Cost:
     cpu_seconds: float
     written_bytes: float = 0
     pause_seconds: float = 0
+    calibration_seconds: float = 0
+    """How fast the machine was meanwhile."""
 
-    def least(self, other: Cost) -> Cost:
-        return Cost(
-            min(self.cpu_seconds, other.cpu_seconds),
-            min(self.written_bytes, other.written_bytes),
-            min(self.pause_seconds, other.pause_seconds),
-        )
+    @staticmethod
+    def least(costs: Sequence[Cost]) -> Cost:
+        return Cost(*map(min, zip(*map(astuple, costs), strict=True)))
 
 
-def missed_marks(
+def missed_goals(
     growth: Growth, small: Cost, large: Cost, reference: Cost | None, times: int = TIMES_THE_REFERENCE
 ) -> list[str]:
     missed = {
@@ -75,4 +75,4 @@ def missed_marks(
         "pause": max(small.pause_seconds, large.pause_seconds) > LONGEST_PAUSE_SECONDS,
         "reference": reference is not None and large.cpu_seconds > times * reference.cpu_seconds,
     }
-    return [mark for mark, is_missed in missed.items() if is_missed]
+    return [goal for goal, is_missed in missed.items() if is_missed]

@@ -140,7 +140,7 @@ def _large_cases() -> Iterator[Case]:
             elif name not in own and call.count("PERSIST") <= 1:
                 growth = Growth.LINEAR if grows or len(call) > 100 or name in _LINEAR_IN_THE_REPLY else Growth.CONSTANT
                 repeats = 3 if example.command.flags & Flag.READONLY else 1
-                title = " ".join(word[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
+                title = "large: " + " ".join(word[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
                 yield replace(_case(name, f"{' ; '.join(before)} => {text}", (), growth, repeats), title=title)
 
 

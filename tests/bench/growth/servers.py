@@ -20,6 +20,16 @@ from tests.kit.ports import fresh_network
 from tests.kit.references.redis_server import Server, running_redis_server
 
 
+def cpu_seconds_at_rest(pid: int) -> float:
+    """Of all threads. The kernel adds the time of a running thread only now and then, so wait until it sleeps."""
+    stat = Path(f"/proc/{pid}/stat")
+    for _ in range(200):
+        if stat.read_bytes().rpartition(b") ")[2][:1] != b"R":
+            break
+        time.sleep(0.0002)
+    return time.clock_gettime(~pid << 3 | 2)  # what clock_getcpuclockid(3) returns
+
+
 class Target:
     """A server. Only a node has a port for DynamoDB, work in the background, and counters."""
 
@@ -34,13 +44,7 @@ class Target:
         """Wait until the elements of deleted Redis keys are removed, and all changes are in the storage engine."""
 
     def cpu_seconds(self) -> float:
-        """Of all threads. The kernel adds the time of a running thread only now and then, so wait until it sleeps."""
-        stat = Path(f"/proc/{self.pid}/stat")
-        for _ in range(200):
-            if stat.read_bytes().rpartition(b") ")[2][:1] != b"R":
-                break
-            time.sleep(0.0002)
-        return time.clock_gettime(~self.pid << 3 | 2)  # what clock_getcpuclockid(3) returns
+        return cpu_seconds_at_rest(self.pid)
 
 
 class Node(Target):

@@ -1,7 +1,7 @@
-"""Compares the cost of typical requests in the working tree with every release. Run it before each release.
+"""Checks that typical requests need no more instructions than their baselines allow. Run it before each release.
 
     python -m tests.bench.releases
-    python -m tests.bench.releases --kinds uncompiled --formats 2 --only "GET -P 16" "SET -P 16" --keys 20000
+    python -m tests.bench.releases --kinds uncompiled --measures instructions --only "GET -P 16" "SET -P 16"
 
 Each build runs as one node. A round writes the keys of all cases, and sends one request for each key in three states:
 
@@ -12,14 +12,15 @@ Each build runs as one node. A round writes the keys of all cases, and sends one
 The last row is the cost of a flush for each key. Callgrind counts the instructions of the node, so a busy
 machine matters little. The CPU time is measured without callgrind, in rounds in which the builds take turns.
 
-The baseline of each row is the release that needs the fewest instructions, never the previous commit, so that small
-losses cannot add up unnoticed. The exit code is 1 if a row exceeds its baseline by more than is accepted. Work
-in the background sometimes hits a row without a pipeline; delete build/releases/counts-*.json to count again.
+Counts depend on the build of Python and on the compiler. So the baseline of a row, in baselines.json, is the ratio of
+its instructions to those of a pinned release, which is counted on the same machine. Counts are kept in build/releases
+until their inputs change. The exit code is 1 if a row has no baseline, or exceeds its baseline by more than the noise
+in each of three counts. CPU times, and the distance to the best release of --formats, are only printed.
 
-    accepted  the known losses
     builds    the releases and the working tree, compiled and not
     cases     the requests
     clients   sends them
     rounds    reads what they cost a node
-    report    compares the costs
+    counts    counts the instructions, and compares them with the baselines
+    report    prints the table
 """

@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
+import os
 import shutil
+import subprocess
 from collections.abc import Collection
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.bench.compiled_nodes import BUILD, compile_in_place, compile_nodes
+from tests.bench.compiled_nodes import BUILD, compile_in_place, compile_nodes, nodes_of
 from tests.formats.released import COMMITS, check_out
 from tests.kit.clusters.local_cluster import REPOSITORY
 
 RELEASES = REPOSITORY / "build" / "releases"
 WORKING_TREE = "working tree"
+PINNED_FORMAT = 4
+"""The baselines are ratios to the release of this format. It stays when later ones appear, so that the losses of
+several releases add up."""
 _FIRST_COMPILED, _FIRST_WITH_SAVE = 1, 2
+
+
+class UnusableBuild(Exception):
+    """A directory has no package `elastickv` that this Python can import."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,13 +36,14 @@ class Build:
 
 def builds_of(formats: Collection[int], *, compiled: bool) -> list[Build]:
     """Return the releases of these format versions, and then the working tree."""
-    releases = [_release(version, compiled) for version in formats if not compiled or version >= _FIRST_COMPILED]
+    versions = [version for version in formats if not compiled or version >= _FIRST_COMPILED]
+    releases = [release_of(version, compiled=compiled) for version in versions]
     if compiled:
         compile_nodes()
     return [*releases, Build(WORKING_TREE, BUILD if compiled else REPOSITORY)]
 
 
-def _release(version: int, compiled: bool) -> Build:
+def release_of(version: int, *, compiled: bool) -> Build:
     source = RELEASES / (COMMITS[version] + "-compiled" * compiled)
     complete = source / ".complete"
     if not complete.exists():
@@ -45,3 +55,25 @@ def _release(version: int, compiled: bool) -> Build:
         complete.touch()
     number = (source / "elastickv/__init__.py").read_text().partition('__version__ = "')[2].partition('"')[0]
     return Build(number if version else "format 0", source, version >= _FIRST_WITH_SAVE)
+
+
+def in_directories(release: Path, tree: Path) -> tuple[Build, Build]:
+    return Build(release.resolve().name, release), Build(WORKING_TREE, tree)
+
+
+def kind_of(source: Path) -> str:
+    """Return whether nodes of this directory are "compiled" or "uncompiled". Raises UnusableBuild."""
+    if not (source / "elastickv/__init__.py").exists():
+        raise UnusableBuild(f"{source} has no package elastickv")
+    (python, *_), environment = nodes_of(source)
+    command = [python, "-P", "-c", "import elastickv.kv.view as view; print(view.__file__)"]
+    done = subprocess.run(command, env={**os.environ, **environment}, capture_output=True, text=True)
+    if done.returncode:
+        raise UnusableBuild(f"{python} cannot import the package in {source}:\n{done.stderr[-2000:]}")
+    return "uncompiled" if done.stdout.strip().endswith(".py") else "compiled"
+
+
+def is_pinned_release(build: Build) -> bool:
+    pinned = release_of(PINNED_FORMAT, compiled=False).source
+    copies = {file: build.source / file.relative_to(pinned) for file in pinned.glob("elastickv/**/*.py")}
+    return all(copy.exists() and copy.read_bytes() == file.read_bytes() for file, copy in copies.items())

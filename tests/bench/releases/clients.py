@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import socket
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
 
 import hiredis
 
@@ -14,7 +15,8 @@ CLIENTS = 50
 
 
 class Clients:
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Node, while_sending: Callable[[], AbstractContextManager[object]]) -> None:
+        self._while_sending = while_sending
         self._redis = [_connect(node.redis_address) for _ in range(CLIENTS)]
         self._dynamodb = [_connect(node.dynamo_address) for _ in range(CLIENTS)]
         self._reader = hiredis.Reader()
@@ -30,8 +32,9 @@ class Clients:
         pipelines = [requests[start : start + pipeline] for start in range(0, len(requests), pipeline)]
         for start in range(0, len(pipelines), CLIENTS):
             volley = list(zip(connections, pipelines[start : start + CLIENTS], strict=False))
-            for connection, sent in volley:
-                connection.sendall(b"".join(sent))
+            with self._while_sending():
+                for connection, sent in volley:
+                    connection.sendall(b"".join(sent))
             for connection, sent in volley:
                 for request in sent:
                     if error := read(connection):

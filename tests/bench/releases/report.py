@@ -8,19 +8,15 @@ from statistics import median
 from tests.bench.releases.builds import WORKING_TREE
 from tests.bench.releases.rounds import Row
 
-USUAL = 1.10
-"""A row that is not in `accepted` may need this many times the instructions of the best release."""
-NOISE = 1.05
-
 Costs = Mapping[str, Sequence[Mapping[Row, float]]]
 """The rounds of each build."""
 
 
 def _median(costs: Costs, build: str, row: Row) -> float:
-    return median(one[row] for one in costs[build])
+    return median(counted[row] for counted in costs[build])
 
 
-def baseline(costs: Costs, row: Row) -> str | None:
+def best_release(costs: Costs, row: Row) -> str | None:
     """Return the release with the lowest cost. None if no release has this row."""
     releases = [build for build in costs if build != WORKING_TREE and row in costs[build][0]]
     return min(releases, key=lambda build: _median(costs, build, row), default=None)
@@ -28,17 +24,6 @@ def baseline(costs: Costs, row: Row) -> str | None:
 
 def _ratios(costs: Costs, release: str, row: Row) -> list[float]:
     return [ours[row] / theirs[row] for ours, theirs in zip(costs[WORKING_TREE], costs[release], strict=True)]
-
-
-def losses(instructions: Costs, accepted: Mapping[str, Mapping[str, float]]) -> list[str]:
-    """Describe the rows that need more instructions than allowed."""
-    found = []
-    for row in instructions[WORKING_TREE][0]:
-        best = baseline(instructions, row)
-        allowed = accepted.get(row[0], {}).get(row[1], USUAL)
-        if best and (ratio := median(_ratios(instructions, best, row))) > allowed * NOISE:
-            found.append(f"{', '.join(row)}: {ratio:.2f} times the instructions of {best}; {allowed:.2f} is accepted")
-    return found
 
 
 def table(instructions: Costs, times: Costs) -> list[str]:
@@ -50,7 +35,7 @@ def table(instructions: Costs, times: Costs) -> list[str]:
     rows = list(deciding[WORKING_TREE][0])
     cases = [case for case, _ in rows]
     for row in sorted(rows, key=lambda row: cases.index(row[0])):
-        best = baseline(deciding, row)
+        best = best_release(deciding, row)
         if best is None:
             continue
         cells = [*row, best]

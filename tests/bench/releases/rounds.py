@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import random
 import re
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 
-from tests.bench.comparing.servers import cpu_seconds
 from tests.bench.compiled_nodes import nodes_of
+from tests.bench.growth.servers import cpu_seconds_at_rest
 from tests.bench.releases.builds import Build
 from tests.bench.releases.cases import PIPELINED_SET, Case, prepare_node
 from tests.bench.releases.clients import CLIENTS, Clients
@@ -25,14 +26,29 @@ Row = tuple[str, str]
 FLUSH: Row = ("flush", "new keys")
 
 _FLAGS = ("--storageFlushInterval=1m", "--requestTimeout=10m")
-_WITH_STEADY_STOPWATCH = """
-import gc, itertools, runpy, time
+_STEADY_NODE = """
+import asyncio, gc, importlib.util, itertools, os, runpy, time
+
+def sleep(seconds, *result, usual=asyncio.sleep):
+    is_periodic = seconds >= 2 or (seconds >= 0.1 and os.path.exists(os.environ["COUNTING_FILE"]))
+    return usual(3600 if is_periodic else seconds, *result)
+
+asyncio.sleep = sleep
+if importlib.util.find_spec("elastickv.kv.scheduler"):  # since 0.5.0, background work pauses with timers
+    from elastickv.kv.scheduler import Scheduler
+    async def step(scheduler, chore, usual=Scheduler._step):
+        seconds = await usual(scheduler, chore)
+        return 3600 if seconds >= 2 or (seconds >= 0.1 and os.path.exists(os.environ["COUNTING_FILE"])) else seconds
+    Scheduler._step = step
 gc.disable()
 time.perf_counter_ns = itertools.count(1, 2000).__next__
 runpy.run_module("elastickv", run_name="__main__")
 """
 """With its real stopwatch, a node under callgrind would take each command for slow, and end its slices early. A
-garbage collection would be charged to whichever request it meets."""
+garbage collection would be charged to whichever request it meets, and so would periodic tasks, whose sleeps last
+an hour. The start and the stop need short sleeps, so these are stretched only while the file COUNTING_FILE exists."""
+_COUNTING_FILE = "counting"
+_EARLY_CASES = 5
 
 
 class Subject:
@@ -43,20 +59,33 @@ class Subject:
         self._cluster = cluster
         self.node: Node = cluster.nodes[0]
         self._counts_instructions = counts_instructions
+        self._new_keys = random.Random(0)
 
     def connect(self, *, is_new: bool = False) -> None:
         self._cluster.wait_until(self.node.ready, f"a node of {self.build.name}", timeout=600, pause=0.3)
         if is_new:
             prepare_node(self.node)
-        self._clients = Clients(self.node)
+        self._clients = Clients(self.node, self._paused if self._counts_instructions else nullcontext)
         if self._counts_instructions:
+            (self._cluster.root / _COUNTING_FILE).touch()
             self._tell_callgrind("instrumentation", "on")
             time.sleep(3)  # some work follows the start
+
+    @contextmanager
+    def _paused(self) -> Iterator[None]:
+        """The node finds the requests of all clients at once. Else chance would decide how many share a batch."""
+        self.node.pause()
+        os.waitid(os.P_PID, self.node.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        try:
+            yield
+        finally:
+            self.node.resume()
 
     def stop(self) -> None:
         self._clients.close()
         if self._counts_instructions:
             self._tell_callgrind("instrumentation", "off")
+            (self._cluster.root / _COUNTING_FILE).unlink()
         self.node.stop(timeout=600)  # a killed valgrind would leave its pipes in /tmp
 
     def _tell_callgrind(self, *words: str) -> str:
@@ -66,7 +95,7 @@ class Subject:
     def _spent(self) -> float:
         """Instructions, or CPU time in µs, of all threads."""
         if not self._counts_instructions:
-            return cpu_seconds(self.node.pid) * 1e6
+            return cpu_seconds_at_rest(self.node.pid) * 1e6
         counts = re.findall(r"^events-\d+: (\d+)", self._tell_callgrind("status", "internal"), re.MULTILINE)
         assert counts, "callgrind has reported no instructions"
         return sum(map(int, counts))
@@ -99,15 +128,20 @@ class Subject:
             random.Random(state).shuffle(keys[case])
             costs[case.name, state] = self._cost(self._sending(case, keys[case])) / len(keys[case])
 
-        for case in cases:
+        def cost_in_memory(case: Case) -> float:
             last_flush = None
             while last_flush != (last_flush := self._last_flush()):  # again if the node's timer has flushed meanwhile
                 self._fill(case, keys[case])
                 measure(case, "in memory")
+            return costs[case.name, "in memory"]
+
+        for case in cases:  # the first counts after the start of a node vary by up to a million instructions
+            attempts = 2 if self._counts_instructions and case in cases[:_EARLY_CASES] else 1
+            costs[case.name, "in memory"] = min(cost_in_memory(case) for _ in range(attempts))
         if self.build.has_save:
             save = partial(self._clients.send, [b"SAVE\r\n"], 1)
             save()
-            self._sending(PIPELINED_SET, [f"{random.getrandbits(64):016x}" for _ in range(key_count)])()
+            self._sending(PIPELINED_SET, [f"{self._new_keys.getrandbits(64):016x}" for _ in range(key_count)])()
             costs[FLUSH] = self._cost(save) / key_count
         else:
             self.stop()
@@ -127,10 +161,15 @@ def running(build: Build, address: str, *, counts_instructions: bool) -> Iterato
     executable, environment = nodes_of(build.source)
     with tempfile.TemporaryDirectory() as root:
         if counts_instructions:
+            # Python writes its bytecode now, because that would take long under valgrind.
+            subprocess.run(
+                [executable[0], "-P", "-c", "import elastickv.app"], env=os.environ | environment, check=True
+            )
             options = ["--tool=callgrind", "--instr-atstart=no", "--vgdb=yes", f"--callgrind-out-file={root}/counts"]
             # The work of timers is left out, because there is the more of it, the busier the machine is.
             options += ["--toggle-collect=uv__run_timers", "--collect-atstart=yes"]
-            executable = [program("valgrind"), *options, executable[0], "-P", "-c", _WITH_STEADY_STOPWATCH]
+            executable = [program("valgrind"), *options, executable[0], "-P", "-c", _STEADY_NODE]
+            environment["COUNTING_FILE"] = f"{root}/{_COUNTING_FILE}"
         environment["PYTHONHASHSEED"] = "1"
         flags = [*_FLAGS, "--storageMapBytes=4gb"]  # valgrind has no address space for the default
         cluster = LocalCluster(

@@ -6,6 +6,7 @@ million    tags and ranges among a million hashes, and the first search after a 
 texts      BM25 among 100,000 texts, beside SQLite's FTS5
 pauses     how long the largest documents and queries hold the event loop
 vectors    KNN among 100,000 embeddings, beside numpy; GET beside searches
+distributions  recall and time of KNN among vectors that are far from the origin or in clusters
 pgvector   the same vectors in PostgreSQL
 memory     a million vectors on a node with 1 GB; needs root
 """
@@ -21,7 +22,10 @@ def main(names):
     from tests.bench.search import million, pauses, texts, vectors, writes
 
     parts = [writes.indexed, writes.uncovered, million.million, texts.texts, pauses.pauses]
-    by_name = {part.__name__: part for part in [*parts, vectors.vectors, vectors.pgvector, vectors.memory]}
+    by_name = {
+        part.__name__: part
+        for part in [*parts, vectors.vectors, vectors.distributions, vectors.pgvector, vectors.memory]
+    }
     if not by_name.keys() >= set(names):
         sys.exit(__doc__)
     print("compiled" if is_compiled() else "not compiled")

@@ -12,6 +12,7 @@ from tests.bench.search.measuring import Client, compare, leader_client, new_clu
 from tests.bench.search.postgres import running_pgvector
 from tests.kit.clusters.cgroups import limited_memory
 from tests.kit.processes import own_memory_mb
+from tests.kit.search.distributions import DISTRIBUTIONS, draw, nearest_keys
 
 K = 10
 GROUPS = 100
@@ -91,6 +92,24 @@ def vectors():
             report("  the same", results, products)
         report("HNSW behind a filter of 1 %", [knn(client, "hnsw", one, "@group:{7}") for one in queries], in_group)
         _gets_beside_searches(cluster.nodes[0], queries[0])
+
+
+def distributions():
+    with running(1) as (_, client):
+        for name in DISTRIBUTIONS:
+            metric, matrix, queries = draw(name, 16_384, 40)
+            options = (6, "TYPE", "FLOAT32", "DIM", matrix.shape[1], "DISTANCE_METRIC", metric)
+            client.ask("FLUSHALL")
+            for algorithm in ("FLAT", "HNSW"):
+                client.ask("FT.CREATE", algorithm, "SCHEMA", "vector", "VECTOR", algorithm, *options)
+            client.write_all(insertions(matrix))
+            figures = []
+            for index in ("FLAT", "HNSW"):
+                client.wait_for_upkeep(index)
+                results = [(*knn(client, index, query), nearest_keys(metric, matrix, query)) for query in queries]
+                share = mean(len(found & nearest) / K for _, found, nearest in results)
+                figures.append(f"{index} {median(result[0] for result in results) * 1000:.1f} ms, recall {share:.3f}")
+            print(f"{name}: {'; '.join(figures)}", flush=True)
 
 
 def pgvector():
