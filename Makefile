@@ -7,8 +7,9 @@ MAKEFLAGS += --no-print-directory
 
 VENV := .venv
 PYTHON := $(VENV)/bin/python
-# .ci/setup writes these files when it has finished. The second one means that the packages for the tests are installed, too.
+# .ci/setup writes these files when it has finished. Each one includes what those before it stand for.
 CLUSTER_READY := $(VENV)/.cluster
+QUICK_READY := $(VENV)/.quick
 READY := $(VENV)/.complete
 export PATH := $(CURDIR)/$(VENV)/bin:$(PATH)
 # With compiled modules, a node starts in half the time.
@@ -24,7 +25,7 @@ TRANSFERS ?= 20
 # How many rounds `make bench` measures. SHORT=1 measures one short round, to see whether everything works.
 ROUNDS ?= 5
 SHORT ?=
-# Words that choose the commands of `make bench-page`. If empty, it runs all.
+# Words that choose the commands of `make bench-page`, or the parts of `make release-check`. If empty, all run.
 ONLY ?=
 # Modules in tests/bench that `make bench-details` runs.
 BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dynamodb_server
@@ -34,7 +35,11 @@ ARCHIVE ?=
 COMPILE ?= $(if $(LOCAL),,1)
 # Scenarios that `make molecule` runs. If none is chosen, it also runs `make interruptions` and `make local-clusters`.
 # The longest come first, because AT_ONCE of them run at the same time. They wait much, for alerts and timeouts.
-SCENARIO ?= disaster day2 backups clusters failover-5 zones endpoint refusals failover-4 first-day default
+SCENARIO ?= disaster day2 backups clusters failover-5 zones endpoint refusals failover-4 first-day bare default
+# One step of the scenario, which then runs alone on a new cluster. An unknown name lists the steps, and `destroy` removes the machines.
+STEP ?=
+# RESUME=1 continues a failed scenario on its machines, with the step that has failed.
+RESUME ?=
 AT_ONCE ?= 2
 # Chooses the moments of `make interruptions`.
 SEED ?= 1
@@ -71,6 +76,9 @@ setup: $(READY) ## create .venv from the lock file and install the programs that
 $(READY): requirements.lock pyproject.toml .ci/setup images/conda_forge.py
 	@.ci/setup $(VENV)
 
+$(QUICK_READY): requirements.lock pyproject.toml .ci/setup images/conda_forge.py
+	@.ci/setup --quick $(VENV)
+
 $(CLUSTER_READY): requirements-cluster.lock pyproject.toml .ci/setup images/conda_forge.py
 	@.ci/setup --cluster $(VENV)
 
@@ -81,7 +89,7 @@ check: static unit ## check format, lint, types, imports and generated code, and
 
 .PHONY: static
 static: $(READY)
-	@$(MAKE) -j --output-sync format-check lint types imports generated playbooks-lint alerts
+	@$(MAKE) -j --output-sync format-check lint types imports generated playbooks-lint sanity alerts
 
 .PHONY: format
 format: $(READY) ## format the sources with ruff
@@ -92,14 +100,16 @@ format-check: $(READY)
 	@ruff format --check --quiet . || { echo "run: make format"; exit 1; }
 
 .PHONY: lint
-lint: $(READY) ## run ruff
+lint: $(READY) ## run ruff and actionlint
 	@ruff check .
+	@actionlint .github/workflows/*.yml
+	@pre-commit validate-config .pre-commit-config.yaml
 
 .PHONY: types
 types: $(READY) ## run mypy --strict
 	@mypy
 	@MYPYPATH=images:release mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py \
-		molecule/first-day/*.py
+		molecule/first-day/*.py molecule/run.py
 
 .PHONY: imports
 imports: $(READY) ## check which packages import which
@@ -112,8 +122,12 @@ generated: $(READY)
 .PHONY: playbooks-lint
 playbooks-lint: $(READY) ## run ansible-lint and yamllint, and check the READMEs of the roles
 	@$(PYTHON) -m tests.ansible.lint --offline -q
-	@yamllint -s .ansible-lint .yamllint .config site.yml playbooks/*.yml playbooks/parts playbooks/tasks roles inventories molecule monitoring
+	@yamllint -s .ansible-lint .yamllint .config .github .pre-commit-config.yaml site.yml playbooks/*.yml playbooks/parts playbooks/tasks roles inventories molecule monitoring
 	@$(PYTHON) -m tests.ansible.role_docs --check
+
+.PHONY: sanity
+sanity: $(READY) ## run ansible-test sanity on the collection
+	@$(PYTHON) -m tests.ansible.sanity
 
 .PHONY: alerts
 alerts: $(READY) ## test the alert rules for Prometheus
@@ -123,39 +137,54 @@ alerts: $(READY) ## test the alert rules for Prometheus
 unit: $(READY) ## run the tests that need no cluster of processes, on all cores
 	@pytest -q -n $$(($$(nproc) + 1)) # one more, because many tests wait
 
-# `make test` runs the tests of the packages that have compiled modules only with these, except one that needs Python source.
+.PHONY: test
+test: $(QUICK_READY) ## test every part of the product, without a compiler, Docker or root
+	@.ci/test quick
+
+.PHONY: test-all
+test-all: $(READY) ## run what CI runs: make test and make test-rest
+	@.ci/test quick rest
+
+.PHONY: test-rest
+test-rest: $(READY) ## run the linters, the tests in tests/rest.txt, the tests with compiled modules, and the Molecule scenario default
+	@.ci/test rest
+
+.PHONY: release-check
+release-check: $(READY) ## run all that a release must pass, except what has passed with the same files; ONLY="coverage molecule-day2"
+	@$(PYTHON) release/check.py $(ONLY)
+
+# The only phase of `make test`. Each file stays with one worker, because its tests may share a cluster.
+.PHONY: quick
+quick: $(QUICK_READY)
+	@$(PYTHON) -m compileall -q -j 0 elastickv tests/kit
+	@pytest -q --part quick -m "not slow and not molecule" -n $$(($$(nproc) + 1)) --dist loadfile --no-loadscope-reorder
+
+# `make test-rest` runs the tests of the packages that have compiled modules only with these.
 .PHONY: core
 core: $(READY)
-	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(NOT_OF_CORE:%=--ignore=%)
-	@pytest -q tests/redis_api/test_local_reads.py
+	@pytest -q --part rest -n $$(nproc) --dist worksteal $(NOT_OF_CORE:%=--ignore=%)
 
-# `make test` runs these first. Otherwise all workers of pytest would translate the same files to bytecode at the same time.
-.PHONY: core-bytecode compiled-bytecode
-core-bytecode: $(READY)
-	@pytest -q --collect-only $(OF_COMPILED:%=--ignore=%) --ignore=tests/e2e
+# `make test-rest` runs this first. Otherwise all workers of pytest would translate the same files to bytecode at the same time.
+.PHONY: compiled-bytecode
 compiled-bytecode: $(READY)
 	@pytest -q --collect-only $(OF_COMPILED) tests/e2e
-
-.PHONY: test
-test: $(READY) ## run what CI runs: all checks and tests but the slow ones and the Molecule scenarios, and show how long each phase took
-	@.ci/test
 
 .PHONY: e2e
 e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost and full disks, job queues, SDKs
 	@$(E2E) -n 4 $(E2E_OF_PLAYBOOKS) $(E2E_OF_NODES)
 
-# `make test` runs the two halves of `e2e` at the same time, and the nodes with compiled modules. It leaves the slow tests of
+# `make test-rest` runs the two halves of `e2e` at the same time, and the nodes with compiled modules. It leaves the slow tests of
 # nodes to `e2e` and `compiled-all`.
 .PHONY: e2e-nodes e2e-playbooks
 e2e-nodes: $(READY)
 	@.ci/compiled $(E2E) -m "e2e and not slow" -n 5 $(E2E_OF_NODES)
 e2e-playbooks: $(READY)
-	@$(E2E) -n 2 $(E2E_OF_PLAYBOOKS)
+	@$(E2E) --part rest -n 2 $(E2E_OF_PLAYBOOKS)
 
-# `make test` gives these tests only the processor time that the others leave, so the usual time limit of a test is turned off.
+# `make test-rest` gives these tests a low priority, so the usual time limit of a test is turned off.
 .PHONY: simulation
 simulation: $(READY)
-	@pytest -q -n 2 --dist worksteal --timeout 0 tests/simulation
+	@pytest -q --part rest -n 2 --dist worksteal --timeout 0 tests/simulation
 
 .PHONY: simulate
 simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as many of the whole server
@@ -210,24 +239,22 @@ installation: $(READY) ## make a release, install it in all documented ways, and
 	@pytest -q -m slow tests/release tests/docs
 
 .PHONY: molecule
-molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ..."
-	@mkdir -p build/molecule && $(PYTHON) images/dockerd.py start
+molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ...", STEP=members, RESUME=1
+	@$(if $(and $(STEP)$(RESUME),$(filter file,$(origin SCENARIO))),$(error STEP and RESUME need a scenario, such as SCENARIO=day2))
 	@$(MAKE) -k -j $(AT_ONCE) $(SCENARIO:%=scenario-%) $(if $(filter file,$(origin SCENARIO)),interruptions local-clusters)
-	@$(PYTHON) molecule/shared/summary.py --show $(SCENARIO:%=build/molecule/%)
 
 scenario-%:
-	@echo "$*: its output is in build/molecule/$*.log"
-	@NO_COLOR=1 MOLECULE_COMMAND_BORDERS=false molecule test -s $* >build/molecule/$*.log 2>&1 </dev/null \
-		|| { grep -m 3 -B 10 -A 30 -E '^(fatal|failed):' build/molecule/$*.log; echo "$*: FAILED after $$SECONDS s"; exit 1; }; \
-		echo "$*: passed after $$SECONDS s"
+	@$(PYTHON) molecule/run.py $* $(if $(STEP),--step "$(STEP)") $(if $(RESUME),--resume) </dev/null
 
 .PHONY: soak
-soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations and 2000 with search; then long tests of failover, damage, greedy clients and the archive
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations, and 2000 each with search and under pressure; then long tests of load, failover, damage, greedy clients and the archive
 	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --failing --seeds 5000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --search --seeds 2000 --start "$$(date +%s)"
+	@$(PYTHON) -m tests.kit.sim --pressure --seeds 2000 --start "$$(date +%s)"
+	@$(PYTHON) -m tests.e2e.pressure
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 	@$(PYTHON) -m tests.e2e.failover --drill --kills 100
 	@$(PYTHON) -m tests.e2e.damage --rounds 300 --seed "$$(date +%s)"
@@ -244,8 +271,15 @@ bench-page: $(READY) ## run all commands of docs/performance.md with compiled no
 	@$(PYTHON) -m tests.bench.page $(ONLY)
 
 .PHONY: bench-releases
-bench-releases: $(READY) ## compare the instructions and CPU time of typical requests with every release; run it before a release
+bench-releases: $(READY) ## compare the instructions of typical requests with their baselines, and print their CPU time
 	@$(PYTHON) -m tests.bench.releases
+
+.PHONY: bench-check
+bench-check: $(READY) ## fail if a request costs more than its baseline, or if a command pauses a node for 250 ms
+	@$(PYTHON) -m tests.bench.releases --measures instructions
+	@$(PYTHON) -m tests.bench.growth --baselines-only
+	@$(PYTHON) -m tests.bench.pauses_at_limits --through-follower
+	@$(PYTHON) -m tests.bench.pauses_at_limits
 
 .PHONY: bench-details
 bench-details: $(READY) ## measure the CPU time per request in parts of a node; BENCHMARKS="bench_resp bench_writes"
@@ -288,7 +322,7 @@ cluster-stop: $(CLUSTER_READY) ## stop the nodes; make cluster starts them again
 
 .PHONY: cluster-remove
 cluster-remove: $(CLUSTER_READY) ## remove the nodes and, with CLUSTER_ID=..., the data of the cluster
-	@$(PLAYBOOK) playbooks/stop.yml playbooks/cleanup.yml $(if $(CLUSTER_ID),-e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id=$(CLUSTER_ID))
+	@$(PLAYBOOK) $(if $(CLUSTER_ID),,playbooks/stop.yml) playbooks/cleanup.yml $(if $(CLUSTER_ID),-e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id=$(CLUSTER_ID))
 	@$(if $(and $(PROCESSES),$(CLUSTER_ID)),rm -r nodes)
 
 # Old names (docs/compatibility.md). These nodes have a directory of their own, because each start deletes their data.
