@@ -21,7 +21,7 @@ WRITERS = {
     "admin/examination.py": ("about_members", "about_zones", "about_machines"),
     "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
-    "config/load.py": ("_probable_mistakes",),
+    "config/merging.py": ("_probable_mistakes",),
     "runtime/identity/addresses.py": ("_moved",),
     "runtime/members/bootstrap.py": ("_obstacle", "_lacking_promises"),
     "runtime/cluster_clock.py": ("check",),

@@ -16,22 +16,35 @@ from tests.docs.pages import PROJECT, blocks, steps
 from tests.kit.certificates import Authority
 from tests.kit.eventually import wait_until
 from tests.kit.references.redis_server import Server, running_redis_server
+from tests.kit.tools import program
 
 pytestmark = pytest.mark.e2e
 
 
 def test_try_it_in_five_minutes(shell, tmp_path):
     """test_commands.py runs step 1, the installation."""
-    page = steps("docs/try.md")
-    script = "".join(f"{''.join(page[number])}echo END OF STEP\n" for number in sorted(page)[1:])
-    output = shell.run(script.replace("127.0.0.", f"{shell.network}."))
-    started, written, found, scanned, killed, _, _ = output.split("END OF STEP\n")
-    assert "3 of 3 nodes answer; 1 more may fail" in started
-    assert written == "OK\nhello\n"
-    assert found == 'OK\nOK\nOK\n1\nbook:2\n$\n{"title":"Machines and Mechanisms","year":1999}\n'
-    assert '"S": "greeting"' in scanned
-    assert re.search(r"\n1\n2\n.*3 of 3 nodes answer.*\n2\n$", killed, re.DOTALL), killed
-    assert not (tmp_path / "elastickv-trial").exists()
+    page = {number: "".join(found) for number, found in steps("docs/try.md").items()}
+    # The ports of a demo are on the default host of redis-cli.
+    (tmp_path / "programs/redis-cli").write_text(f'#!/bin/sh\nexec {program("redis-cli")} "$@"\n')
+    shell.environment["TMPDIR"] = str(tmp_path)
+    demo = shell.start(f"exec {page[2]}")
+    wait_until(lambda: "Ctrl-C" in shell.printed(demo) or demo.poll() is not None, "the demo is ready")
+    assert demo.poll() is None, shell.printed(demo)
+    first_command = re.search(r"^  (\S.*\n)", shell.printed(demo), re.MULTILINE)[1]
+    (directory,) = tmp_path.glob("elastickv-demo-*")
+    assert first_command == f". {directory}/env\n"
+
+    output = shell.run(first_command + "".join(f"{page[number]}echo END OF STEP\n" for number in sorted(page)[2:]))
+    written, found, scanned, killed, _, _ = output.split("END OF STEP\n")
+    assert written.startswith("OK\nhello\n")
+    assert "3 of 3 nodes answer; 1 more may fail" in written
+    assert found == 'OK\n1\nbook:5\n$\n{"title":"Machines and Mechanisms","author":"David Myszka","year":1999}\n'
+    assert {item["id"]["S"] for item in json.loads(scanned)["Items"]} == {"greeting", "welcome", "next"}
+    assert re.search(r"\n1\n2\nn1 runs again.*3 of 3 nodes answer.*have the same.*\n2\n$", killed, re.DOTALL), killed
+
+    demo.send_signal(signal.SIGINT)
+    assert demo.wait() == 0, shell.printed(demo)
+    assert not directory.exists()
 
 
 def test_move_an_application_over(shell, tmp_path):
