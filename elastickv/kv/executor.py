@@ -377,6 +377,8 @@ class Executor:
             self.view.pinned = None
         self._fresh_batch()
         if self.serving:
+            for hook in self.hooks.on_writes_dropped:
+                hook(fault)
             _call_all(self.hooks.on_serving)
         self.view.dependency = None
         for dropped in [*earlier, batch]:

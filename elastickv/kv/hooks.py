@@ -2,6 +2,8 @@
 
 from collections.abc import Callable
 
+from elastickv.errors import KvError
+
 
 class Hooks:
     def __init__(self) -> None:
@@ -9,6 +11,8 @@ class Hooks:
         """Called before a batch is encoded. The functions may still write to it."""
         self.on_serving: list[Callable[[], None]] = []
         """Called when this node begins to serve, and after executed writes were dropped."""
+        self.on_writes_dropped: list[Callable[[KvError], None]] = []
+        """Called before `on_serving`, with the error that the requests of the dropped writes get."""
         self.on_not_serving: list[Callable[[], None]] = []
         self.on_overload: list[Callable[[], None]] = []
         """Called when `View.overloaded` has changed, and for each further entry while it is true."""

@@ -203,7 +203,7 @@ class Jobs:
         self._scheduled = False
         self._scheduled_at = 0
         store.budget.sources.append(self._begun)
-        store.hooks.on_serving.append(self._writes_dropped)
+        store.hooks.on_writes_dropped.append(self._writes_dropped)
         store.hooks.on_no_space_for_reads.append(self._end_long_reads)
         store.hooks.on_not_serving.append(lambda: self.abort_all(KvError(Fault.NOT_LEADER)))
 
@@ -274,9 +274,10 @@ class Jobs:
             if job.snapshot is not None and not job.done:
                 job.abort(KvError(Fault.OVERLOAD, "the disk is too full for a long read; nothing was done"))
 
-    def _writes_dropped(self) -> None:
+    def _writes_dropped(self, cause: KvError) -> None:
+        """The writer may have read the dropped writes, so it shares their fate: after NOT_LEADER, both are repeated."""
         if self.writer is not None:
-            self.writer.abort(KvError(Fault.NO_QUORUM, "earlier writes failed; nothing was done"))
+            self.writer.abort(KvError(cause.fault, cause.message, code=cause.code))
 
     def _schedule(self) -> None:
         if self._scheduled:

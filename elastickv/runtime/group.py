@@ -127,7 +127,14 @@ class Group:
         self.lags = Lags(replica)
         self.transfers = Transfers(replica, self.schedule_processing)
         self.succession = Succession(replica, self.lags, self.transfers)
-        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.reserve, self.succession.hand_over)
+        self.disk_faults = DiskFaults(
+            replica,
+            self.writer,
+            self.flushing,
+            self.reserve,
+            self.succession.hand_over,
+            self.succession.has_fit_successor,
+        )
         self._healing = Healing(replica, self.executor, self.succession.hand_over, self.schedule_processing)
         self.damaged_log = DamagedLog(replica, self.writer, self.flushing)
         self.standing = OwnStanding(replica, transport, self.disk_faults)

@@ -13,7 +13,7 @@ import pytest
 from elastickv.config import DynamoSettings
 from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.server import DynamoServer
-from elastickv.errors import KvError
+from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.relay import Relay
 from elastickv.thresholds import THRESHOLDS
@@ -24,7 +24,7 @@ from tests.kit.clients.dynamo_client import parse, post
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 from tests.kit.eventually import eventually, turns
 from tests.kit.fakes.relay import RelayPort, dialer, lone_relay
-from tests.kit.fakes.store import FakeStore
+from tests.kit.fakes.store import FakeStore, announce_dropped_writes
 
 KEYS = [{"a": S(str(number))} for number in range(20)]
 ADD = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": N(1)}}
@@ -150,8 +150,7 @@ async def test_a_long_write_begins_again_when_writes_were_dropped(node: Node) ->
     other.view.applied.puts.update(node.store.engine.data)
     other.call("UpdateItem", **FIRST, **ADD)
     node.store.engine.data.update(other.view.dump())
-    for hook in node.store.hooks.on_serving:
-        hook()
+    announce_dropped_writes(node.store, KvError(Fault.NO_QUORUM))
     await client.response()
     assert await node.numbers() == [2] + [1] * 19
 

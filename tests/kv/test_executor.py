@@ -427,6 +427,8 @@ def test_after_the_timeout_writes_in_flight_and_later_ones_fail(leader: Leader) 
 def test_writes_are_undone_when_the_proposal_fails(leader: Leader, writes: int) -> None:
     reloads: list[bool] = []
     leader.executor.hooks.on_serving.append(lambda: reloads.append(True))
+    causes = []
+    leader.executor.hooks.on_writes_dropped.append(causes.append)
     leader.log.fault = KvError(Fault.OVERLOAD)
     leader.view.pin()
     client = write_many(leader, b"k", writes)
@@ -435,6 +437,7 @@ def test_writes_are_undone_when_the_proposal_fails(leader: Leader, writes: int) 
     assert leader.view.get(b"k0") is None
     assert leader.read().results == ["at once"]
     assert reloads == [True], "caches of dropped writes must be reloads"
+    assert causes == [leader.log.fault]
 
 
 @pytest.mark.parametrize("writes", [1, 512])

@@ -11,6 +11,7 @@ from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
+from tests.kit.fakes.store import announce_dropped_writes
 
 SLOW = "EVAL return(redis.pcall('strlen','x')) 0"
 TRANSFER = ("MULTI", "DECRBY from 10", SLOW, "INCRBY to 10", "EXEC")
@@ -66,19 +67,25 @@ async def output(client, *commands):
 
 
 @pytest.mark.parametrize("request_", [TRANSFER, [SCRIPT]], ids=["transaction", "pcall"])
-@pytest.mark.parametrize("fault", ["follower", "stream", "batch"])
+@pytest.mark.parametrize("fault", ["follower", "stream", "batch", "leadership"])
 async def test_an_aborted_job_writes_nothing(cluster, connect, other, gate, fault, request_):
     client, leader = await connect("n2"), cluster.nodes["n1"]
     client.send(*request_)
     await gate.reached()
     if fault == "follower":
         cluster.nodes["n2"].relay.client.stop()
-    for hook in leader.store.hooks.on_serving if fault == "batch" else [leader.relay.server.close_all]:
-        hook()
+    if fault == "batch":
+        announce_dropped_writes(leader.store, KvError(Fault.DISK_FULL, "disk full; nothing was done"))
+    elif fault == "leadership":  # Raft refuses a proposal before the executor learns of the new term
+        announce_dropped_writes(leader.store, KvError(Fault.NOT_LEADER))
+    else:
+        leader.relay.server.close_all()
     gate.open()
     if fault != "follower":
-        assert (b"nothing was done" in await output(client)) == (fault == "batch")
-    assert await other.call("MGET", "from", "to") == ([b"90", b"110"] if fault == "stream" else [b"100", b"100"])
+        assert (b"disk full; nothing was done" in await output(client)) == (fault == "batch")
+    assert await other.call("MGET", "from", "to") == (
+        [b"90", b"110"] if fault in ("stream", "leadership") else [b"100", b"100"]
+    )
 
 
 @pytest.mark.parametrize("turns", [1, 10, 30])

@@ -496,6 +496,25 @@ async def test_a_leader_with_a_full_disk_transfers_its_leadership(
         await eventually(lambda: full.group.replica.node.leader not in ("", name))
 
 
+async def test_a_full_leader_stays_until_another_voter_has_space(tmp_path):
+    async with cluster(tmp_path) as nodes:
+        await nodes.start_steady()
+        await nodes.put(b"k", b"v")
+        leader = await nodes.leader()
+        followers = [node for node in nodes.running.values() if node is not leader]
+        standings = leader.group.succession._standings
+        for node in (*followers, leader):
+            if node is leader:
+                await eventually(lambda: [standing.fit for standing in standings.values()] == [False, False])
+            node.group.standing.set_ready(True)
+            node.group.flushing.check_space = lambda: None
+            node.group.reserve._refuse_data("disk full: as the test says")
+        leader.group.disk_faults.tick(leader.group.replica.clock.monotonic(), serving=True)
+        assert not leader.group.replica.node.transferring
+        followers[0].group.reserve.check()
+        await eventually(lambda: followers[0].store.serving)
+
+
 async def test_nodes_of_other_clusters_with_the_ids_of_members_are_not_a_problem(tmp_path: Path) -> None:
     """They name another cluster, so they get a reply without a proof of their identity."""
     async with cluster(tmp_path) as nodes:

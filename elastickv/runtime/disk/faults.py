@@ -35,12 +35,14 @@ class DiskFaults:
         flushing: Flushing,
         reserve: Reserve,
         hand_over: Callable[[str], bool],
+        has_fit_successor: Callable[[], bool],
     ) -> None:
         self._replica = replica
         self._writer = writer
         self._flushing = flushing
         self._reserve = reserve
         self._hand_over = hand_over
+        self._has_fit_successor = has_fit_successor
         self._limit = max(replica.settings.request_timeout, replica.settings.election_timeout)
         """A small write to the log that takes longer than this has stalled."""
         self.stalled = ""
@@ -86,13 +88,16 @@ class DiskFaults:
     def _yield_leadership(self, now: float) -> None:
         """Transfer the leadership to another voter.
 
-        If all disks have the same fault, the new leader transfers the leadership again. So each node waits for a while
-        before it does this once more.
+        If all disks are broken, the new leader transfers the leadership again. So each node waits for a while before it
+        does this once more. If all are only full, a transfer would gain nothing, and would interrupt the deletes.
         """
         node = self._replica.node
         # Without its log this node cannot vote. If the others commit nothing without it, they cannot elect a leader
         # either, and the transfer would only end the reads.
         if self._log_stalled and node.commit <= node.durable_index:
+            return
+        if not self.stalled and self._reserve.accepts_deletes and not self._has_fit_successor():
+            reached("a full leader stays, because no other voter has space")
             return
         fault = "has stalled" if self.stalled else "is broken" if self._reserve.broken else "is full"
         if self._hand_over(f"the disk {fault}"):

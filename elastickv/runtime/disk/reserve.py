@@ -72,6 +72,11 @@ class Reserve:
         self._log_problem = ""
         """Why the log writer waits; empty while it can write."""
 
+    @property
+    def accepts_deletes(self) -> bool:
+        """Whether the log and the state can still be written."""
+        return not (self.broken or self._log_problem or self._failed_flushes)
+
     def check(self) -> DiskSpace | None:
         """Measure the space, and begin or end to refuse data. Return None if the space cannot be measured now."""
         replica = self._replica

@@ -95,6 +95,11 @@ class Succession:
             self._transfers.begin(target, fault, because_of_fault=True)
         return bool(target)
 
+    def has_fit_successor(self) -> bool:
+        """Return False if even the best successor has reported that it cannot lead."""
+        standing = self._standings.get(self.successor())
+        return standing is None or standing.fit
+
     def best(self, voters: Collection[NodeId]) -> NodeId:
         """Choose one that has caught up and is fit: in the best zone, and there the nearest to a majority."""
         progress, standings = self._replica.node.status().progress, self._standings

@@ -197,3 +197,11 @@ class FakeStore:
     async def read_barrier(self, *, timeout: float | None = None) -> None:
         if self.known_leader is None:
             raise KvError(Fault.NO_QUORUM, "no leader")
+
+
+def announce_dropped_writes(store, cause):
+    """Call the hooks as the executor does after a batch could not be proposed."""
+    for hook in store.hooks.on_writes_dropped:
+        hook(cause)
+    for hook in store.hooks.on_serving:
+        hook()
