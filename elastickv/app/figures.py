@@ -145,7 +145,7 @@ class Figures:
         metrics.register_source(self._background_work)
 
     def _background_work(self) -> Iterator[m.Point]:
-        for scheduler in (self._parts.redis.state.scheduler, self._parts.dynamo.scheduler):
+        for scheduler in self._parts.schedulers:
             for chore in scheduler.chores:
                 yield m.BACKGROUND_BACKLOG(scheduler.backlog_of(chore), chore.name, chore.unit)
                 yield m.BACKGROUND_WRITES_WAIT(int(chore.holds_writers and self._parts.store.serving), chore.name)

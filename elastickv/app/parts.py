@@ -18,6 +18,7 @@ from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.grpc_api.calls import holding
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
+from elastickv.kv.scheduler import Scheduler
 from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
@@ -169,10 +170,14 @@ class Parts:
     def _message_obstacles(self) -> list[Problem]:
         return [Problem(Code.MESSAGES_BLOCKED, text) for text in self.redis.obstacles()]
 
+    @property
+    def schedulers(self) -> tuple[Scheduler, ...]:
+        return self.redis.state.scheduler, self.dynamo.scheduler, self.grpc.scheduler
+
     def facts(self) -> Facts:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
-        of_apis = self.redis.warnings() + self.dynamo.scheduler.warnings()
+        of_apis = self.redis.warnings() + self.dynamo.scheduler.warnings() + self.grpc.scheduler.warnings()
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
             **with_warnings(self.soundness.facts(), self.warnings + of_apis + self._open_apis()),

@@ -6,7 +6,7 @@ The head of a forwarded request is the path of the method. The bodies are its re
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from functools import partial
 from typing import Any
 
@@ -20,7 +20,9 @@ from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.ports import Leader, Store
+from elastickv.kv.scheduler import Scheduler
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.relay import Relay
 from elastickv.relay.client import NO_LEADER, Request
 from elastickv.relay.frames import GRPC
@@ -52,7 +54,9 @@ class _Outcome:
 class LeaderCalls:
     """Also implements `relay.server.Service`."""
 
-    def __init__(self, store: Store, relay: Relay, forwarder: Forwarder, request_timeout: float) -> None:
+    def __init__(
+        self, store: Store, relay: Relay, forwarder: Forwarder, request_timeout: float, scheduler: Scheduler
+    ) -> None:
         """`forwarder` is used until the format of the cluster has the relay."""
         self._store = store
         self._relay = relay.client
@@ -60,6 +64,9 @@ class LeaderCalls:
         self._timeout = request_timeout
         self._services: dict[bytes, Callable[[Incoming], None]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
+        self._scheduler = scheduler
+        self._writes_may_go_on = asyncio.Event()
+        scheduler.on_writes_wait = self._writes_may_go_on.set
         relay.server.services[GRPC] = self
 
     @property
@@ -71,7 +78,21 @@ class LeaderCalls:
         """Return the function that has the leader execute a request of this method."""
         parse = _parser(method)
 
+        async def execute_later(incoming: Incoming) -> None:
+            try:
+                await self._wait_for_turn(self._timeout)
+            except KvError as error:
+                incoming.refuse(error)
+            else:
+                incoming.continue_later(partial(execute_now, incoming))
+
         def execute(incoming: Incoming) -> None:
+            if method.write and self._scheduler.writes_wait:
+                self._start(execute_later(incoming))
+            else:
+                execute_now(incoming)
+
+        def execute_now(incoming: Incoming) -> None:
             request = parse(incoming.body)
             try:
                 response = self._store.view.atomically(lambda view: body(view, request))
@@ -81,10 +102,31 @@ class LeaderCalls:
                 incoming.answer(b"", [response.SerializeToString()])
 
         async def here(request: Message, timeout: float) -> Message:
+            if method.write and self._scheduler.writes_wait:
+                timeout = await self._wait_for_turn(timeout)
             return await self._store.execute(lambda view: body(view, request), timeout=timeout)
 
         self._services[method.path.encode()] = execute
         return partial(self._call, method, here)
+
+    async def _wait_for_turn(self, timeout: float) -> float:
+        """Wait while the purge or the log is behind, and return the rest of the timeout. The write needs half of it."""
+        reached("a write of gRPC waits for the purge or the log")
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + timeout
+        try:
+            async with asyncio.timeout(timeout / 2):
+                while self._scheduler.writes_wait:
+                    self._writes_may_go_on.clear()
+                    await self._writes_may_go_on.wait()
+        except TimeoutError:
+            raise KvError(Fault.OVERLOAD, "the leader is behind with earlier writes; nothing was done") from None
+        return deadline - loop.time()
+
+    def _start(self, work: Coroutine[None, None, None]) -> None:
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
 
     def add_long_read(self, method: Method, read: LongRead) -> Call:
         parse = _parser(method)
@@ -97,12 +139,7 @@ class LeaderCalls:
             else:
                 incoming.send_after(None, b"", [response.SerializeToString()])
 
-        def execute(incoming: Incoming) -> None:
-            task = asyncio.create_task(answer(incoming))
-            self._tasks.add(task)
-            task.add_done_callback(self._tasks.discard)
-
-        self._services[method.path.encode()] = execute
+        self._services[method.path.encode()] = lambda incoming: self._start(answer(incoming))
         return partial(self._call, method, read)
 
     async def _call(self, method: Method, here: LongRead, request: Message, context: Context) -> Any:
@@ -137,7 +174,7 @@ class LeaderCalls:
         """Followers send none."""
 
     def closed(self, follower: Follower) -> None:
-        """Only reads can be unfinished."""
+        """Nothing has to be cancelled: the relay drops the waiting writes of a closed stream."""
 
 
 def _parser(method: Method) -> Callable[[bytes], Message]:

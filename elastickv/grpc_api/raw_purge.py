@@ -1,63 +1,48 @@
-"""Removes RawKV versions that are older than the retention window, and the records of old transactions. Runs on every
-node, but only works on the leader.
-
-It removes up to 256 of each at a time, because other requests wait meanwhile. When there are more, the next step
-follows after 20 ms. This makes 12,800 versions a second, which is more than clients can write one by one.
-"""
+"""The chore (`kv.scheduler`) that removes RawKV versions and transactions which are older than the retention window."""
 
 from __future__ import annotations
 
-import asyncio
-import logging
 from typing import Final
 
-from elastickv.errors import KvError
 from elastickv.kv import raw, transactions
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.ports import Store
-from elastickv.kv.scheduler import is_temporary
+from elastickv.kv.scheduler import Chore, Scheduler
 from elastickv.kv.view import View
 
-log = logging.getLogger(__name__)
-
 STEP: Final = 256
-"""The largest number of versions that are removed at a time."""
+"""The largest number of versions that are removed at a time, because other requests wait meanwhile."""
 IDLE_SECONDS: Final = 10.0
-BUSY_SECONDS: Final = 0.02
 
 
 class RawPurge:
     def __init__(
         self,
         store: Store,
+        scheduler: Scheduler,
         *,
         retention_seconds: float = 1800.0,
         step: int = STEP,
         idle_seconds: float = IDLE_SECONDS,
-        busy_seconds: float = BUSY_SECONDS,
     ) -> None:
         self._store = store
+        self._scheduler = scheduler
         self._retention_ms = round(retention_seconds * 1000)
-        self._step = step
-        self._idle_seconds = idle_seconds
-        self._busy_seconds = busy_seconds
+        self.step = step
+        self.idle_seconds = idle_seconds
+        fed_by = (raw.PURGE, transactions.RECORD)
+        self._chore: Chore = scheduler.add(
+            Chore("grpc_versions", self._purge_some, lambda: self._chore.busy_seconds, "seconds", fed_by=fed_by)
+        )
+        store.hooks.on_full.append(self._chore.wake)
 
-    async def run(self) -> None:
-        """Purge until the task is cancelled."""
-        while True:
-            full = False
-            if self._store.serving:
-                try:
-                    full = await self._store.execute(self._purge) >= self._step
-                except KvError as error:
-                    if not is_temporary(error):
-                        log.exception("purge of old RawKV versions failed", extra={"reason": error.message})
-                except Exception:
-                    log.exception("purge of old RawKV versions failed")
-            await asyncio.sleep(self._busy_seconds if full else self._idle_seconds)
+    async def _purge_some(self) -> float:
+        removed = await self._scheduler.execute(self._purge) if self._store.serving else 0
+        self._chore.report_removed(removed)
+        return 0 if removed >= self.step else self.idle_seconds
 
     def _purge(self, view: View) -> int:
         # A deletion only adds a version, so deleted values must go at once when the disk has no other space.
         retention_ms = 0 if view.reserve_is_low else self._retention_ms
-        versions = raw.purge(view, earliest(view.steady_ms - retention_ms), self._step)
-        return max(versions, transactions.purge(view, self._retention_ms, self._step))
+        versions = raw.purge(view, earliest(view.steady_ms - retention_ms), self.step)
+        return versions + transactions.purge(view, self._retention_ms, self.step)

@@ -43,13 +43,14 @@ from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
 from elastickv.grpc_api.stats import judged
 from elastickv.grpc_api.transactional_kv import TransactionalKv
+from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Store
+from elastickv.kv.scheduler import Scheduler
 from elastickv.network.nodes import Network
 from elastickv.network.tls import Certificate, Tls
 from elastickv.observability import health
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
 from elastickv.process.budget import FREEING_SECONDS
-from elastickv.process.tasks import cancel
 from elastickv.relay import Relay
 
 log = logging.getLogger(__name__)
@@ -117,7 +118,8 @@ class GrpcServer:
             tls=tls,
         )
         self.renew_connections = self._forwarder.renew_connections
-        calls = LeaderCalls(store, relay, self._forwarder, request_timeout)
+        self.scheduler = Scheduler(store, Jobs(store, clock or SystemClock()))
+        calls = LeaderCalls(store, relay, self._forwarder, request_timeout, self.scheduler)
         self._health = Health(store, control, lambda: ready().ok)
         raw = RawKv(
             store,
@@ -128,7 +130,7 @@ class GrpcServer:
             max_message_bytes=settings.max_message_bytes,
             retention_seconds=settings.raw_retention,
         )
-        self._raw_purge = RawPurge(store, retention_seconds=settings.raw_retention)
+        self.raw_purge = RawPurge(store, self.scheduler, retention_seconds=settings.raw_retention)
         transactional = TransactionalKv(raw, calls)
         distribution = Distribution(calls, settings)
         self.dynamodb = DynamoDbCarrier(self._forwarder, serve_dynamodb)
@@ -151,7 +153,6 @@ class GrpcServer:
         for descriptor in (V1_SERVICE, V1ALPHA_SERVICE):
             self._services.append((descriptor, reflection.methods(), WATCH_CALLS))
         self._server: grpc.aio.Server | None = None
-        self._purging: asyncio.Task[None] | None = None
 
     def read_tokens(self) -> Tokens | None:
         """Read --grpcTokensFile. Raises UsageError."""
@@ -200,7 +201,7 @@ class GrpcServer:
         self._network.listen(SERVICE, self._node_calls.accept)
         port = server.add_insecure_port("127.0.0.1:0")
         await server.start()
-        self._purging = asyncio.create_task(self._raw_purge.run())
+        self.scheduler.start()
         return port
 
     def drain(self) -> None:
@@ -211,7 +212,7 @@ class GrpcServer:
         """Accept no new calls, wait at most `grace` seconds for those in progress, and cancel the rest."""
         self._health.stop()
         self._admin.stop()
-        await cancel(self._purging)
+        await self.scheduler.stop()
         await self._futures.close()
         if self._server is not None:
             await asyncio.gather(self._server.stop(grace), self._node_calls.stop(grace))

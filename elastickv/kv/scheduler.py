@@ -225,6 +225,10 @@ class Scheduler:
 
     # backpressure
 
+    @property
+    def writes_wait(self) -> bool:
+        return self._jobs.writes_wait
+
     def _note_progress(self, chore: Chore, *, is_busy: bool) -> None:
         if not is_busy:
             chore.busy_since, chore.debt = None, 0

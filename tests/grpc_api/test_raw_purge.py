@@ -1,4 +1,3 @@
-import asyncio
 from functools import partial
 
 import pytest
@@ -6,6 +5,8 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.kv import raw, transactions
+from elastickv.kv.jobs import Jobs
+from elastickv.kv.scheduler import Scheduler
 from tests.kit.event_loop import pass_time
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore
@@ -15,11 +16,12 @@ def versions(store: FakeStore) -> int:
     return sum(key[:1] == raw.VERSION for key in store.engine.data)
 
 
-async def run(purge: RawPurge) -> None:
-    task = asyncio.create_task(purge.run())
+async def run(store, **options):
+    scheduler = Scheduler(store, Jobs(store, store.clock))
+    RawPurge(store, scheduler, retention_seconds=60, **options)
+    scheduler.start()
     await pass_time(50)
-    task.cancel()
-    await asyncio.gather(task, return_exceptions=True)
+    await scheduler.stop()
 
 
 @pytest.fixture
@@ -36,12 +38,11 @@ def store(clock: ManualClock) -> FakeStore:
 
 
 async def test_old_versions_are_purged_in_small_steps(store: FakeStore, clock: ManualClock) -> None:
-    purge = RawPurge(store, retention_seconds=60, step=4, idle_seconds=100)
-    await run(purge)
+    await run(store, step=4, idle_seconds=100)
     assert versions(store) == 9
     clock.advance(61)
     before = store.executions
-    await run(purge)
+    await run(store, step=4, idle_seconds=100)
     assert versions(store) == 0
     assert store.executions - before == 3
     assert raw.get(store.view, b"k") == b"9"
@@ -50,14 +51,14 @@ async def test_old_versions_are_purged_in_small_steps(store: FakeStore, clock: M
 async def test_abandoned_transactions_are_purged(store: FakeStore, clock: ManualClock) -> None:
     store.run(lambda view: transactions.prewrite(view, view.timestamp(), {b"k": b"v"}, 1000, 60_000))
     clock.jump_wall(60_001 + transactions.GRACE_MS)
-    await run(RawPurge(store, retention_seconds=60))
+    await run(store)
     assert set(store.engine.data) == {raw.CURRENT + b"k", raw.HORIZON, transactions.HORIZON}
 
 
 async def test_only_the_leader_purges(store: FakeStore, clock: ManualClock) -> None:
     clock.advance(3600)
     store.serving = False
-    await run(RawPurge(store, retention_seconds=60))
+    await run(store)
     assert store.executions == 0
 
 
@@ -67,6 +68,6 @@ async def test_the_purge_continues_after_a_failure(
 ) -> None:
     clock.advance(3600)
     store.fault = error
-    await run(RawPurge(store, retention_seconds=60))
+    await run(store)
     assert versions(store) == 0
     assert bool(caplog.records) == logged

@@ -10,6 +10,7 @@ from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.runtime.disk.reserve import Reserve
 from tests.kit.compiled import needs_source
 from tests.kit.sim.pressure.loads import Cache, Disk, Expiry
+from tests.kit.sim.pressure.other_apis import ItemExpiry, RawVersions
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed
 
 MARKS = {
@@ -23,11 +24,14 @@ MARKS = {
     "a step deletes documents of an index that is dropped",
     "writes wait for a flush, because there is little disk space",
     "only removals may use the rest of the reserve",
+    "a write of gRPC waits for the purge or the log",
+    "a full leader stays, because no other voter has space",
 }
 
 
 def test_the_seeds_pass_and_reach_the_paths_of_a_busy_node():
-    results = [run_seed(seed, "pressure") for seed in range(20)]
+    """In seed 992, a long read makes the database file grow into the reserve. In 1828, a cache is nearest its bound."""
+    results = [run_seed(seed, "pressure") for seed in (*range(20), 992, 1828)]
     assert [str(result) for result in results if isinstance(result, Failure)] == []
     assert MARKS.difference(*(result.marks for result in results)) == set()
 
@@ -62,6 +66,10 @@ def writers_owe_expiry_nothing(monkeypatch):
     monkeypatch.setattr(Scheduler, "_add_debts", lambda *_: None)
 
 
+def writes_of_grpc_never_wait(monkeypatch):
+    monkeypatch.setattr(Scheduler, "writes_wait", False)
+
+
 @needs_source
 @pytest.mark.parametrize(
     ("inject", "load", "finding"),
@@ -71,6 +79,9 @@ def writers_owe_expiry_nothing(monkeypatch):
         (permitted_writes_take_what_they_want_of_the_reserve, Disk, "has used up its reserve"),
         (scripts_may_add_data_until_the_disk_has_nothing_left, Disk, "has used up its reserve|still refuses writes"),
         (writers_owe_expiry_nothing, Expiry, "have expired and are not removed"),
+        (writers_owe_expiry_nothing, ItemExpiry, "expired items are not removed"),
+        (writers_owe_expiry_nothing, RawVersions, "old versions are not removed"),
+        (writes_of_grpc_never_wait, RawVersions, "old versions are not removed"),
     ],
 )
 def test_the_simulation_finds_the_fault(monkeypatch, inject, load, finding):

@@ -9,6 +9,9 @@ without a pause, and the seed chooses what the load presses against:
 | `expiry` | The number of expired keys that are not removed levels off. |
 | `disk` | The disk never runs out, deletes work, and after them the cluster accepts writes. |
 
+Every fifth seed has DynamoDB and gRPC clients instead, which fill the disk, or write items that expire and versions
+that become old (`other_apis`).
+
 In all of them, each client is served, and all backlogs are empty soon after the load. The seed also chooses no index,
 one index or many, and maybe long reads, a change of the leader, and FT.DROPINDEX with DD.
 """

@@ -14,6 +14,7 @@ from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.pressure.clients import Client
 from tests.kit.sim.pressure.loads import LOADS
 from tests.kit.sim.pressure.machines import PressureNode
+from tests.kit.sim.pressure.other_apis import OTHER_LOADS, RawVersions
 from tests.kit.sim.search.leftovers import unfinished_work
 from tests.kit.sim.short_run import ShortRun
 from tests.kit.sim.violation import expect
@@ -66,6 +67,8 @@ class PressureCluster(ShortRun):
         self.has_long_reads = rng.random() < 0.15
         self.drops_index = self.indexes > 0 and rng.random() < 0.25
         [kind] = rng.choices(list(LOADS), list(LOADS.values()))
+        if seed % 5 == 4:
+            kind, self.indexes, self.drops_index = OTHER_LOADS[seed // 5 % len(OTHER_LOADS)], 0, False
         self.load = kind(self, rng)
         self._is_loaded = False
 
@@ -79,6 +82,10 @@ class PressureCluster(ShortRun):
     def started(self, node):
         node.process.redis.housekeeping.idle_seconds = 0.1 if self.load.has_small_disks else 0.005
         node.process.redis.state.indexes.max_atomic_drop = 4
+        if isinstance(self.load, OTHER_LOADS):
+            purge = node.process.grpc.raw_purge
+            purge.step, purge.idle_seconds = (2, 0.002) if isinstance(self.load, RawVersions) else (256, 0.1)
+            node.loop.call_soon(node.process.grpc.scheduler.start)  # the simulation does not start the gRPC server
 
     def running_node(self):
         nodes = list(self.nodes.values())
@@ -170,8 +177,8 @@ class PressureCluster(ShortRun):
         if leader is None or not leader.store.serving:
             return "no leader serves"
         with leader.loop.inside():
-            scheduler = leader.process.redis.state.scheduler
-            for chore in scheduler.chores:
-                if backlog := scheduler.backlog_of(chore):
-                    return f"{chore.name} has a backlog of {backlog} {chore.unit}"
+            for scheduler in leader.process.schedulers:
+                for chore in scheduler.chores:
+                    if backlog := scheduler.backlog_of(chore):
+                        return f"{chore.name} has a backlog of {backlog} {chore.unit}"
         return unfinished_work(leader)

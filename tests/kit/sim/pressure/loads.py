@@ -1,4 +1,4 @@
-"""The three loads, and what must hold while they last."""
+"""The loads of Redis clients, and what must hold while they last."""
 
 from __future__ import annotations
 
@@ -54,6 +54,13 @@ class Load:
                 expect(not self.unexpected(errors), f"a write is refused: {errors[:1]}")
 
         await asyncio.gather(*map(write, self.writers))
+
+    async def expect_recovery(self, operator):
+        for _ in range(100):
+            if not isinstance(reply := (await operator.ask(["SET", "after", "deletes"]))[0], ErrorLine):
+                return
+            await asyncio.sleep(0.2)
+        expect(False, f"20 s after the deletes, the cluster still refuses writes: {reply}")
 
     def check(self, leader):
         """Called every millisecond while the load lasts."""
@@ -129,11 +136,7 @@ class Disk(Load):
                 some = keys[start : start + 20]
                 errors = await Client(self.cluster, "transaction").send([["DEL", key, f"{key}+"] for key in some])
                 expect(not self.unexpected(errors), f"a delete is refused on a full disk: {errors[:1]}")
-        for _ in range(100):
-            if not isinstance(reply := (await operator.ask(["SET", "after", "deletes"]))[0], ErrorLine):
-                return
-            await asyncio.sleep(0.2)
-        expect(False, f"20 s after the deletes, the cluster still refuses writes: {reply}")
+        await self.expect_recovery(operator)
 
     async def _fill(self, client):
         errors = []

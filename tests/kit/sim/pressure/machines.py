@@ -9,6 +9,7 @@ from tests.kit.sim.node import SimNode
 from tests.kit.sim.violation import Violation
 
 RESERVE_BYTES = 512 << 10
+RAW_RETENTION_SECONDS = 0.002
 SMALL_DISK_BYTES = 4 * RESERVE_BYTES
 
 
@@ -23,6 +24,7 @@ class PressureNode(SimNode):
         return replace(
             settings,
             raft=replace(settings.raft, max_inflight_bytes=1 << 20),
+            grpc=replace(settings.grpc, raw_retention=RAW_RETENTION_SECONDS),
             redis=replace(settings.redis, databases=1),
             storage=replace(settings.storage, reserve_bytes=RESERVE_BYTES),
         )
