@@ -39,6 +39,9 @@ class Thresholds:
     """When background work has been busy for so long, writers may only add less than it removes (`kv.scheduler`)."""
     debt_records: int = _threshold(1000, least=0)
     """Then writers wait while it has to remove more records than this to make up for theirs."""
+    bulk_writes: int = _threshold(24, least=1)
+    precedence_ns: int = _threshold(40_000_000, least=0)
+    """A search that depends on a batch with so many writes holds further writes for this long at most."""
     job_poll_ns: int = _threshold(20_000_000, least=2_000_000)
     """How often a job that cannot begin yet, such as a search in an index that is being filled, looks again."""
     piece_items: int = _threshold(512, least=1)

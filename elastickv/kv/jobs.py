@@ -261,6 +261,10 @@ class Jobs:
         return len(self._waiting_writers) + self._reads.waiting_count + self._searches.waiting_count
 
     @property
+    def has_searches(self) -> bool:
+        return bool(self._searches.holders or self._searches.waiting_count)
+
+    @property
     def idle(self) -> bool:
         return not (self.running or self.waiting_count)
 

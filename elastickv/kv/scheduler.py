@@ -7,6 +7,7 @@ Each kind of work, such as expiry or sealing, is a *chore* that proceeds in shor
 - **Backpressure.** Writers wait while a chore reports that it is behind. Reads never wait.
 - **Debt.** A chore whose backlog may jump, as when a million keys expire in the same second, must not stop all writers.
   Once it has been busy for a while, writers may add one record for every two that it removes.
+- **Precedence.** Writers and chores wait briefly for a search that a bulk load would delay (`kv.precedence`).
 
 A chore that fails holds up no writer, so that writers get their own errors.
 
@@ -27,6 +28,7 @@ from typing import Final, TypeVar
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import Store
+from elastickv.kv.precedence import Precedence
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
@@ -133,6 +135,7 @@ class Scheduler:
         """One future for each step that waits for a job or for the log."""
         self._lagging: dict[Chore, None] = {}
         """The chores for which writers run up a debt."""
+        self._precedence = Precedence(self._load_changed)
         jobs.on_writer_ended = self._give_turns
         store.hooks.on_overload.append(self._load_changed)
 
@@ -182,7 +185,7 @@ class Scheduler:
             self._update_writes_wait()
 
     def _is_free(self) -> bool:
-        return self._jobs.writer is None and not self._store.view.overloaded
+        return self._jobs.writer is None and not self._store.view.overloaded and not self._precedence.is_given
 
     def _give_turns(self) -> None:
         if self._turns and self._is_free():
@@ -229,6 +232,15 @@ class Scheduler:
     def writes_wait(self) -> bool:
         return self._jobs.writes_wait
 
+    def prefer_search(self) -> None:
+        """Give the present search precedence, if it has read from the uncommitted batch of a bulk load."""
+        view = self._store.view
+        batch = view.dependency
+        if batch is not None and len(batch.puts) >= THRESHOLDS.bulk_writes:
+            self._precedence.request(
+                lambda: not (batch is view.forming or batch in view.inflight or self._jobs.has_searches)
+            )
+
     def _note_progress(self, chore: Chore, *, is_busy: bool) -> None:
         if not is_busy:
             chore.busy_since, chore.debt = None, 0
@@ -257,7 +269,7 @@ class Scheduler:
         is_behind = bool(self._tasks) and any(chore.holds_writers for chore in self.chores)
         if is_behind:
             reached("writes wait for background work")
-        must_wait = is_behind or bool(self._turns) or self._store.view.overloaded
+        must_wait = is_behind or bool(self._turns) or self._store.view.overloaded or self._precedence.is_given
         if must_wait != self._jobs.writes_wait:
             self._jobs.hold_writes(must_wait)
             self.on_writes_wait()

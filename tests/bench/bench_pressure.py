@@ -172,7 +172,9 @@ def _sender(node, line, *more):
 
 
 def bulk_load(node, client, options):
-    """A search for two words while one client loads short hashes in pipelines of 100, and afterwards."""
+    """A search for two words while one client loads short hashes in pipelines of 100, and afterwards.
+
+    Each word is in one of 250 documents, so that the search itself has little to do."""
     command(client, "FT.CREATE i SCHEMA text TEXT n NUMERIC")
     rng, searches = random.Random(2), Pipelines(node)
 

@@ -5,10 +5,12 @@ import asyncio
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Batch
 from elastickv.kv.jobs import Job, Jobs
 from elastickv.kv.scheduler import WHEN_WOKEN, Chore, Scheduler
 from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
 from tests.kit.fakes.store import FakeStore
 
@@ -137,3 +139,23 @@ async def test_only_a_backlog_that_keeps_growing_is_a_warning(scheduler, samples
         scheduler.sample_backlogs()
     expected = [(Code.BACKLOG_GROWS, f"the backlog of tidying keeps growing: {backlog} records")] * grows
     assert [(warning.code, str(warning)) for warning in scheduler.warnings()] == expected
+
+
+@pytest.mark.parametrize("is_committed", [True, False])
+async def test_a_search_holds_a_bulk_load_until_its_commit_or_a_time_limit(store, jobs, scheduler, is_committed):
+    THRESHOLDS.bulk_writes, THRESHOLDS.precedence_ns = 2, 1_000_000_000_000
+    store.view.put(b"first", b"v")
+    scheduler.prefer_search()
+    assert not jobs.writes_wait, "a single write is no bulk load"
+    store.view.put(b"second", b"v")
+    scheduler.prefer_search()
+    asyncio.get_running_loop().skipped += 100
+    await pass_time(0.01)
+    assert jobs.writes_wait
+    if is_committed:
+        store.view.forming = Batch(1000)
+    else:
+        THRESHOLDS.precedence_ns = 100_000_000_000
+    await eventually(lambda: not jobs.writes_wait)
+    scheduler.prefer_search()
+    assert not jobs.writes_wait, "writers have their share of the time first"

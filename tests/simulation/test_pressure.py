@@ -25,6 +25,7 @@ MARKS = {
     "writes wait for a flush, because there is little disk space",
     "only removals may use the rest of the reserve",
     "a write of gRPC waits for the purge or the log",
+    "a search goes before a bulk load",
     "a full leader stays, because no other voter has space",
 }
 

@@ -100,7 +100,7 @@ class Subject:
         assert counts, "callgrind has reported no instructions"
         return sum(map(int, counts))
 
-    def _cost(self, work: Callable[[], object]) -> float:
+    def cost(self, work: Callable[[], object]) -> float:
         before = self._spent()
         work()
         return self._spent() - before
@@ -126,7 +126,7 @@ class Subject:
 
         def measure(case: Case, state: str) -> None:
             random.Random(state).shuffle(keys[case])
-            costs[case.name, state] = self._cost(self._sending(case, keys[case])) / len(keys[case])
+            costs[case.name, state] = self.cost(self._sending(case, keys[case])) / len(keys[case])
 
         def cost_in_memory(case: Case) -> float:
             last_flush = None
@@ -142,7 +142,7 @@ class Subject:
             save = partial(self._clients.send, [b"SAVE\r\n"], 1)
             save()
             self._sending(PIPELINED_SET, [f"{self._new_keys.getrandbits(64):016x}" for _ in range(key_count)])()
-            costs[FLUSH] = self._cost(save) / key_count
+            costs[FLUSH] = self.cost(save) / key_count
         else:
             self.stop()
             self.node.start()

@@ -21,7 +21,7 @@ from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.parser import parse_query
 from elastickv.redis_api.search.rows.backfill import backfilled_share
 from elastickv.redis_api.search.rows.catalog import Index, Listing, open_index, read_catalog
-from elastickv.redis_api.search.rows.layout import prefix_of, read_manifest
+from elastickv.redis_api.search.rows.layout import prefix_of, read_head, read_manifest
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag
@@ -84,6 +84,9 @@ def run_query(call: Call, index: Index, text: bytes, options: QueryOptions) -> S
             b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
             % (shown(index.listing.name), 100 * backfilled_share(manifest))
         )
+    if view.attempt and view.writable:
+        read_head(view, index.prefix)  # the search depends on the batch that has written the last row
+        state.scheduler.prefer_search()
     loading.load()
     from elastickv.redis_api.search.execution.context import SearchContext
     from elastickv.redis_api.search.execution.searcher import Searcher

@@ -118,6 +118,8 @@ class PressureCluster(ShortRun):
             await self._create_indexes(operator)
         self._is_loaded = True
         beside = [self._check_load(), *(self._read_long() for _ in range(LONG_READERS * self.has_long_reads))]
+        if self.indexes and self.seed % 2 and not self.load.has_small_disks:
+            beside.append(self._search())
         tasks = [self.spawn(work) for work in beside]
         if self.has_faults:
             tasks.append(self.spawn(self._cause_fault()))
@@ -153,6 +155,12 @@ class PressureCluster(ShortRun):
         while self._is_loaded:
             await client.ask(["KEYS", "*"])
             await asyncio.sleep(0.2 if self.load.has_small_disks else 0.01)
+
+    async def _search(self):
+        client = Client(self)
+        while self._is_loaded:
+            await client.ask(["FT.SEARCH", "i0", "@n:[0 5]", "NOCONTENT"])
+            await asyncio.sleep(0.01)
 
     async def _cause_fault(self):
         await self.wait_for_replies(self.rng.randint(5, 25), 1.0)
