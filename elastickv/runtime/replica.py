@@ -35,6 +35,7 @@ from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.durable import remove_tree
 from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.first_start import discard_unfinished_state
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
 from elastickv.storage.lmdb_rescue import Rescue
@@ -76,6 +77,8 @@ class Replica:
         self.log = GroupLog(
             data_dir.log_dir, cache_bytes=settings.log_cache_bytes, segment_bytes=settings.log_segment_bytes
         )
+        if not (data_dir.cluster_id or self.log.begun):
+            discard_unfinished_state(data_dir.state_dir)
         self.engine = self._open_sound_engine() or self._open_stand_in()
         self._reconcile()
         applied = self.engine.applied()

@@ -1,0 +1,30 @@
+"""Recovers from a power loss while LMDB creates the database file, which it does not do atomically."""
+
+from __future__ import annotations
+
+import logging
+from pathlib import Path
+from typing import Final
+
+from elastickv.storage import damage
+from elastickv.storage.codec import DamagedState
+from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
+
+_log = logging.getLogger(__name__)
+
+_MAX_EMPTY_BYTES: Final = 256 << 10
+"""A larger file has had data, even with the largest pages. Then an operator must decide."""
+
+
+def discard_unfinished_state(state_dir: Path) -> None:
+    """Remove a database file that cannot be opened. The node must never have had a cluster or a log."""
+    file = state_dir / DATA_FILE
+    if not file.exists() or file.stat().st_size > _MAX_EMPTY_BYTES:
+        return
+    try:
+        LmdbEngine(state_dir, first_map_bytes=SMALLEST_MAP_BYTES).close()
+    except DamagedState:
+        _log.warning("%s is created again, because the first start of this node was interrupted", file)
+        damage.record(state_dir, "")
+        file.unlink()
