@@ -71,8 +71,11 @@ def change_member(
     timeout: float,
     secret: str = "",
     dry_run: bool = False,
+    move_keeps_role: bool = False,
 ) -> MemberChange:
-    """Bring one member to the wanted state. Without an address, it keeps the one that it has."""
+    """Bring one member to the wanted state. Without an address, it keeps the one that it has.
+
+    With `move_keeps_role`, a learner that gets another address stays a learner."""
     deadline = time.monotonic() + timeout
     facts = with_leader(addresses, deadline)
     before: Member | None = next((member for member in facts["members"] if member["id"] == member_id), None)
@@ -80,9 +83,11 @@ def change_member(
     if wanted != "absent" and not address:
         known = ", ".join(member["id"] for member in facts["members"])
         raise AdminError(f"{member_id} is not a member; the members are {known}")
-    steps = plan(before, wanted, address)
     if before and before["address"] != address:
         _refuse_copy(member_id, before["address"], address)
+        if move_keeps_role and before["suffrage"] == "learner":
+            wanted = "learner"
+    steps = plan(before, wanted, address)
     working = set(facts["answering"]) - stuck_members(facts["nodes"]).keys()
     refusal = why_not(member_id, steps, facts["members"], working)
     if refusal:

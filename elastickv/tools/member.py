@@ -41,6 +41,7 @@ Usage: elastickv member list [flags]                 show the members
 
 HOST:PORT is the --address of the node. If the member is already in the wanted state, the command succeeds without
 changing anything. A change is refused if, after it, too few voters would answer to form a majority.
+`add` with the new address of a member moves that member, and a learner then stays a learner.
 
 """
 
@@ -71,13 +72,16 @@ def _change(call: Call[MemberSettings], wanted: Wanted, address: str = "") -> No
         timeout=settings.timeout,
         secret=call.use_credentials(),
         dry_run=settings.dry_run,
+        move_keeps_role=True,
     )
     if "warning" in done:
         to_stderr(f"elastickv: warning: {done['warning']}")
-    if wanted == "absent":
+    before, after = done["before"], done["after"]
+    if after is None:
         texts = "is not a member", "is no longer a member", "would no longer be a member"
     else:
-        texts = f"is a {wanted}", f"is now a {wanted}", f"would become a {wanted}"
+        role = after["suffrage"] + (f" at {address}" if before and before["address"] != after["address"] else "")
+        texts = f"is a {role}", f"is now a {role}", f"would become a {role}"
     call.result(done, f"{member_id} {settings.tense(done['changed'], *texts)}")
 
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
 import shutil
 
 import pytest
@@ -75,6 +77,22 @@ def test_a_node_that_has_moved_says_so_and_the_remedy_works(make_cluster: Cluste
     assert added.returncode == 0, added.stderr
     assert elastickv("status", "--wait", "60s", "--address", node.address).returncode == 0
     assert node.status(30)["instance"] == instance
+
+
+def test_a_learner_that_has_moved_stays_a_learner(make_cluster):
+    cluster = make_cluster(2)
+    leader, (node,) = cluster.wait_for_leader(), cluster.followers()
+    assert elastickv("member", "demote", node.id, "--address", leader.address).returncode == 0
+    move(cluster, node)
+    cluster.wait_until(lambda: node.address in leader.log_text(), "the leader knows of it")
+    without_role = elastickv("member", "add", node.id, node.address, "--address", leader.address, "--dryRun")
+    assert without_role.stdout == f"{node.id} would become a learner at {node.address}\n"
+    advice = re.search("run `elastickv (.*?)`", leader.log_text())[1]
+    for expected in (f"is now a learner at {node.address}", "is a learner"):
+        assert elastickv(*shlex.split(advice)).stdout == f"{node.id} {expected}\n"
+    node.kill()
+    with leader.redis() as client:
+        assert client.set("the only voter", "is a quorum")
 
 
 def test_when_all_nodes_have_moved_they_say_so_and_one_recovers_the_data(make_cluster: ClusterFactory) -> None:

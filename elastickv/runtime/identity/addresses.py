@@ -14,7 +14,8 @@ is also accepted if the node that has answered at the configured address has ann
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+import shlex
+from collections.abc import Collection, Mapping
 from typing import Final
 
 from elastickv.config.kinds import parse_address
@@ -33,19 +34,20 @@ class Addresses:
         """Why this node is displaced; None when it is not."""
         self._called = False
         self._members: Mapping[NodeId, Member] = {}
+        self._learners: Collection[NodeId] = ()
         self._announced: dict[str, str] = {}
         """For an address in the configuration, the address that the member which answered there has announced."""
         self._strays: dict[NodeId, tuple[Hello, float]] = {}
         """For a member, the last node with its ID that was refused for its address, and when that was."""
 
-    def configure(self, members: Mapping[NodeId, Member], own: Hello) -> None:
+    def configure(self, members: Mapping[NodeId, Member], own: Hello, learners: Collection[NodeId] = ()) -> None:
         """Adopt a new configuration. The only member of a cluster is never displaced, because it can harm no other."""
-        self._members = members
+        self._members, self._learners = members, learners
         member = members.get(own.node_id)
         if self._called or member is None or len(members) == 1 or same_address(member.address, own.address):
             self.displaced = None
         elif self.displaced is None:
-            self.displaced = _moved(member, own)
+            self.displaced = self._moved(member, own)
             _log.error("this node takes no part in its cluster: %s", self.displaced.reason, extra={"code": MOVED})
 
     def called(self) -> None:
@@ -64,7 +66,7 @@ class Addresses:
         """Return None if the peer is at the address of the member with its ID."""
         if same_address(member.address, peer.address) or self._announced.get(member.address) == peer.address:
             return None
-        return _moved(member, peer)
+        return self._moved(member, peer)
 
     def refused(self, peer: Hello, refusal: Refusal, now: float) -> None:
         """Note that a displaced node was refused. This says nothing about the member with its ID."""
@@ -81,6 +83,18 @@ class Addresses:
         ]
         return [refusal.reason for refusal in refusals if refusal is not None]
 
+    def _moved(self, member: Member, node: Hello) -> Refusal:
+        """The command names the other members, because the default port may belong to another cluster."""
+        others = ",".join(other.address for other in self._members.values() if other.id != member.id)
+        role = ["--learner"] if member.id in self._learners else []
+        command = shlex.join(["elastickv", "member", "add", member.id, node.address, *role, "--address", others])
+        return Refusal(
+            MOVED,
+            f"node {member.id} runs at {node.address}, but the cluster knows it at {member.address}. If it is a copy, "
+            f"stop it. If it has moved, run `{command}` on another member. If most members have moved, give them "
+            "their former addresses, or use `elastickv recover`",
+        )
+
 
 def same_address(one: str, other: str) -> bool:
     """Whether these are spellings of one address. Names are not resolved."""
@@ -88,12 +102,3 @@ def same_address(one: str, other: str) -> bool:
         return one == other or parse_address(one) == parse_address(other)
     except ValueError:
         return False
-
-
-def _moved(member: Member, node: Hello) -> Refusal:
-    return Refusal(
-        MOVED,
-        f"node {member.id} runs at {node.address}, but the cluster knows it at {member.address}. If it is a copy, stop "
-        f"it. If it has moved, run `elastickv member add {member.id} {node.address}` on another member. If most "
-        "members have moved, give them their former addresses, or use `elastickv recover`",
-    )

@@ -108,7 +108,7 @@ class Peers:
             known = self.identities.get(node_id)
             if member is None or not member.instance or (known is not None and member.instance == known.instance):
                 del self.refused[node_id]
-        self.addresses.configure(self.members, self._hello())
+        self.addresses.configure(self.members, self._hello(), self.members.keys() - self.voters)
         own, hello = self.members.get(self._node_id), self._hello()
         if own is None and self._node_id in former:
             reason = f"node {self._node_id} was removed from the cluster"
