@@ -105,6 +105,8 @@ class Since:
 
     DEADLINES_BESIDE_ROWS: Final = 5
     """A search index has the deadlines of large documents in records of their own (`redis_api.search.rows.layout`)."""
+    UNPROTECTED_ARCHIVES: Final = 5
+    """The report of an archiver says why Object Lock does not protect the archive."""
     VALKEY_CLIENTS: Final = 5
     """A forwarded request says whether its client uses a library of Valkey."""
     SEGMENT_VERSIONS: Final = 5

@@ -346,6 +346,14 @@ _NODE: Final = {
         ),
         more="See [the runbook](runbooks.md#elastickvstatedamaged).",
     ),
+    Code.LOCKED: Entry(
+        "`locked: data directory … is encrypted, and its key is not loaded`",
+        "The data directory is [encrypted](encryption.md), and has not been unlocked since the machine started. The "
+        "node logs this message and exits. Its data is intact, so do not replace the node.",
+        (Way("Unlock and start the node.", f"{START} --limit {{host}}"),),
+        more="The playbook `status.yml` shows which nodes are locked. `elastickv status` shows only that they do not "
+        "answer.",
+    ),
     Code.DISK_BROKEN: Entry(
         "`disk broken: …`",
         "Writes fail with an I/O error, or the file system is read-only.",
@@ -634,6 +642,16 @@ _WARNINGS: Final = {
         "`Redis messages do not reach the leader n1, whose older release needs its Redis listener at …`",
         "During an upgrade, Pub/Sub subscribers miss messages, because the leader's Redis port cannot be reached.",
         more="Open that port, or finish the [upgrade](upgrades.md).",
+    ),
+    Code.ARCHIVE_UNPROTECTED: Entry(
+        "`Object Lock does not protect the archive: …`",
+        "The bucket has Object Lock, but objects that a recovery needs can be deleted, now or when their locks end.",
+        (
+            Way(
+                "Change the bucket or the access keys as the message says ([Object Lock](object-storage.md#object-lock"
+                ")). The archiver tries again every ten minutes."
+            ),
+        ),
     ),
     Code.ARCHIVE_BEHIND: Entry(
         "`the archive cannot restore the last …`, "

@@ -81,7 +81,9 @@ def notices(
             found.append(warning(Code.LAGGING, text, report["id"]))
     if upgrade := upgrade_of(reports):
         found.append(notice(WARNING, upgrade, playbooks))
-    found += _archive(answers, now, playbooks) + _failed_backups(answers, now, playbooks)
+    found += (
+        _archive(answers, now, playbooks) + _unprotected_archives(answers) + _failed_backups(answers, now, playbooks)
+    )
     found += _backup(answers, now, playbooks)
     return [two_clusters(problem, reports, playbooks) for problem in split] + workable(found, reports, playbooks)
 
@@ -222,6 +224,15 @@ def _archive(answers: Sequence[Report], now: float, playbooks: Playbooks) -> lis
         elif last["machine"]:
             text += f"; {last['machine']} has last reported {age_text(last['age_seconds'])} ago"
     return [warning(Code.ARCHIVE_BEHIND, text, "", playbooks, container=playbooks.container or "elastickv")]
+
+
+def _unprotected_archives(answers: Sequence[Report]) -> list[Notice]:
+    newest = max(answers, key=lambda report: report["applied_index"], default=None)
+    return [
+        warning(Code.ARCHIVE_UNPROTECTED, f"Object Lock does not protect the archive: {reason}")
+        for last in (newest.get("archivers", {}) if newest else {}).values()
+        if (reason := last.get("unprotected"))
+    ]
 
 
 def _failed_backups(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:

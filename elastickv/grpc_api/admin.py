@@ -443,7 +443,7 @@ class RaftAdmin:
 
     async def record_archive(self, request: pb.RecordArchiveRequest, context: Context) -> pb.RecordArchiveResponse:
         def note(view: View) -> None:
-            sender = map(backups.short_line, (request.machine, request.process, request.problem))
+            sender = map(backups.short_line, (request.machine, request.process, request.problem, request.unprotected))
             report = archives.Report(request.cluster_id, request.unix_ms, request.needs_from, view.steady_ms, *sender)
             archives.note(view, request.id, report)
 

@@ -5,11 +5,12 @@ A cluster may have several archives, such as one on the disk of each machine.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import asdict, dataclass, fields, replace
 from typing import Final
 
 import orjson
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import META
 from elastickv.kv.view import View
 from elastickv.observability.status import ArchiverReport
@@ -32,7 +33,9 @@ class Report:
     machine: str = ""
     process: str = ""
     problem: str = ""
-    """Why this process cannot archive. Earlier releases ignore the last three fields."""
+    """Why this process cannot archive. Earlier releases ignore the fields from `machine` on."""
+    unprotected: str = ""
+    """Why Object Lock does not protect the archive."""
 
 
 class Archives:
@@ -59,6 +62,7 @@ class Archives:
                 "machine": one.machine,
                 "process": one.process,
                 "problem": one.problem,
+                "unprotected": one.unprotected,
                 "age_seconds": (steady_ms - one.reported_ms) / 1000,
             }
             for name, one in self._reports.items()
@@ -75,7 +79,11 @@ def note(view: View, archive_id: str, report: Report) -> None:
     if report.problem and (before := known.get(archive_id)) is not None and before.cluster_id == report.cluster_id:
         report = replace(report, restorable_ms=before.restorable_ms, needs_from=before.needs_from)
     recent = {name: one for name, one in known.items() if one.reported_ms > report.reported_ms - _SILENT_MS}
-    view.put(ARCHIVES_KEY, orjson.dumps(recent | {archive_id: report}))
+    records = {name: asdict(last) for name, last in (recent | {archive_id: report}).items()}
+    if view.format_version < Since.UNPROTECTED_ARCHIVES:
+        for record in records.values():
+            del record["unprotected"]
+    view.put(ARCHIVES_KEY, orjson.dumps(records))
 
 
 def forget(view: View) -> None:

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Final, TypedDict
+from typing import Final, NotRequired, TypedDict
 
 from elastickv.problems import NO_PROBLEM, Problem
 
@@ -28,6 +28,8 @@ class ArchiverReport(TypedDict):
     """Both are empty for archivers of earlier releases."""
     problem: str
     """Why the process cannot archive; empty when it does."""
+    unprotected: NotRequired[str]
+    """Why Object Lock does not protect the archive."""
     age_seconds: float
 
 

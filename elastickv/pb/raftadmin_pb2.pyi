@@ -426,7 +426,7 @@ class RecordBackupResultRequest(_message.Message):
     def __init__(self, task: _Optional[str] = ..., failure: _Optional[str] = ...) -> None: ...
 
 class RecordArchiveRequest(_message.Message):
-    __slots__ = ("id", "cluster_id", "unix_ms", "needs_from", "forget", "machine", "process", "problem")
+    __slots__ = ("id", "cluster_id", "unix_ms", "needs_from", "forget", "machine", "process", "problem", "unprotected")
     ID_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     UNIX_MS_FIELD_NUMBER: _ClassVar[int]
@@ -435,6 +435,7 @@ class RecordArchiveRequest(_message.Message):
     MACHINE_FIELD_NUMBER: _ClassVar[int]
     PROCESS_FIELD_NUMBER: _ClassVar[int]
     PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    UNPROTECTED_FIELD_NUMBER: _ClassVar[int]
     id: str
     cluster_id: str
     unix_ms: int
@@ -443,7 +444,8 @@ class RecordArchiveRequest(_message.Message):
     machine: str
     process: str
     problem: str
-    def __init__(self, id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., unix_ms: _Optional[int] = ..., needs_from: _Optional[int] = ..., forget: _Optional[bool] = ..., machine: _Optional[str] = ..., process: _Optional[str] = ..., problem: _Optional[str] = ...) -> None: ...
+    unprotected: str
+    def __init__(self, id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., unix_ms: _Optional[int] = ..., needs_from: _Optional[int] = ..., forget: _Optional[bool] = ..., machine: _Optional[str] = ..., process: _Optional[str] = ..., problem: _Optional[str] = ..., unprotected: _Optional[str] = ...) -> None: ...
 
 class RecordArchiveResponse(_message.Message):
     __slots__ = ()

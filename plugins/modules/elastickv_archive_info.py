@@ -124,8 +124,10 @@ class Bucket:
 
         try:
             versions = self.client.list_object_versions(Bucket=self.name, Prefix=f"{self.prefix}key.age")
-        except ClientError:  # the keys may not ask, or the server has no versions
-            return 0
+        except ClientError as error:
+            if error.response["ResponseMetadata"]["HTTPStatusCode"] not in (403, 501):
+                raise
+            return 0  # the server has no versions, or the keys may not ask, of which `archive --check` warns
         markers = [one["LastModified"].timestamp() for one in versions.get("DeleteMarkers", ()) if one["IsLatest"]]
         return float(max(markers, default=0))
 

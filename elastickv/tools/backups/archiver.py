@@ -34,6 +34,9 @@ _WAIT_SECONDS: Final = 30.0
 """While another machine archives, the nodes are asked this often to which cluster they belong."""
 _LOOK_SECONDS: Final = 2.0
 """The same if their answers also show whether that machine still reports."""
+_PROTECT_SECONDS: Final = 3 * 3600.0
+"""An eighth of the shortest retention period that Object Lock can have."""
+_PROTECT_RETRY_SECONDS: Final = 600.0
 
 
 class Archiver:
@@ -65,6 +68,7 @@ class Archiver:
                 self._warn(error)
                 time.sleep(self._store.poll_seconds)
         threading.Thread(target=self._report_for_ever, name="reports", daemon=True).start()
+        threading.Thread(target=self._protect_for_ever, name="locks", daemon=True).start()
         self._problem = ""
         while True:
             self.take_turn()
@@ -174,6 +178,22 @@ class Archiver:
             _log.warning("there is no new backup: %s", error)
         finally:
             backup.ended = True
+
+    def _protect_for_ever(self) -> None:
+        """While the cluster is down, no process has the lock, and each one keeps the archive protected."""
+        while True:
+            if self._follower is None and not self._problem:
+                time.sleep(_RETRY_SECONDS)
+                continue
+            try:
+                reason, pause = self._store.protect(), _PROTECT_SECONDS
+            except (KvError, OSError) as error:  # if this lasts, the archive is behind, which has its own warning
+                _log.warning("the locks of the archive's objects were not checked: %s", error)
+                reason, pause = self._reporter.unprotected, _PROTECT_RETRY_SECONDS
+            if reason and reason != self._reporter.unprotected:
+                _log.warning("Object Lock does not protect the archive: %s", reason)
+            self._reporter.unprotected = reason
+            time.sleep(_PROTECT_RETRY_SECONDS if reason else pause)
 
     def _report_for_ever(self) -> None:
         while True:

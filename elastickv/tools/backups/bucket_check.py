@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
-import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from elastickv.tools.backups.encryption import KEY, Encrypted
 from elastickv.tools.backups.key_history import KeyHistory
+from elastickv.tools.backups.object_lock import (
+    COMPLIANCE,
+    PERMISSIONS,
+    Retention,
+    Trial,
+    trial_name,
+    try_versions,
+    weakly_locked,
+)
 from elastickv.tools.backups.s3 import Conflict, Objects, Refused, Unsupported
 
 NONCURRENT_DAYS: Final = 7
@@ -32,6 +41,10 @@ class Findings:
     keys_delete_versions: bool | None
     missing_lifecycle_rule: Rule | None = None
     warnings: list[str] = field(default_factory=list)
+    retention_mode: str | None = None
+    retention_days: int | None = None
+    unprotected_objects: int | None = None
+    """How many objects that a recovery needs are not locked for at least half of the retention period."""
 
     def lines(self) -> list[str]:
         answer = {True: "yes", False: "no", None: "unknown"}
@@ -40,6 +53,10 @@ class Findings:
             f"versioning: {answer[self.versioning]}",
             f"Object Lock: {answer[self.object_lock]}",
         ]
+        if self.retention_mode:
+            facts.append(f"default retention: {self.retention_mode}, {self.retention_days} d")
+        if self.unprotected_objects is not None:
+            facts.append(f"needed objects without a lasting lock: {self.unprotected_objects}")
         if self.versioning:
             facts.append(f"these access keys can delete old versions: {answer[self.keys_delete_versions]}")
         return [*facts, *(f"warning: {text}" for text in self.warnings)]
@@ -49,7 +66,7 @@ def try_conditions(objects: Objects) -> None:
     """Find the form of conditional writes that works. Raises PermissionError if there is none.
 
     Some providers ignore conditions, and then two archivers would overwrite each other's objects."""
-    name = _trial_name()
+    name = trial_name()
     first = objects.put(name, b"first")
     try:
         works = _replaces(objects, name, first) and _refuses(objects, name, "") and _refuses(objects, name, first)
@@ -64,10 +81,6 @@ def try_conditions(objects: Objects) -> None:
             f"conditional writes (If-None-Match and If-Match). {' and '.join(_WITHOUT_CONDITIONS.values())} can hold "
             f"the nightly backups, but the archive needs another provider or a shared directory ({_MANUAL})"
         )
-
-
-def _trial_name() -> str:
-    return f"trial-{secrets.token_hex(8)}"
 
 
 def _replaces(objects: Objects, name: str, etag: str) -> bool:
@@ -87,12 +100,23 @@ def _refuses(objects: Objects, name: str, replaces: str) -> bool:
     return False
 
 
-def examine(objects: Objects) -> Findings:
+def examine(bucket: Encrypted) -> Findings:
     """Call this after `try_conditions`. Raises PermissionError if a lifecycle rule would destroy the archive."""
-    versioning, deletes = _try_versions(objects)
+    objects = bucket.objects
     lock = _setting(objects, "GetObjectLockConfiguration", "ObjectLockConfigurationNotFoundError")
     locked = None if lock is None else lock.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled"
-    found = Findings(objects.quoted_etags, versioning, locked, deletes)
+    retention = Retention.of(lock or {})
+    trial = try_versions(objects, retention)
+    found = Findings(
+        objects.quoted_etags, trial.has_version, locked, trial.deletes_version if trial.has_version else None
+    )
+    if retention is not None:
+        _examine_locks(bucket, retention, trial, found)
+    elif trial.deletes_unlocked and not trial.deletes_version:
+        found.keys_delete_versions = None
+        found.warnings.append(
+            f"the bucket locks new objects, but its retention is unknown; the keys need {PERMISSIONS}"
+        )
     lifecycle = _setting(objects, "GetBucketLifecycleConfiguration", "NoSuchLifecycleConfiguration")
     rules = [rule for rule in (lifecycle or {}).get("Rules", ()) if _concerns(rule, objects.prefix)]
     for rule in rules:
@@ -101,7 +125,8 @@ def examine(objects: Objects) -> Findings:
                 f"{objects.text} cannot hold an archive: {_named(rule)} deletes current objects, and nothing can be "
                 "restored when the key is gone. Limit the rule to another prefix; the archiver deletes its old objects"
             )
-    if deletion := KeyHistory(objects).deletion():
+    history = KeyHistory(objects)
+    if deletion := history.deletion():
         found.warnings.append(deletion)
     found.warnings += _about_cold_storage(rules)
     if lifecycle is None:
@@ -109,15 +134,17 @@ def examine(objects: Objects) -> Findings:
             "the lifecycle rules cannot be read (s3:GetLifecycleConfiguration); no rule may delete current objects or "
             "move them to Glacier"
         )
-    if not versioning:
+    if not trial.has_version:
         found.warnings.append(
             f"the bucket has no versioning, so whoever has the keys of a node can destroy the archive ({_MANUAL})"
         )
         return found
-    if deletes:
+    if history.error:
+        found.warnings.append(f"{history}, so these access keys could not read a deleted archive")
+    if trial.deletes_version:
         found.warnings.append(
             "these access keys can delete old versions, so whoever has them can destroy the archive; deny "
-            f"s3:DeleteObjectVersion, or use Object Lock ({_MANUAL})"
+            f"s3:DeleteObjectVersion, or use Object Lock with a default retention in the mode COMPLIANCE ({_MANUAL})"
         )
     found.warnings += _about_short_retention(rules)
     if missing := _missing_actions(rules):
@@ -135,25 +162,38 @@ def examine(objects: Objects) -> Findings:
     return found
 
 
-def _try_versions(objects: Objects) -> tuple[bool, bool | None]:
-    """Return whether a write creates a version, and whether the access keys can delete it."""
-    name = _trial_name()
-    version = objects.write(name, b"version").get("VersionId", "null")
-    if version == "null":
-        objects.delete(name)
-        return False, None
-    with suppress(Refused):
-        objects.request("DeleteObject", name, VersionId=version)
-        return True, True
-    # SeaweedFS 4.18 does not apply a policy for versions to this operation.
-    with suppress(Refused):
-        objects.request("DeleteObjects", Delete={"Objects": [{"Key": objects.prefix + name, "VersionId": version}]})
+def _examine_locks(bucket: Encrypted, retention: Retention, trial: Trial, found: Findings) -> None:
+    """The trial object has a new lock, so only the archive's own objects tell whether the archive is protected."""
+    found.retention_mode, found.retention_days = retention.mode, retention.days
+    if retention.mode != COMPLIANCE:
+        found.warnings.append(
+            f"keys with s3:BypassGovernanceRetention, such as an administrator's, can override the mode "
+            f"{retention.mode}; use the mode COMPLIANCE ({_MANUAL})"
+        )
+    if retention.days < 2 * NONCURRENT_DAYS:
+        found.warnings.append(
+            f"a deleted archive stays locked for only half of the retention period; choose {2 * NONCURRENT_DAYS} days "
+            "or more"
+        )
+    if trial.renewal_refusal:
+        found.warnings.append(
+            f"the archiver cannot extend locks ({trial.renewal_refusal}), so {KEY} loses its protection after one "
+            f"retention period; the access keys need {PERMISSIONS}"
+        )
     try:
-        objects.get(name, version)
-    except FileNotFoundError:
-        return True, True
-    objects.delete(name)
-    return True, False
+        names = weakly_locked(bucket, retention)
+    except Refused as error:
+        found.warnings.append(f"the locks of the archive's objects cannot be read ({error.code})")
+        if trial.deletes_unlocked and not trial.deletes_version:
+            found.keys_delete_versions = None
+        return
+    found.unprotected_objects = len(names)
+    if names:
+        found.keys_delete_versions = trial.deletes_unlocked
+        found.warnings.append(
+            f"the lock of {names[0]}{f' and of {len(names) - 1} more objects' if names[1:] else ''} is missing or ends "
+            "soon; a running archiver extends such locks within three hours, and at its start"
+        )
 
 
 def _setting(objects: Objects, operation: str, absent: str) -> Mapping[str, Any] | None:

@@ -25,6 +25,7 @@ from elastickv.tools.backups.bucket_timeline import (
 from elastickv.tools.backups.bucket_writer import BucketWriter
 from elastickv.tools.backups.encryption import KEY, DamagedKey, Encrypted, WrongPassword
 from elastickv.tools.backups.key_history import KeyHistory
+from elastickv.tools.backups.object_lock import Renewals
 from elastickv.tools.backups.restore_points import time_text
 from elastickv.tools.backups.s3 import Location, Objects
 from elastickv.tools.backups.s3_history import PastObjects
@@ -55,6 +56,7 @@ class BucketStore:
             Objects(parsed, root, environment) if as_of_ms is None else PastObjects(parsed, root, environment, as_of_ms)
         )
         self._opened: Encrypted | None = None
+        self._renewals = Renewals()
         self._name = secrets.token_hex(16)
         self._seen = ("", 0.0)
         """The version of the head of another process, and since when it has not changed."""
@@ -92,8 +94,11 @@ class BucketStore:
         return self._open().fingerprint
 
     def examine(self) -> tuple[dict[str, Any], list[str]]:
-        found = bucket_check.examine(self._objects)
+        found = bucket_check.examine(self._open())
         return asdict(found), found.lines()
+
+    def protect(self) -> str:
+        return self._renewals.renew(self._open())
 
     def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> BucketWriter | None:
         if in_use:
@@ -151,5 +156,8 @@ class BucketStore:
         )
 
     def _warn_of_deletion(self) -> None:
-        if warning := KeyHistory(self._objects).deletion():
+        history = KeyHistory(self._objects)
+        if history.error:
+            _log.warning("it is not known whether an earlier archive was deleted here: %s", history.error)
+        elif warning := history.deletion():
             _log.warning("%s", warning)

@@ -180,6 +180,10 @@ class DirectoryStore:
     def examine(self) -> tuple[dict[str, Any], list[str]]:
         return {}, []
 
+    def protect(self) -> str:
+        """A directory has no protection that could end."""
+        return ""
+
     def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
         """The files are the same in all formats, and the file system knows who has the lock."""
         # The shared lock is kept between turns, or an earlier release on a machine that returns could take it for ever.

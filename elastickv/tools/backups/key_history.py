@@ -8,7 +8,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 from elastickv.tools.backups.encryption import KEY
 from elastickv.tools.backups.restore_points import time_text
-from elastickv.tools.backups.s3 import Objects
+from elastickv.tools.backups.s3 import Objects, Unsupported
 
 _SHOWN: Final = 3
 """Of a long history, so many of the first and of the last changes are shown."""
@@ -27,14 +27,17 @@ def _moment(version: Mapping[str, Any]) -> tuple[int, bool]:
 
 
 class KeyHistory:
-    """It is empty if the server has no versions, or if the access keys may not list them."""
-
     def __init__(self, objects: Objects) -> None:
         self._location = objects.text
         self.changes: list[Change] = []
+        self.error = ""
+        """Why the versions could not be listed. Then `changes` is empty, although the bucket may have versions."""
         try:
             versions = [one for one in objects.versions(KEY) if one["Key"] == objects.prefix + KEY]
-        except OSError:
+        except Unsupported:
+            return
+        except OSError as error:
+            self.error = str(error)
             return
         # Versions and delete markers are listed apart, and their times may be whole seconds. Within one second, a
         # marker therefore counts as soon as there is a key to delete. Only a version has a size.
@@ -52,6 +55,8 @@ class KeyHistory:
                     exists, writes = True, writes - 1
 
     def __str__(self) -> str:
+        if self.error:
+            return f"the versions of {KEY} are unknown ({self.error})"
         if not self.changes:
             return f"the bucket shows no versions of {KEY}"
         texts = list(map(str, self.changes))

@@ -45,6 +45,8 @@ class Cluster:
 class Reporter:
     def __init__(self) -> None:
         self.archive_id = ""
+        self.unprotected = ""
+        """Why Object Lock does not protect the archive; empty if it does, or if the store has no such lock."""
         self._process = secrets.token_hex(8)
         self._leader = ("", "")
         """The ID of the cluster, and the address that has accepted the last report. A search for the leader waits for
@@ -64,6 +66,7 @@ class Reporter:
     ) -> None:
         """Say how far the archive is, or why this process cannot write it, if a report is due."""
         request = pb.RecordArchiveRequest(id=self.archive_id, machine=socket.gethostname(), process=self._process)
+        request.unprotected = self.unprotected
         if problem and cluster.shows_archivers and (follower is not None or not self.another_archives(cluster)):
             request.cluster_id, request.problem = cluster.id, problem
         elif follower is not None:

@@ -102,6 +102,9 @@ class Store(Protocol):
     def examine(self) -> tuple[dict[str, Any], list[str]]:
         """After `prepare`, return what else is known about the place, as JSON and as lines."""
 
+    def protect(self) -> str:
+        """Extend the protection against deletion, if the store has one. Return why that protection does not hold."""
+
     def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
         """Return None while another process archives this cluster.
 
