@@ -21,7 +21,7 @@ from elastickv.kv.view import View
 
 FEWEST_SLOTS: Final = 1 << 16
 MOST_SLOTS: Final = 1 << 24
-"""64 MB of memory."""
+"""A table of this size takes 64 MB of memory."""
 _WORD: Final = (1 << 32) - 1
 _HALF: Final = 1 << 31
 

@@ -52,7 +52,7 @@ def _first_of(
 
 
 def _field_entry(physical: bytes, raw: bytes | None) -> bytes:
-    """The key of a record in the index of `field_expiry`; empty when it has none."""
+    """Return the key of the record's entry in the index of `field_expiry`; empty if no field has a deadline."""
     return field_expiry_key(summary_of(raw)[1], physical) if raw is not None and raw[0] & FIELD_DEADLINES else b""
 
 
@@ -73,7 +73,7 @@ class Clearing:
         self.due_from = EXPIRY
         """The expiry index has no entries before this key. Scans start here, so that they skip deleted entries."""
         self.fields_due_from = FIELD_EXPIRY
-        """The same for the index of hashes whose fields have deadlines (`field_expiry`)."""
+        """Like `due_from`, for the index of hashes whose fields have deadlines (`field_expiry`)."""
         self._purged_to: dict[bytes, bytes] = {}
         """For each prefix that is being purged, the key where the purge continues, so that it skips deleted records."""
         self.purgeable = True

@@ -140,7 +140,7 @@ def size_between(view: View, start: bytes, end: bytes, most: int = 0) -> tuple[i
 
 
 def folded(name: bytes, most: int = LONG_KEY) -> bytes:
-    """A name as a key has it. A long one is shortened to its beginning and a digest.
+    """Return a name in the form that physical keys contain. A long name is shortened to its beginning and a digest.
 
     The result is one byte longer than the longest complete name, so the two never collide. The digest is cryptographic,
     so that nobody can construct names that collide.

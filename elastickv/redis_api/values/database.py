@@ -81,7 +81,8 @@ FIRST_FREE_GENERATION: Final = 1 << 16
 _CATALOG_KEY: Final = META + b"redis"
 _SEED_KEY: Final = META + b"hash-seed"
 SIZE: Final = Struct(">QQ")
-"""The keys of a generation, and those with a deadline. The number of those with FIELD_DEADLINES follows, unless 0."""
+"""The numbers of keys in a generation and of keys with a deadline. The number of keys with FIELD_DEADLINES follows,
+unless it is 0."""
 _KEPT_FLAGS: Final = EDITED | CHUNKED | FIELD_DEADLINES
 _LONGEST_INTEGER: Final = 20
 
@@ -156,16 +157,16 @@ class Database:
         """Number of hashes whose fields have deadlines."""
         self.generation = number
         self.indexed_prefixes: tuple[bytes, ...] = ()
-        """The keys that search indexes cover begin with one of these. Only the leader knows them."""
+        """The prefixes of the keys that search indexes cover. Only the leader knows the prefixes."""
         self._indexed_initials = b""
-        """For each value of a key's first byte, 1 if the key may have such a prefix."""
+        """For each value of a key's first byte, 1 if the key may begin with one of the `indexed_prefixes`."""
         self._asked_for: bytes | None = None
-        """The key of the last `collection`. The same key is often looked up many times in a row."""
+        """The key that `collection` looked up last. The same key is often looked up many times in a row."""
         self._found_at = b""
-        """The physical key of its record."""
+        """The physical key of that key's record."""
 
     def use_generation(self, generation: int) -> None:
-        """Make this number refer to another generation, and read the key counts of that."""
+        """Make this database number refer to another generation, and read that generation's key counts."""
         self.generation = generation
         self.prefix = redis_prefix(generation)
         self.use_indexed_prefixes()
@@ -174,7 +175,7 @@ class Database:
         self.size, self.expiring, self.with_field_deadlines = read_sizes(self.view.get(SIZE_PREFIX + u32(generation)))
 
     def use_indexed_prefixes(self) -> None:
-        """Call this when the indexes of the generation may have changed."""
+        """Refresh `indexed_prefixes`. Call this when the search indexes of the generation may have changed."""
         prefixes = self.indexed_prefixes = self.databases.indexing.prefixes.get(self.generation, ())
         initials = bytearray(256 if prefixes else 0)
         for prefix in prefixes:
@@ -183,7 +184,10 @@ class Database:
         self._indexed_initials = b"\1" * 256 if b"" in prefixes else bytes(initials)
 
     def may_be_indexed(self, key: bytes, start: int) -> bool:
-        """For the key in `key[start:]`. Its first byte usually spares the call of `startswith`, which is slow."""
+        """Whether a search index may cover the key in `key[start:]`.
+
+        A look at the key's first byte usually avoids the call of `startswith`, which is slow.
+        """
         if not self._indexed_initials or (len(key) > start and not self._indexed_initials[key[start]]):
             return False
         return key.startswith(self.indexed_prefixes, start)
@@ -281,7 +285,10 @@ class Database:
         return chunks.whole(0, chunks.length)
 
     def string_or_record(self, key: bytes) -> bytes | Record | None:
-        """`string`, but for a string in chunks its record, without the physical key. This is the hot path of GET."""
+        """Like `string`, but return the record (without its physical key) if the string is in chunks.
+
+        This is the hot path of GET.
+        """
         raw = self._get(self.physical(key))
         if raw is None:
             self._missed(key)
@@ -341,8 +348,11 @@ class Database:
         return string_chunks.opened(self.view, parse(b"", raw)) if raw[0] & CHUNKED else None
 
     def _converted(self, record: Record) -> Record:
-        """For a record that is written again. If it has a large string of an older format, write this in chunks, and
-        return a record that refers to them."""
+        """Convert a record that is about to be rewritten, if it has a large string of an older format.
+
+        Writes the string in chunks, and returns a record that refers to the chunks. Other records are returned
+        unchanged.
+        """
         if (
             record.length <= THRESHOLDS.string_bytes
             or record.type is not RecordType.STRING
@@ -379,8 +389,8 @@ class Database:
     def put_plain(self, physical: bytes, key: bytes, old: bytes | None, raw: bytes) -> None:
         """Write the complete record of a short key without a deadline.
 
-        `old` is the record that it replaces, or None. That must be of the same type and have no deadline either, and a
-        split collection must keep its elements.
+        `old` is the record that it replaces, or None. The old record must be of the same type and have no deadline
+        either, and a split collection must keep its elements.
         """
         databases = self.databases
         if old is None:
@@ -462,7 +472,7 @@ class Database:
     def keep_open(self, record: Record, collection: OpenCollection) -> None:
         """Write the header of a changed split collection at the end of the batch, once for all its changes.
 
-        Until then `collection` returns it.
+        Until then, the method `collection` returns the open collection.
         """
         self.view.put_unwritten(record.physical, collection)
         self.changed(record.physical)
@@ -609,7 +619,8 @@ class Database:
         return u32(self.number) + physical[PREFIX_LENGTH:]
 
     def changed(self, physical: bytes) -> None:
-        """Every change of a key's value or deadline ends here, also its removal, expiry and eviction.
+        """Tell watchers and search indexes about a change of a key's value or deadline. Every such change must call
+        this, including removal, expiry and eviction.
 
         FLUSHDB and SWAPDB change no key, but the generation. As in Redis, the consumer groups of a stream do not count.
         """
@@ -638,7 +649,8 @@ class Database:
 
 
 class KeySet:
-    """Watches many keys. It is registered at once however many they are, but each change of any key must ask it."""
+    """Watches many keys. Registering the set takes constant time, but every changed key must be looked up in
+    the set."""
 
     __slots__ = ("callback", "names")
 
@@ -658,11 +670,11 @@ class Databases:
         self._beyond: list[int] = []
         """Generations of numbers beyond this node's --redisDatabases, which a node with a larger value has used."""
         self._followed: tuple[bytes | None, bytes | None] | None = None
-        """The records that `follow` has read last; None when others were in use since then."""
+        """The records of the hash seed and the catalog that `follow` read last; None after `load`."""
         self.watched: dict[bytes, set[Watcher]] = {}
         """Callbacks for WATCH, called when the key changes, by `Database.watch_name`."""
         self.key_sets: dict[KeySet, None] = {}
-        """Like a callback in `watched`, each is removed when it is called."""
+        """The registered key sets. Like a callback in `watched`, a key set is removed when it is called back."""
         self.dirty: dict[Database, None] = {}
         """Databases whose counts have changed since they were last written."""
         self.hits = 0
@@ -670,11 +682,11 @@ class Databases:
         self.expired = 0
         """Number of keys removed because they expired."""
         self.expired_fields = 0
-        """The same for fields of hashes."""
+        """Number of hash fields removed because they expired."""
         self.in_job = False
         """A job that may write has begun (`execution.jobs`): nothing else may change the data."""
         self._touched: dict[bytes, None] = {}
-        """The watched keys that it has changed."""
+        """The watched keys that the running job has changed."""
         self.limits = EncodingLimits()
         self.decoded = DecodedCache()
         self.reservoirs = Reservoirs()
@@ -687,7 +699,7 @@ class Databases:
         self.unindexed: dict[bytes, Database] = {}
         """The physical keys that search indexes may cover, and that the present command has changed."""
         self.edited: object = None
-        """What has changed of the only one of these keys; None if anything may have (`Database.note_edit`)."""
+        """The changed part of the only key in `unindexed`; None if any part may have changed (`Database.note_edit`)."""
 
     def new_incarnation(self) -> bytes:
         """A new ID for the elements of a split collection, which no leader has used before.
@@ -698,7 +710,8 @@ class Databases:
         return u64(self.view.timestamp())
 
     def update_indexes(self) -> None:
-        """Call this after each command, and after other changes of keys."""
+        """Update the search indexes for the changed keys. Call this after each command, and after other changes of
+        keys."""
         if self.unindexed:
             self.indexing.update()
 
@@ -715,7 +728,7 @@ class Databases:
         self._use(seed or u64(0), self.view.get(_CATALOG_KEY))
 
     def touch(self, name: bytes) -> None:
-        """Call back those who watch a key, when its change takes effect."""
+        """Call back the watchers of a changed key. During a job, the callbacks wait for `end_job`."""
         if self.key_sets:
             self._touch_key_sets(name)
         if name not in self.watched:
@@ -735,7 +748,7 @@ class Databases:
                 keys.callback(name)
 
     def touch_all(self) -> None:
-        """Any key may have changed."""
+        """Call back all watchers, because any key may have changed."""
         watched, self.watched = self.watched, {}
         key_sets, self.key_sets = self.key_sets, {}
         for name, callbacks in watched.items():

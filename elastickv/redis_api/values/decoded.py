@@ -54,13 +54,15 @@ class DecodedCache:
             size -= entry[2]
         entries[physical] = (raw, value, cost)
         while size > THRESHOLDS.decoded_cache_bytes:
-            # An iteration skips all places of removed entries first, so it must not begin again for each one.
+            # A new iterator of a dict first skips the slots of all removed entries, so evict several entries with each
+            # iterator.
             for oldest in list(islice(entries, min(len(entries) // 64 + 1, _MOST_EVICTED))):
                 size -= entries.pop(oldest)[2]
         self._size = size
 
     def forget(self, physical: bytes) -> None:
-        """The key is deleted. Queues delete a hash for each job, and would fill the cache with them."""
+        """Drop the entry of a deleted key. Job queues delete a hash for each job, which would otherwise fill
+        the cache."""
         entry = self._entries.pop(physical, None)
         if entry is not None:
             self._size -= entry[2]

@@ -44,7 +44,7 @@ _POOL: Final = 64
 
 
 class Evictable(Protocol):
-    """A `Database`."""
+    """The attributes and methods of `Database` that eviction needs."""
 
     prefix: bytes
     size: int
@@ -96,7 +96,6 @@ class Eviction:
     def tune(
         self, *, samples: int | None = None, log_factor: int | None = None, decay_minutes: int | None = None
     ) -> None:
-        """Change the given settings."""
         self.samples = self.samples if samples is None else samples
         self.log_factor = self.log_factor if log_factor is None else log_factor
         self.decay_minutes = self.decay_minutes if decay_minutes is None else decay_minutes
@@ -187,8 +186,9 @@ class Eviction:
             prefix, skipped = database.prefix, 0
             first = prefix + u64(self._rng.getrandbits(64))
         view, samples = self._view, min(self.samples, _MOST_SAMPLES)
-        # Scanning only flushed data is faster, and recently written keys are bad candidates anyway. But that still has
-        # the keys that were evicted since the last flush. If the samples reach those again, scan everything.
+        # Scanning only flushed data is faster, and recently written keys are bad candidates anyway. But the flushed
+        # data still have the keys that were evicted since the last flush. If the samples reach those keys again, scan
+        # everything.
         mostly_new = sum(one.size for one in by_prefix.values()) < samples * view.unflushed
         scan = view.scan if mostly_new else view.scan_flushed
         run = []

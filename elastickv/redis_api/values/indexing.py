@@ -12,7 +12,8 @@ ONLY_DEADLINE: Final = object()
 
 @mypyc_attr(allow_interpreted_subclasses=True)
 class Indexing:
-    """This class stands for no indexes, as for the databases of a snapshot, which nothing changes."""
+    """The hooks of search indexes. This base class has no indexes, which suits the read-only databases of a
+    snapshot."""
 
     def __init__(self) -> None:
         self.prefixes: dict[int, tuple[bytes, ...]] = {}

@@ -15,7 +15,8 @@ from elastickv.redis_api.values.records import PREFIX_LENGTH, Record, has_expire
 from elastickv.thresholds import THRESHOLDS
 
 _EXPIRED_COST: Final = 8
-"""RANDOMKEY shares its turn with the removal of the expired keys, so it gives way early."""
+"""RANDOMKEY counts each expired key as this many elements. It shares its turn with the removal of the expired keys, so
+it must yield early."""
 _RANDOM_SAMPLE: Final = 16
 _TTL_SAMPLE: Final = 64
 

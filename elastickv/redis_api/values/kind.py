@@ -27,7 +27,7 @@ _LEAST_MEMBER_BYTES: Final = 16
 """Each member of a large set, hash or sorted set is a record, which takes more than this."""
 _MOST_LENGTH_BYTES: Final = 5
 _MOST_FRAME_BYTES: Final = 16
-"""The type, the count and the footer of a payload."""
+"""The maximum size of the type, the count and the footer of a DUMP payload together."""
 
 
 class Kind:
@@ -41,12 +41,14 @@ class Kind:
         module: str = "",
         browsing: tuple[bytes, ...] = (),
     ) -> None:
-        """`commands` add elements, count them, and read a few; the last has the arguments that follow its key. A type
-        that has no such count leaves it empty, and has its own `pieces` and `count_request`.
+        """`commands` are three commands: one adds elements, one counts them, and one reads a few. The third includes
+        the arguments that follow its key. A type that has no command for counting leaves the second empty, and has its
+        own `pieces` and `count_request`.
 
         `forms` are the RDB types of Redis, and of Valkey unless it has others. `format_version` is the first with this
         type. `module` is the module that has the type in Redis (`table.modules`). `browsing` names further reads that
-        the console needs."""
+        the console needs.
+        """
         self.add_command, self.length_command, read = commands
         self.read_command = read.split()
         self.following = following or Following()
@@ -136,7 +138,7 @@ class Kind:
         return read(reader)
 
     def name_of(self, element: Any) -> bytes | None:
-        """What no two elements may have in common; None if they may be equal."""
+        """Return the part of an element that must be unique, such as a hash field; None if duplicates are allowed."""
         return None
 
     def restore(self, kind: int, reader: Reader, most_bytes: int) -> Any:
@@ -203,7 +205,7 @@ def measured(db: Database, record: Record, start: bytes = b"", end: bytes = b"")
 
 
 def estimated(db: Database, record: Record, samples: int, each: int = 1) -> int:
-    """The same, judged by its first records. Each element has `each` records."""
+    """Like `measured`, but estimated from the first `samples` records. Each element has `each` records."""
     incarnation, count, _ = read_split(record.payload)
     sampled, size = size_between(db.view, elements(incarnation), prefix_end(elements(incarnation)), samples)
     return (size + sampled * RECORD_OVERHEAD) * count * each // max(sampled, 1)

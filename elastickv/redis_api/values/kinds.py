@@ -10,4 +10,4 @@ KINDS: Final[dict[RecordType, Kind]] = {
     one: import_module(f"{__package__}.{one.name.lower()}.kind").KIND for one in RecordType
 }
 TYPE_OF_REPLY: Final = {kind.type_name(type): type for type, kind in KINDS.items()}
-"""What each reply to TYPE means."""
+"""Reply to TYPE -> record type."""

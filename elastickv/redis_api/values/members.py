@@ -23,7 +23,7 @@ _SPAN: Final = 1 << 64
 _WINDOW: Final = 8
 """The average number of members in a window of `draw`."""
 _CROWDED: Final = 22
-"""Only one window in 100,000 has more members, so their slightly lower probability does not matter."""
+"""Only one window in 100,000 has more members than this, so their slightly lower probability does not matter."""
 
 
 def get(view: View, prefix: bytes, member: bytes) -> bytes | None:

@@ -1,4 +1,5 @@
-"""What `elastickv import` asks of a `Kind`: commands that each add a small piece of a value, and how to follow."""
+"""What `elastickv import` asks of a `Kind`: commands that each add a small piece of a value, and rules for following
+the replication stream of another server."""
 
 from __future__ import annotations
 
@@ -17,11 +18,11 @@ Batch = list[tuple[Any, list[bytes]]]
 class Piece(NamedTuple):
     command: list[bytes]
     elements: int = 0
-    """How many it adds."""
+    """The number of elements that the command adds."""
     expiring: bool = False
-    """Whether these have a deadline."""
+    """Whether the added elements have a deadline."""
     needs_format_2: str = ""
-    """Why, if it does."""
+    """The reason why the command needs format version 2; empty if it does not."""
 
 
 class Edit(NamedTuple):
@@ -29,7 +30,7 @@ class Edit(NamedTuple):
 
     command: list[bytes]
     is_plain: bool
-    """Whether it has the same effect on every server. Otherwise the key must be copied again."""
+    """Whether the command has the same effect on every server. Otherwise the key must be copied again."""
     replaces_value: bool = False
     placeholder: list[bytes] | None = None
     """If the command may create the key: a command that creates it with any value, unless it exists."""
@@ -41,7 +42,7 @@ class Following(NamedTuple):
     rewritten: Mapping[bytes, Callable[[list[bytes]], list[list[bytes]]]] = {}
     """Command -> the function that gives it the form in which the cluster accepts it from a client."""
     harmless: tuple[str, ...] = ()
-    """The beginnings of errors that change nothing."""
+    """The prefixes of error replies that can be ignored."""
     times: Mapping[bytes, int] = {}
     """Command -> milliseconds per unit of the expiry time after its key; 0 if options such as EX begin there."""
     resume: str = ""
@@ -50,7 +51,8 @@ class Following(NamedTuple):
     rewritten_from_valkey: Mapping[bytes, Callable[[list[bytes]], list[list[bytes]]]] = {}
     """Like `rewritten`, for commands that have another effect in Valkey."""
     edits: Callable[[list[bytes]], list[Edit]] | None = None
-    """For a type whose commands differ between servers. Returns nothing for the commands of other types."""
+    """Returns the `Edit`s of a command, or none for a command of another type. Only set for a type whose commands
+    differ between servers."""
 
 
 class Encoded(NamedTuple):
@@ -60,11 +62,11 @@ class Encoded(NamedTuple):
     kind: int
     size: int
     reader: Callable[[], Reader]
-    """Reads the value from its beginning. Former readers become invalid."""
+    """Returns a reader at the beginning of the value. Earlier readers become invalid."""
     room: int
 
     def each(self, read: Callable[[Reader], Iterator[Any]]) -> Iterator[Any]:
-        """Yield what `read` does. `room` limits the memory for each part, not for all together."""
+        """Yield the parts that `read` yields. `room` limits the memory for each part, not for all parts together."""
         reader = self.reader()
         reader.room = self.room
         for part in read(reader):

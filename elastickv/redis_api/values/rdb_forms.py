@@ -11,7 +11,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 
 Part = bytes | memoryview
 Pause = Callable[[], None]
-"""Called regularly, so that it can yield to other clients."""
+"""A function that long work calls regularly, to let other clients have turns."""
 Forms = dict[int, tuple[str, Callable[[Reader], Iterator[Any]] | None]]
 """RDB type -> (its layout for `skip`, the function that reads its elements if it consists of nothing else)."""
 
@@ -54,7 +54,10 @@ def pairs(words: Iterator[bytes]) -> Iterator[tuple[bytes, bytes]]:
 
 
 def skip(layout: str, reader: Reader, times: int = 1) -> None:
-    """In the layout, s is a string, l a length, t a score as text, 8 eight bytes, and * the count of what follows."""
+    """Skip a value with this layout.
+
+    In the layout, s is a string, l a length, t a score as text, 8 eight bytes, and * the count of what follows.
+    """
     parts, _, repeated = layout.partition("*")
     for _ in range(times):
         for part in parts:
@@ -64,7 +67,7 @@ def skip(layout: str, reader: Reader, times: int = 1) -> None:
                 reader.length()
             elif part == "8":
                 reader.take(8)
-            elif (size := reader.take(1)[0]) < 253:  # otherwise not a number, or infinite
+            elif (size := reader.take(1)[0]) < 253:  # 253 to 255 stand for NaN and the infinities
                 reader.take(size)
     if repeated:
         skip(repeated, reader, reader.length())

@@ -70,7 +70,10 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
 
 
 def databases_with_keys(view: View) -> list[Database]:
-    """This includes those beyond this node's --redisDatabases, which a node with a larger value has used."""
+    """Return the databases that have keys.
+
+    These include databases beyond this node's --redisDatabases, which a node with a larger value has used.
+    """
     used = {
         read_u32(key, len(SIZE_PREFIX))
         for key, sizes in view.scan(SIZE_PREFIX, prefix_end(SIZE_PREFIX))

@@ -38,7 +38,7 @@ def restore(payload: bytes, pause: Pause = lambda: None, most_bytes: int = rdb.M
 
 
 def type_of(kind: int, valkey: bool) -> RecordType:
-    """Raises BadFormat if this RDB type cannot be read."""
+    """Return the record type for an RDB type. Raises BadFormat if the RDB type cannot be read."""
     for type, each in KINDS.items():
         if kind in each.forms(valkey):
             return type

@@ -45,7 +45,7 @@ FIELD_DEADLINES: Final = 0x10
 SUMMARY: Final = Struct(">QQQ")
 """The number of fields with a deadline, the first of these deadlines, and the time at which no field is left."""
 NEVER: Final = (1 << 64) - 1
-"""The last of these three if a field has no deadline."""
+"""The last number of a SUMMARY if some field has no deadline."""
 CHUNKED: Final = 0x08
 """The key is a large string, and the payload refers to its chunks (`string_chunks`). Read strings with `strings`."""
 _TYPE_MASK: Final = 0x07

@@ -20,7 +20,7 @@ SETTINGS_OF_NEW_CLUSTERS: Final = (_SETTINGS_KEY, modules.SETTING.encode() + b" 
 
 
 class SharedRecord:
-    """One record. `changed` is called with its content after each change."""
+    """One replicated record. `changed` is called with its content after each change."""
 
     def __init__(self, store: Store, key: bytes, changed: Callable[[bytes], None]) -> None:
         self.raw = b""

@@ -51,7 +51,7 @@ class SplitMembers:
         if count:
             self._db.keep_open(self._record, self)
         else:
-            self._db.remove(self._record, keep_elements=True)  # they are deleted, so the purge need not look for them
+            self._db.remove(self._record, keep_elements=True)  # the members are already deleted, so skip the purge
 
     def written(self) -> bytes:
         """The header record, for the view."""

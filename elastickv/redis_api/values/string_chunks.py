@@ -28,7 +28,7 @@ _HEADER: Final = Struct(f">{SPLIT_FIELDS}HHQIQ")
 _KEY_BYTES: Final = 14
 _ZEROS: Final = bytes(1 << 16)
 _DENSE: Final = 4
-"""Data that fill more than this fraction of a block are stored as a block."""
+"""Data that fill more than this fraction (1/n) of a block are stored as a block."""
 
 
 class Chunks:
@@ -40,7 +40,7 @@ class Chunks:
         self._incarnation: bytes = incarnation
         self._prefix = elements(incarnation)
         self.length: int = length
-        """Raising it adds zeros."""
+        """The length of the string. Increasing the length appends zeros."""
         self._page_bytes: int = page_bytes
         self._block_bytes: int = page_bytes * block_pages
         self._blocks_end: int = blocks_end
@@ -50,7 +50,7 @@ class Chunks:
         self.stored: int = stored
         """The bytes of the keys and values of all chunks."""
         self._number = -1
-        """The page that was used last. An edit reads a page and then writes it."""
+        """The number of the page that was used last. The page is cached, because an edit reads and then writes it."""
         self._content = b""
         self._is_stored = False
 
@@ -138,7 +138,7 @@ class Chunks:
         return b"" if block is None else block
 
     def _of_blocks(self, start: int, end: int) -> bytes:
-        """The bytes as they are without the pages."""
+        """Read the bytes from `start` up to `end` from the blocks, ignoring the pages."""
         size = self._block_bytes
         parts: list[bytes] = []
         while start < end:
@@ -211,7 +211,7 @@ class Chunks:
             self._view.delete(self._block_key(first))
 
     def _put_block(self, at: int, block: bytes) -> bool:
-        """Returns False for zeros, which are not stored."""
+        """Store a block, unless it has only zeros. Returns whether the block was stored."""
         if _ZEROS.startswith(block):
             return False
         self._view.put(self._block_key(at), block)
@@ -220,7 +220,7 @@ class Chunks:
         return True
 
     def can_become(self, length: int) -> bool:
-        """Whether `replace` may be called with so many bytes."""
+        """Whether `replace` may be called with a string of this length."""
         return not self.pages and self._blocks_end <= length + THRESHOLDS.few_blocks * self._block_bytes
 
     def replace(self, source: bytes, start: int = 0) -> None:
@@ -260,7 +260,7 @@ class Chunks:
         self.length = length
 
     def delete_if_few(self) -> bool:
-        """Delete all chunks, unless they are many. Returns whether it did."""
+        """Delete all chunks, unless there are many. Returns whether the chunks were deleted."""
         few = self.can_become(0)
         if few:
             self.replace(b"")
@@ -272,7 +272,7 @@ def _padded(data: bytes, size: int) -> bytes:
 
 
 def _cut(data: bytes, start: int, end: int) -> bytes:
-    """A slice. Compiled code would copy even all of `data`."""
+    """Return `data[start:end]`. Compiled code would make a copy even if the slice is all of `data`."""
     return data if not start and end >= len(data) else data[start:end]
 
 

@@ -43,7 +43,7 @@ TimedField = tuple[bytes, bytes, int]
 
 
 class InlineDeadlines:
-    """Fields and deadlines are in the record. They are split when that becomes too large."""
+    """The deadlines of an inline hash, which are in its record. The hash is split when the record becomes too large."""
 
     def __init__(self, db: Database, plain: InlineHash, by_field: dict[bytes, int]) -> None:
         self._db = db
@@ -84,7 +84,7 @@ class InlineDeadlines:
         """Write what is not written yet. Returns the payload of the record, and whether it has deadlines."""
         values, deadlines = self.plain.fields, self._by_field
         limit = min(THRESHOLDS.inline_bytes, LONGEST_ITEM)
-        # Each field needs two lengths and, if any has one, a deadline.
+        # Each field needs two lengths and, if any field expires, a deadline.
         size = len(values) * (12 if deadlines else 4)
         if size > limit or size + sum(map(len, values)) + sum(map(len, values.values())) > limit:
             header = MEMBERS_HEADER.pack(SPLIT, self._db.databases.new_incarnation(), 0, encoding, 0)
@@ -117,7 +117,7 @@ def decode_inline(payload: bytes) -> tuple[dict[bytes, bytes], dict[bytes, int]]
 
 
 class SplitDeadlines:
-    """There is one record for each field, and one for each deadline. It has the methods of `InlineDeadlines`."""
+    """The deadlines of a split hash, with one record for each deadline. Has the same methods as `InlineDeadlines`."""
 
     def __init__(self, db: Database, record: Record) -> None:
         self._db = db
@@ -165,7 +165,7 @@ class SplitDeadlines:
         return tree
 
     def _ordered(self) -> CountedTree:
-        """The tree with all changes."""
+        """Apply the waiting changes to the tree of deadlines, and return the tree."""
         tree = self._opened_tree()
         if self._moved:
             self._db.databases.trees.forget(self._second)

@@ -36,7 +36,7 @@ return {#KEYS, '0'}
 
 
 def _with_fields_last(words_per_field: int, words: list[bytes]) -> list[list[bytes]]:
-    """Redis 8 also takes options after the fields."""
+    """Move the FIELDS clause to the end of the command, because Redis 8 also accepts options after the fields."""
     start = next((at for at in range(2, len(words) - 1) if words[at].upper() == b"FIELDS"), None)
     if start is None:
         return [words]

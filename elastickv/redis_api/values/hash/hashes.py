@@ -1,7 +1,7 @@
 """Finds and creates hashes. When the last field is deleted, the key is deleted, too.
 
-The fields are in `plain`. Their `deadlines` are a layer above these, which only hashes that have some pay for. A field
-is absent from its deadline on, and is removed later in the background (docs/decisions/0100).
+The fields are in `plain`. Their `deadlines` are a layer above the fields, which costs nothing for a hash without
+deadlines. A field is absent from its deadline on, and is removed later in the background (docs/decisions/0100).
 """
 
 from __future__ import annotations
@@ -25,7 +25,8 @@ from elastickv.thresholds import THRESHOLDS
 
 
 def check_format(view: View) -> None:
-    """Call this before a command that gives a field a deadline writes anything."""
+    """Check that the cluster's format allows field deadlines. A command that sets one must call this before
+    it writes."""
     require_format(view.format_version, Since.FIELD_DEADLINES, "a hash field that expires")
 
 
@@ -96,7 +97,10 @@ class ExpiringHash:
         return following, [pair for pair in pairs if not self._is_expired(pair[0])]
 
     def _draws_one_by_one(self, wanted: int) -> bool:
-        """Whether that is cheaper than to read all fields. A draw must be repeated when it finds an expired field."""
+        """Whether drawing `wanted` fields one by one is cheaper than reading all fields.
+
+        A draw must be repeated when it finds an expired field.
+        """
         if isinstance(self._plain, InlineHash):
             return False
         stored, left = len(self._plain), len(self)

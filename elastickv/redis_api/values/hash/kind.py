@@ -70,7 +70,7 @@ class HashKind(Kind):
         made.save()
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
-        """Expired fields need space until they are removed."""
+        """Estimate the memory of the fields and their deadlines. Expired fields count until they are removed."""
         deadlines = summary_of(record.raw)[0] if record.field_deadlines else 0
         return super().memory(db, record, samples) + deadlines * _DEADLINE_BYTES
 

@@ -219,7 +219,7 @@ def _replaced(body: bytes, old: bytes, new: bytes) -> bytes | None:
 
 
 def inline_payload(encoding: int, fields: Fields, body: bytes | None) -> bytes:
-    """`body` has the packed fields, if they are known."""
+    """Build the payload of an inline hash. `body` has the packed fields, if the caller already has them."""
     return pack(encoding, [_pair(field, value) for field, value in fields.items()] if body is None else [body])
 
 

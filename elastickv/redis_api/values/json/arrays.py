@@ -68,7 +68,7 @@ class StoredArray:
             yield index, members[index - start]
 
     def replace(self, index: int, runs: list[Child]) -> None:
-        """Put these runs in the place of the one with the element `index`, or into an empty array."""
+        """Replace the run that has the element `index` by these runs. An empty array just gets the runs."""
         self._put_root(*self._replaced(self.id, index, runs))
 
     def _replaced(self, id: int, index: int, runs: list[Child]) -> tuple[int, list[Child]]:

@@ -31,7 +31,7 @@ from elastickv.thresholds import THRESHOLDS
 Location = tuple[Key, ...]
 
 MOST_BYTES: Final = 512 << 20
-"""Clients cannot read a longer reply."""
+"""The maximum size of a document, because clients cannot read a longer reply."""
 _TOO_LARGE: Final = RedisError(b"ERR the document would have more than %d bytes" % MOST_BYTES)
 _HEADER: Final = Struct(f">{SPLIT_FIELDS}QQ")
 _INLINE: Final = bytes((INLINE,))
@@ -61,7 +61,7 @@ class Document:
         self._text = b""
         """The stored text of the root, unless the root has changed."""
         self._top: list[Any] = []
-        """The root, once it is parsed."""
+        """A list with the parsed root as its only item; empty until the root is parsed."""
         self._edited: _Holder | None = None
         self._parsed_bytes = 0
         self.changed = False
@@ -90,7 +90,7 @@ class Document:
         return self.values.open(self._top[0])
 
     def at(self, location: Location) -> Any:
-        """The open value, or MISSING."""
+        """Return the open value (see `stored`) at a location, or MISSING."""
         value = self.root()
         for key in location:
             value = self.values.child(value, key)
@@ -224,7 +224,7 @@ class Document:
                 self.delete(location, (name,))
 
     def _walk(self, location: Location) -> tuple[_Holder | None, Any]:
-        """Return the run in which an existing value is, or None for the record of the key, and the open value."""
+        """Find an existing value. Returns the run that holds it (None for the key's own record), and the open value."""
         holder, value = None, self.root()
         self.values.parts.work(1 + len(location))
         for key in location:
@@ -244,7 +244,7 @@ class Document:
         return holder, parent, key
 
     def _begin(self, holder: _Holder | None) -> None:
-        """The members of this run are about to change."""
+        """Prepare a change to the members of this run. If another run was being edited, encode that run first."""
         if holder is None or self._edited is None or holder.key != self._edited.key:
             self._encode_edited()
             self._edited = holder
@@ -306,7 +306,7 @@ class Document:
         return size
 
     def save(self, key: bytes, deadline: int | None = None) -> None:
-        """Call `finish` first. Without a `deadline`, an existing key keeps its own."""
+        """Store the document, after `finish`. Without a `deadline`, an existing key keeps its deadline."""
         parts, head = self.values.parts, _INLINE
         if parts.records:
             parts.incarnation = parts.incarnation or self._db.databases.new_incarnation()

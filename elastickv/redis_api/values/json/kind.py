@@ -106,14 +106,16 @@ def _begin(reader: Reader) -> None:
 
 
 def _normal(text: bytes) -> Any:
-    """Servers differ in the order of members after a deletion, and in how they write numbers and escape sequences.
+    """Parse a document for a comparison between servers, which differ in the order of members after a deletion, and in
+    how they write numbers and escape sequences.
 
-    Numbers become tuples, so that 1 equals 1.0, but not true."""
+    Numbers become tuples, so that 1 equals 1.0, but not true.
+    """
     return json.loads(text, parse_int=_integer, parse_float=lambda digits: (float(digits),))
 
 
 def _integer(digits: str) -> tuple[float]:
-    """An integer beyond 64 bits is rounded here, which `rounded_number` reports."""
+    """Parse an integer for `_normal`. An integer beyond 64 bits is rounded, which `rounded_number` reports."""
     number = int(digits)
     return (number if -(1 << 63) <= number < 1 << 64 else float(digits),)
 

@@ -21,13 +21,13 @@ class Locations:
         self._count = 0
         self._packed: dict[int, list[bytes]] = {}
         self._latest: dict[int, list[Any]] = {}
-        """Both by the depth of the locations."""
+        """Depth -> the newest locations, which are not yet encoded as JSON text in `_packed`."""
 
     def __len__(self) -> int:
         return self._count
 
     def add(self, location: Location, number: int = 0) -> None:
-        """`number` is the position of the match in the reply."""
+        """Add the location of a match. `number` is the position of the match in the reply."""
         self._count += 1
         latest = self._latest.setdefault(len(location), [])
         latest.append((number, location))
@@ -43,12 +43,15 @@ class Locations:
         yield from self._latest[depth]
 
     def deepest_first(self) -> Iterator[tuple[int, Location]]:
-        """In this order, no edit moves or removes the place of a later one. Each depth has the order of `add`."""
+        """Yield (number, location), deepest first, so that no edit moves or removes the place of a later edit.
+
+        Locations of the same depth are in the order in which they were added.
+        """
         for depth in sorted(self._latest, reverse=True):
             yield from self._at_depth(depth)
 
     def outermost(self) -> Locations:
-        """Leave out repetitions, and the locations that are inside of others."""
+        """Return the locations without duplicates, and without those that are inside another location."""
         found = Locations(self._parts)
         seen: dict[int, dict[str, None]] = {}
         for depth in sorted(self._latest):

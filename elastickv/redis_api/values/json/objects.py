@@ -79,7 +79,7 @@ class StoredObject:
         self._put_header()
 
     def forget(self, name: str, run_key: bytes) -> None:
-        """The caller deletes this member from its run."""
+        """Remove a member from the hash table. The caller deletes the member from its run."""
         hashed = self._hash(name)
         key, entry = self._bucket_of(hashed), hashed + run_key[-_NUMBER:]
         bucket = self.parts.existing(key)
@@ -91,7 +91,7 @@ class StoredObject:
         self._put_header()
 
     def delete_run(self, run_key: bytes) -> None:
-        """All its members have been forgotten."""
+        """Delete a run, after `forget` was called for all its members."""
         self.parts.put(run_key, None)
         self._runs -= 1
         self._put_header()
@@ -127,7 +127,7 @@ class StoredObject:
         return self._bucket_key(number if number < self._buckets else number - size // 2)
 
     def _add_bucket(self) -> None:
-        """The new bucket takes about half of the entries of an old one."""
+        """Grow the hash table by one bucket, which takes about half of the entries of an old bucket."""
         bit = 1 << (self._buckets.bit_length() - 1)
         old, new = self._bucket_key(self._buckets - bit), self._bucket_key(self._buckets)
         bucket = self.parts.get(old) or b""

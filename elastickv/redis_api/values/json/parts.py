@@ -17,9 +17,9 @@ from elastickv.redis_api.values.json.text import from_stored
 from elastickv.thresholds import THRESHOLDS
 
 RECORD_BYTES: Final = 64
-"""What a record takes in a log entry besides its value, at most."""
+"""The maximum size of a record in a log entry, without its value."""
 BYTES_PER_STEP: Final = 128
-"""Parsing or encoding so much JSON is one step of the view."""
+"""Parsing or encoding this many bytes of JSON counts as one step (`View.step`)."""
 
 
 class Parts:
@@ -33,12 +33,12 @@ class Parts:
         self.size_bytes = size_bytes
         self.next_id = next_id
         self.changed_bytes = 0
-        """What `write` is going to add to the log entry."""
+        """The number of bytes that `write` is going to add to the log entry."""
         self.must_fit = True
         """Whether the changes must fit into a log entry."""
         self._changes: dict[bytes, bytes | None] = {}
         self._sizes: dict[bytes, int] = {}
-        """Of the records that were read or changed; -1 for those that do not exist."""
+        """The value sizes of the records that were read or changed; -1 for a record that does not exist."""
         self._decoded: dict[bytes, Any] = {}
         self.steps = 0
         self._edited_key = b""
@@ -80,7 +80,10 @@ class Parts:
         return sorted(found)
 
     def put(self, key: bytes, data: bytes | None) -> None:
-        """None deletes the record. Raises KvError(TOO_LARGE) as soon as the changes do not fit into a log entry."""
+        """Change a record, or delete it if `data` is None.
+
+        Raises KvError(TOO_LARGE) as soon as the changes do not fit into a log entry.
+        """
         if key not in self._sizes:
             self.get(key)
         before, after = self._sizes.get(key, -1), -1 if data is None else len(data)

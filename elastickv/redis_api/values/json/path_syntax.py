@@ -13,7 +13,7 @@ from elastickv.thresholds import THRESHOLDS
 
 MOST_BYTES: Final = 8192
 MOST_NESTING: Final = 16
-"""Of filters and parentheses."""
+"""The maximum depth of nested filters and parentheses."""
 
 
 class Step:
@@ -41,7 +41,7 @@ class Query:
         self.keys: list[Any] | None = keys if is_static else None
         """The names and indexes, if the steps consist of nothing else."""
         self.conditions = 0
-        """Of a whole path, the number of comparisons and other conditions in all its filters."""
+        """The number of comparisons and other conditions in all filters. Only set for the query of a whole path."""
         self.may_overlap = any(step.descends or len(step.selectors) > 1 for step in steps)
         """Whether a value may match twice, or be inside of another match."""
 
@@ -72,11 +72,12 @@ class Path:
         self.text = text
         self.query = query
         self.legacy = legacy
-        """Commands answer with one value instead of an array of all matches."""
+        """Whether this is a legacy path, for which commands answer with one value instead of an array of all
+        matches."""
         self.is_root = not query.steps
 
     def shown(self) -> bytes:
-        """For error messages, in which Redis shows legacy paths as JSONPath."""
+        """Return the path for an error message. As in Redis, a legacy path is shown as JSONPath."""
         text = self.text[:256]
         if not self.legacy:
             return text
@@ -94,7 +95,7 @@ _COMPARISON: Final = re.compile(r"==|!=|<=|>=|=~|<|>")
 
 
 def parse_path(text: bytes) -> Path:
-    """Raises RedisError."""
+    """Parse a path, with a cache for short paths. Raises RedisError."""
     return _cached(text) if len(text) <= THRESHOLDS.cached_pattern_bytes else _parse(text)
 
 
@@ -243,7 +244,7 @@ class _Parser:
 
 
 def _unescaped(found: re.Match[str]) -> str:
-    """The escape sequences of JSON, and \\'. Others stay, because regular expressions have them."""
+    """Decode an escape sequence of JSON, or \\'. Other sequences stay, because regular expressions use them."""
     sequence = found[0]
     if sequence == "\\'":
         return "'"

@@ -11,13 +11,13 @@ from elastickv.redis_api.codecs.errors import RedisError
 
 MOST_BYTES: Final = 1024
 MOST_PRODUCT: Final = 4_000_000
-"""Of a pattern's instructions and a string's bytes. A search cannot pause, and this keeps the slowest one short."""
+"""The limit for a pattern's instructions times a string's bytes. A search cannot pause, so it must be short."""
 
 _PRODUCT_PER_STEP: Final = 256
 _MEMORY_BYTES: Final = 256 << 10
 _MOST_CACHED: Final = 32
 _MAX_WIDENED: Final = 200_000
-"""The product of a pattern's length and the different characters that one of its classes gets."""
+"""The limit for a pattern's length times the number of characters that `with_unicode_classes` adds to one class."""
 _cache: Final[dict[str, Any]] = {}
 
 _ASCII_OF_CLASS: Final = {
@@ -39,7 +39,8 @@ def check_length(pattern_bytes: int) -> None:
 
 
 def compiled(pattern: str, spend: Callable[[int], None]) -> Any:
-    """Raises RedisError. `spend` gets the steps that compiling has taken."""
+    """Compile a pattern, or take it from the cache. Raises RedisError. `spend` is called with the steps of
+    compiling."""
     found = _cache.get(pattern)
     if found is None:
         import re2
@@ -86,7 +87,7 @@ def with_unicode_classes(pattern: str, subject: str, spend: Callable[[int], None
 
 
 def steps_for(pattern: Any, subject_bytes: int) -> int:
-    """Raises RedisError if one search could take too long."""
+    """Return the number of steps that one search counts as. Raises RedisError if the search could take too long."""
     instructions: int = pattern.programsize
     if instructions * subject_bytes > MOST_PRODUCT:
         most = MOST_PRODUCT // instructions

@@ -41,7 +41,10 @@ end
 
 
 def document_pieces(key: bytes, text: bytes) -> Iterator[Piece]:
-    """The bytes of the text, as this server writes it, count as elements. Raises BadFormat."""
+    """Yield the commands that write a document. Raises BadFormat.
+
+    Each byte of the text, as this server encodes it, counts as one element.
+    """
     try:
         root = parse(text)
     except RedisError as error:
@@ -56,7 +59,7 @@ def document_pieces(key: bytes, text: bytes) -> Iterator[Piece]:
 
 
 def _beginning(path: bytes, value: Any) -> tuple[bytes, bool]:
-    """The text with which a value is created, and whether it is all of it."""
+    """Return the JSON text with which a value is created, and whether that text is the complete value."""
     text = encode(value)
     if len(text) <= PIECE_BYTES or not _has_paths(path, value):
         return text, True
@@ -76,7 +79,7 @@ def _step(name_or_index: str | int) -> bytes:
 
 
 def _fill(key: bytes, path: bytes, value: Any) -> Iterator[Command]:
-    """Add the content to the empty value at this path."""
+    """Yield the commands that add the content of `value` to the empty value at this path."""
     if isinstance(value, str):
         length = PIECE_BYTES // _LONGEST_ESCAPE
         for at in range(0, len(value), length):
@@ -112,7 +115,8 @@ def _batched(head: Command, arguments: Iterable[list[bytes]]) -> Iterator[Comman
 
 
 def _delete_as_valkey(words: Command) -> list[Command]:
-    """Valkey keeps a document whose last member is deleted, and later commands may add to it."""
+    """Rewrite a JSON.DEL from Valkey, which keeps a document whose last member is deleted. Later commands may add to
+    that document."""
     if words[2:] in ([], [b"$"], [b"."]):
         return [words]
     return [[b"EVAL", _DELETE_BUT_KEEP_ROOT, b"1", *words[1:]]]
@@ -137,7 +141,11 @@ def rounded_number(text: bytes) -> str:
 
 
 def _edits(words: Command) -> list[Edit]:
-    """Only commands that set, delete or append at one simple path are plain. Servers differ in many others."""
+    """Return the edits that a replicated JSON command makes.
+
+    Only commands that set, delete or append at one simple path are plain, because servers differ in many other
+    commands.
+    """
     name = words[0].upper()
     if not name.startswith(b"JSON.") or len(words) < 2:
         return []

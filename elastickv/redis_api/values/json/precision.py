@@ -21,7 +21,7 @@ _DOUBLE_DIGITS: Final = 17
 
 
 def _brain_float(number: float) -> float:
-    """The upper half of a single, rounded to the nearest even."""
+    """Round to bfloat16, which is the upper half of a 32-bit float. Ties are rounded to even."""
     bits = int.from_bytes(_SINGLE.pack(number))
     return float(_SINGLE.unpack(((bits + 0x7FFF + (bits >> 16 & 1)) & 0xFFFF0000).to_bytes(4))[0])
 

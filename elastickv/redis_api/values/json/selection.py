@@ -37,7 +37,7 @@ _NUMBERS: Final = frozenset((INTEGER, NUMBER))
 
 Match = tuple[Location, Any]
 _Visit = tuple[int, Location, Any]
-"""The number of the step that is applied to the value next."""
+"""(index of the path's next step, location, value)."""
 
 
 def select(document: Document, query: Query) -> Iterator[Match]:

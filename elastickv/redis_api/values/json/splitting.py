@@ -36,7 +36,7 @@ _SCALAR: Final = re.compile(rb'[^ \t\r\n,:"\[\]{}]*')
 _CHARACTERS: Final = re.compile(
     rb'(?>(?:[^"\\]++|\\[^u]|\\u[dD][89abAB]..\\u....|\\u(?![dD][89abAB])....)*)', re.DOTALL
 )
-"""Never ends within an escape sequence, or between two that are one character."""
+"""Matches the content of a string. A match never ends within an escape sequence or a surrogate pair."""
 
 
 @cache
@@ -49,7 +49,7 @@ def _members(pattern: bytes) -> Callable[[bytes, int, int], re.Match[bytes] | No
 
 
 def largest_run() -> int:
-    """A run is filled up to a part's size, and edits may double it."""
+    """The maximum size of a run in bytes. A new run is filled up to the size of a part, and edits may double that."""
     return 2 * THRESHOLDS.document_part_bytes
 
 
@@ -85,7 +85,7 @@ class _Splitter:
         self._single = _members(rb"%b[,\]}]")
 
     def next_byte(self) -> bytes:
-        """Skip white space. The result is empty at the end of the text."""
+        """Skip white space, and return the next byte without consuming it; empty at the end of the text."""
         while (end := self._end_of(_SPACES, self.at + THRESHOLDS.part_bytes)) > self.at:
             self.at = end
             self._parts.view.pause()
@@ -127,7 +127,7 @@ class _Splitter:
         return id, len(members)
 
     def _extend(self, stored: StoredObject, members: dict[str, Any]) -> None:
-        """A name that is there twice keeps its first place, and gets its last value."""
+        """Add members to a stored object. A duplicate name keeps its first position, and gets its last value."""
         for name in list(members) if len(stored) else ():
             if key := stored.run_of(name):
                 earlier = self._parts.members(key)

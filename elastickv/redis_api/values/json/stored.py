@@ -51,7 +51,7 @@ def type_of(value: Any) -> str:
 
 
 def length_of(value: Any) -> int:
-    """Of an array, an object or a string. Strings count in bytes."""
+    """Return the length of an array, an object or a string. The length of a string is in bytes."""
     return len(value.encode()) if type(value) is str else len(value)
 
 
@@ -117,7 +117,7 @@ class Values:
         return value if isinstance(value, str) else "".join(value.pieces())
 
     def equal(self, one: Any, other: Any, others: Values, by_value: bool) -> bool:
-        """`other` belongs to `others`. If numbers are compared `by_value`, 3 equals 3.0."""
+        """Compare two open values. `other` belongs to the document of `others`. With `by_value`, 3 equals 3.0."""
         kind, other_kind = type_of(one), type_of(other)
         if kind != other_kind:
             return by_value and {kind, other_kind} == {INTEGER, NUMBER} and bool(one == other)

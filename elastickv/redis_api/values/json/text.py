@@ -21,7 +21,7 @@ import orjson
 from elastickv.redis_api.codecs.errors import RedisError
 
 MOST_DEPTH: Final = 128
-"""So many arrays and objects may be inside each other, as in Redis."""
+"""The maximum depth of nested arrays and objects, as in Redis."""
 TOO_DEEP: Final = RedisError(b"ERR the document would be nested more than %d levels deep" % MOST_DEPTH)
 
 MARK: Final = secrets.token_hex(16)
@@ -29,7 +29,7 @@ QUOTED_MARK: Final = b'"' + MARK.encode()
 STORED_MARK: Final = b"\x01"
 
 STRING: Final = rb'"(?>(?:[^"\\]++|\\.)*)"'
-"""The pattern of a string."""
+"""The regular expression that matches a JSON string."""
 _has_exponent: Final = re.compile(rb"e\+[0-9]+(?:[,\]}]|$)").search
 _STRING_OR_EXPONENT: Final = re.compile(rb"(%b|e)\+?" % STRING)
 _UTF_16_MARKS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
@@ -92,7 +92,7 @@ def encode(value: Any) -> bytes:
 
 
 def to_stored(text: bytes) -> bytes:
-    """Convert the references in the result of `encode`."""
+    """Convert the references in the result of `encode` to their stored form."""
     return text.replace(QUOTED_MARK, STORED_MARK)
 
 

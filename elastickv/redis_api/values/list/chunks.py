@@ -38,7 +38,7 @@ def make(elements: Sequence[bytes]) -> bytes:
 
 
 def _narrow_table(elements: Sequence[bytes]) -> bytes | None:
-    """The lengths, with two bytes each; None if one needs more."""
+    """Pack the lengths of the elements with two bytes each; None if a length needs more."""
     count = len(elements)
     if not count:
         return b""

@@ -25,7 +25,7 @@ _PAGE: Final = b"p"
 _ROOT_ENTRY: Final = Struct(">IQ")
 _PAGE_ENTRY: Final = Struct(">QH")
 _DECODED: Final = 3
-"""Decoded, a page needs this many times as much memory in addition."""
+"""A decoded page needs this many times its stored size as additional memory."""
 _PAGES_ENTRIES: Final = tuple(Struct(">" + "QH" * count) for count in range(Thresholds().page_chunks + 1))
 
 Chunk = tuple[int, int]

@@ -224,7 +224,7 @@ class List:
         values.clear()
 
     def _push_left(self, value: bytes) -> bytes:
-        """Returns the chunk that has the value, as `_push_right` does."""
+        """Prepend a value. Returns the chunk that has the value, as `_push_right` does."""
         chunk = self._head_chunk()
         if chunks.has_room(chunk, len(value), self._limit):
             return self._set_head(chunks.joined((value,), chunk, ()))

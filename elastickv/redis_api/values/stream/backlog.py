@@ -21,7 +21,7 @@ _MARK: Final = b"a"
 
 
 class Backlog:
-    """The position of a stream while one command uses it."""
+    """How far trimming with ACKED has checked a stream. One command uses the object."""
 
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
@@ -32,21 +32,21 @@ class Backlog:
         self._floor = ids.id_of(self._stored[16:])
 
     def acknowledged(self, id: int) -> None:
-        """The entry is no longer pending in one of the groups."""
+        """Note that the entry is no longer pending in one of the groups."""
         if id <= self.checked:
             self._view.put(self._prefix + ids.key_of(id), b"")
             self._floor = min(self._floor, id)
             self.save()
 
     def candidates(self, most: int | None, end: int) -> Iterator[tuple[int, bytes]]:
-        """The entries up to `end` that may not be pending, for `Stream.trim_if`. Then call `save`.
+        """Yield the entries up to `end` that may no longer be pending, for `Stream.trim_if`. Then call `save`.
 
         An entry counts as checked when the next one is requested.
         """
         stream = self._stream
         if 0 < self.checked < stream.first:
             self.forget()
-        # The pending entries of the first node can end a trim only if the stream is hardly too long.
+        # The pending entries of the first node can end a trim only if the stream is only slightly too long.
         to_read = (
             0
             if self.checked and (most is None or stream.count - most > THRESHOLDS.few_pending)

@@ -12,11 +12,15 @@ _WORDS_OF_XADD_OPTIONS: Final = {
     b"IDMP": 3,
 }
 _HARMLESS: Final = ("No such message in stream", "IID already exists")
-"""XIDMPRECORD says this if its XADD has trimmed the entry, or if the cluster remembers IDs longer than the source."""
+"""The errors of XIDMPRECORD if its XADD has trimmed the entry, or if the cluster remembers IDs longer than
+the source."""
 
 
 def _for_clients(words: list[bytes]) -> list[list[bytes]]:
-    """A primary replaces ~ and * with their results. It leaves LIMIT and IDMP, which clients may only use with them."""
+    """Rewrite a replicated XADD or XTRIM as commands that a client may send.
+
+    A primary replaces ~ and * with their results, but leaves LIMIT and IDMP, which clients may only use with ~ and *.
+    """
     kept, producer, at = words[:2], [], 2
     while at < len(words) and (size := _WORDS_OF_XADD_OPTIONS.get(option := words[at].upper())):
         size += option in _TRIMMING and words[at + 1] in (b"=", b"~")

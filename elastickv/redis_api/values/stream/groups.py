@@ -55,18 +55,18 @@ class Pending:
     def __init__(self, id: int, consumer: int, delivered_ms: int, count: int, order: int = 0) -> None:
         self.id = id
         self.consumer = consumer
-        """The number of the consumer that owns it; 0 when it is released."""
+        """The number of the consumer that owns the entry; 0 if XNACK has released the entry."""
         self.delivered_ms = delivered_ms
         self.count = count
         """The number of deliveries."""
         self.place = (delivered_ms + 1 << 64 if consumer else 0) | order
-        """Its place in the order of delivery, as it is stored. Released entries come first."""
+        """The entry's sort key in the order of delivery, as it is stored. Released entries come first."""
 
     def is_idle(self, now_ms: int, at_least_ms: int) -> bool:
         return not at_least_ms or not self.consumer or now_ms - self.delivered_ms >= at_least_ms
 
     def count_delivery(self) -> None:
-        """The highest count, which XNACK FATAL sets, stays."""
+        """Increment the delivery count, unless it is at the maximum, which XNACK FATAL sets."""
         self.count = min(self.count + 1, INT64_MAX)
 
 
@@ -123,7 +123,7 @@ class Group:
         self._indexed = 0
         """Pending entries up to this ID have a record `t`."""
         self._oldest = 0
-        """No record `t` has a lower place."""
+        """A lower bound for the places of the records `t`, at which scans begin."""
         self.reports = bool(self._number & _REPORTS)
         """Whether the stream may have a `Backlog`."""
         self._number &= ~_REPORTS
@@ -275,7 +275,7 @@ class Group:
         self.put(pending)
 
     def remove_pending(self, pending: Pending) -> Consumer:
-        """Remove an entry from the pending ones. Returns the consumer that owned it, which the caller must save."""
+        """Remove an entry from the PEL. Returns the consumer that owned the entry, which the caller must save."""
         consumer = self.numbered(pending.consumer)
         self._delete_pending(pending.id)
         self._view.delete(self._owned_key(consumer.number, pending.id))
@@ -291,7 +291,8 @@ class Group:
             Backlog(self._stream).acknowledged(id)
 
     def acknowledge(self, id: int) -> bool:
-        """Remove an entry from the pending ones, if it is one. The caller must call `save_with_consumers`."""
+        """Remove an entry from the PEL, and return whether it was pending. The caller must call
+        `save_with_consumers`."""
         pending = self.find(id) if self.pending else None
         if pending is not None:
             self.remove_pending(pending)
@@ -332,7 +333,7 @@ class Group:
 
     @property
     def claim_position(self) -> tuple[int, int]:
-        """What `prepare_claims` and `longest_idle` may change."""
+        """The fields of the group that `prepare_claims` and `longest_idle` may change."""
         return self._indexed, self._oldest
 
     def prepare_claims(self, most: int) -> bool:
@@ -414,7 +415,7 @@ def new_group(stream: Stream, name: bytes, last: int, entries_read: int) -> Grou
 
 
 class References:
-    """What all groups of a stream still need of its entries, for the options DELREF and ACKED."""
+    """The references of all consumer groups to a stream's entries, for the options DELREF and ACKED."""
 
     __slots__ = ("_changed", "_groups", "delivered")
 
@@ -437,7 +438,8 @@ class References:
         return id <= self.delivered and not any(one.pending and one.find(id) for one in self._groups)
 
     def remove(self, id: int) -> bool:
-        """Remove the entry from the pending ones of all groups. Returns True: the entry may be deleted."""
+        """Remove the entry from the PELs of all groups. Always returns True, which means that the entry may
+        be deleted."""
         self._changed.update([one for one in self._groups if one.acknowledge(id)])
         return True
 

@@ -32,11 +32,11 @@ from elastickv.redis_api.values.stream.values import (
 )
 
 PENDING_AT_ONCE = 5000
-"""So many pending entries of a stream are restored together with its groups."""
+"""Up to this many pending entries of a stream are restored together with its groups."""
 _NODES: Final = "*ss"
 """The layout of the entries, with which all RDB types of streams begin."""
 _PENDING_BYTES: Final = 92 + 2 * RECORD_OVERHEAD
-"""Both records of a pending entry of a stream."""
+"""The memory of the two records of a pending entry."""
 
 
 class StreamKind(Kind):
@@ -73,7 +73,7 @@ class StreamKind(Kind):
     def memory(self, db: Database, record: Record, samples: int) -> int:
         if samples:
             return super().memory(db, record, samples)
-        # The records "p" and "q" of pending entries are all alike.
+        # The records "p" and "q" of pending entries need not be read, because their size is known.
         stream, size = Stream(db, b"", record), partial(measured, db, record)
         pending: int = sum(group.pending for group in all_groups(stream))
         entries = stream.size_of_entries()
@@ -93,7 +93,8 @@ class StreamKind(Kind):
         return rdb_streams.read(reader, kind, most_bytes)
 
     def pieces(self, value: Encoded) -> Iterator[Piece]:
-        """The groups come first, with RESTORE: no other command can make an entry pending that was deleted."""
+        """Yield the commands that write the stream. The groups come first, with RESTORE, because no other command can
+        make a deleted entry pending."""
         name = value.name
         count, stream = _after_nodes(value.kind, value.reader())
         is_new = stream.producers or any(group.released for group in stream.groups)
@@ -145,7 +146,10 @@ class StreamKind(Kind):
 
 
 def _delivered_out_of_order(group: Group) -> Iterator[int]:
-    """A payload has only the millisecond of a delivery. Yield the entries of those in which the IDs do not rise."""
+    """Yield the pending IDs of each millisecond in which entries were not delivered in the order of their IDs.
+
+    A DUMP payload loses that order, because it has only the millisecond of a delivery.
+    """
     delivered = sorted((one.place, one.id) for one in group.all_pending(0, ids.LAST) if one.consumer)
     for _, together in groupby(delivered, lambda one: one[0] >> 64):
         found = [id for _, id in together]

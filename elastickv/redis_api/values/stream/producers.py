@@ -68,7 +68,7 @@ class Producers:
         fields = (limits.stream_idmp_seconds, limits.stream_idmp_size, 0, 0, 0, 0, b"")
         stored = fields if raw is None else _SETTINGS.unpack(raw)
         self.duration: int = stored[0]
-        """In seconds."""
+        """How long messages are remembered, in seconds."""
         self.max_size: int = stored[1]
         """How many messages of each producer are remembered."""
         self.added: int = stored[2]
@@ -122,7 +122,7 @@ class Producers:
         self.added += 1
 
     def _producer(self, producer: bytes) -> tuple[int, int]:
-        """The number of its messages, and its floor."""
+        """Return the number of the producer's messages, and its floor."""
         raw = self._view.get(self._prefix + b"p" + producer)
         return (0, 0) if raw is None else _PRODUCER.unpack(raw)
 
@@ -144,7 +144,7 @@ class Producers:
             self._producers -= 1
 
     def _between(self, start: int, end: int) -> Iterator[tuple[int, bytes]]:
-        """The messages with start <= ID < end, each after its ID."""
+        """Yield (ID, message) for the messages with start <= ID < end."""
         prefix = self._prefix + b"a"
         if self._messages and start < end:
             for key, _ in self._view.scan(prefix + ids.key_of(start), prefix + ids.key_of(end)):

@@ -46,7 +46,7 @@ NEWEST: Final = 27
 READ: Final = (OLD, WRITTEN, NEW, WITH_PRODUCERS, NEWEST)
 
 NO_PRODUCERS: Final = ProducersValue(100, 100, [], 0, 0)
-"""What Redis writes for a stream that does not use them."""
+"""The settings that Redis writes for a stream without idempotent producers."""
 
 _NODE_ENTRIES: Final = 100
 _NODE_BYTES: Final = 4096
@@ -243,7 +243,11 @@ def read(reader: Reader, kind: int, most_bytes: int) -> StreamValue:
 
 
 def check_length(stated: int, entries: int) -> None:
-    """Like Valkey, this accepts a wrong length of a stream that has entries. Old servers have written such lengths."""
+    """Refuse a stream that states a length but has no entries.
+
+    Like Valkey, this accepts a wrong length of a stream that has entries, because old servers have written such
+    lengths.
+    """
     if stated and not entries:
         raise BadFormat(f"a stream has the length {stated}, but no entries")
 

@@ -32,11 +32,11 @@ from elastickv.redis_api.values.stream import ids
 from elastickv.thresholds import THRESHOLDS
 
 _YOUNG: Final = Struct(f">{SPLIT_FIELDS}QQQQI")
-"""The payload of a young stream. Both IDs are in halves."""
+"""The payload of a young stream. Each ID is two fields: milliseconds and sequence number."""
 _OLD: Final = Struct(f">{SPLIT_FIELDS}QQ32sQIIQII16s8s")
-"""The long payload. The last ID is in halves, and successive fields that XADD does not change are one piece."""
+"""The long payload. The last ID is two fields, and adjacent fields that XADD does not change are unpacked as one."""
 _OLD_RECORD: Final = Struct(">2s" + _OLD.format.removeprefix(">B"))
-"""The same for `add_next`, which takes the head of the record and the layout as one piece."""
+"""A whole record with the long payload, for `add_next`. The record's head and the layout byte are unpacked as one."""
 _OldFields = tuple[bytes, bytes, int, int, int, bytes, int, int, int, int, int, int, bytes, bytes]
 _HALVES: Final = Struct(">QQ")
 _TYPE: Final = int(RecordType.STREAM)
@@ -46,9 +46,9 @@ _OLD_LENGTH: Final = _OLD_RECORD.size
 _TOTAL_LENGTH: Final = 8
 _UNLIMITED: Final = 1 << 61
 ENTRY: Final = b"e"
-"""Precedes the ID in the key of the record."""
+"""The byte before the ID in the key of an entry's record."""
 _ENTRY_HEADS: Final = [Struct(f">{2 + count}I").pack for count in range(64)]
-"""Pack the header of an entry with this number of words."""
+"""For each number of words, the function that packs the header of such an entry."""
 _LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
 
 Entry = tuple[int, list[bytes]]
@@ -352,7 +352,7 @@ class Stream:
         return removed
 
     def _entries_of(self, node: int, start: int) -> int:
-        """The number of entries of a node, whose first one is `start`."""
+        """Count the entries of a node. `start` is the ID of the node's first entry."""
         if node == self._first_node:
             return self._first_node_entries
         count = 0
@@ -448,8 +448,8 @@ def is_full(limits: EncodingLimits, entries: int, node_bytes: int) -> bool:
 def add_next(db: Database, key: bytes, words: list[bytes], most: int = _UNLIMITED) -> tuple[int, int] | None:
     """Add an entry with a generated ID, without decoding the whole header. This is the hot path of XADD.
 
-    Returns both halves of the ID. None, without a change, when the case is not simple enough, or when MAXLEN ~ `most`
-    would remove entries.
+    Returns the ID as (milliseconds, sequence number). None, without a change, when the case is not simple enough, or
+    when MAXLEN ~ `most` would remove entries.
     """
     if len(key) > LONG_KEY or most <= 0:
         return None
@@ -484,7 +484,7 @@ def add_next(db: Database, key: bytes, words: list[bytes], most: int = _UNLIMITE
 def _add_to_old(
     db: Database, physical: bytes, key: bytes, old: bytes, words: list[bytes], size: int, most: int
 ) -> tuple[int, int] | None:
-    """`add_next` for a stream with a long header. `size` is that of the words."""
+    """`add_next` for a stream with a long header. `size` is the total length of the words."""
     fields: _OldFields = _OLD_RECORD.unpack_from(old)
     head, incarnation, count, last_ms, last_sequence, start, added = fields[:7]
     number, entries, node_bytes, first_number, first_entries, first_last, end = fields[7:]

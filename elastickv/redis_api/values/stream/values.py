@@ -11,7 +11,7 @@ from elastickv.redis_api.values.stream.streams import Entry
 class PendingValue:
     id: int
     consumer: bytes | None
-    """None when XNACK has released it."""
+    """The name of the owner; None if XNACK has released the entry."""
     delivered_ms: int
     count: int
 
@@ -21,7 +21,7 @@ class ConsumerValue:
     name: bytes
     seen_ms: int
     active_ms: int
-    """`groups.NEVER` if it has never read an entry."""
+    """`groups.NEVER` if the consumer has never read an entry."""
 
 
 @dataclass(slots=True)
@@ -29,7 +29,7 @@ class GroupValue:
     name: bytes
     last: int
     entries_read: int | None
-    """None in payloads of Redis versions that do not have it."""
+    """None in payloads from before Redis 7.0."""
     consumers: list[ConsumerValue] = field(default_factory=list)
     pending: list[PendingValue] = field(default_factory=list)
     """Sorted by ID."""
@@ -54,7 +54,7 @@ class StreamValue:
     last: int
     max_deleted: int = 0
     added: int | None = None
-    """None in payloads of Redis versions that do not have it."""
+    """The number of entries that were ever added; None in payloads from before Redis 7.0."""
     groups: list[GroupValue] = field(default_factory=list)
     producers: ProducersValue | None = None
     """Only in payloads of Redis 8.6 and later. `Kind.load` leaves it out, because DUMP has no place for it."""

@@ -69,7 +69,10 @@ class StringKind(Kind):
 
 
 def _pieces(value: Encoded) -> Iterator[Piece]:
-    """Its bytes count as elements. It gets its length first, so that zeros need not be written."""
+    """Yield the commands that write a string, whose bytes count as elements.
+
+    The first command sets the length, so that zeros need not be written.
+    """
     last = [b"SETRANGE", value.name, b"%d" % (value.size - 1), b"\0"]
     yield Piece(last, value.size, needs_format_2="it is larger than --raftMaxEntryBytes")
     reader = value.reader()

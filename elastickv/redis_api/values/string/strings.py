@@ -32,7 +32,7 @@ def part_of(view: View, record: Record, start: int, end: int) -> bytes:
 
 
 def parts_of(view: View, record: Record, start: int, end: int) -> Iterator[bytes]:
-    """Yield these bytes in small parts, with pauses in between."""
+    """Yield the bytes from `start` up to `end` in small parts, with pauses in between."""
     if record.chunked:
         yield from opened(view, record).parts(start, end)
         return
@@ -75,7 +75,7 @@ def chunks_to_edit(db: Database, record: Record | None, end: int) -> Chunks | No
 
 
 def save(db: Database, key: bytes, record: Record | None, chunks: Chunks, changed: bool = True) -> None:
-    """End an edit of chunks. `record` is the one that the key had before."""
+    """Store the header after an edit of chunks. `record` is the key's record before the edit."""
     if record is None:
         db.store(key, RecordType.STRING, chunks.header(), edited=True, flags=CHUNKED)
         return

@@ -30,7 +30,7 @@ class TreeCache:
         """(leaf, size in bytes), oldest first. The references are weak, so leaves are freed with their tree."""
         self._size = 0
         self.most_bytes = THRESHOLDS.tree_cache_bytes
-        """A node with little memory lowers this."""
+        """The memory limit for loaded leaves. A node with little memory lowers the limit."""
 
     def get(self, incarnation: bytes, payload: bytes) -> CountedTree | None:
         """The tree that was put with exactly this payload. Only this method unloads leaves."""

@@ -20,12 +20,12 @@ from elastickv.thresholds import THRESHOLDS
 
 _FEW: Final = 8
 _SHORT: Final = 64
-"""In bytes. Entries of up to this length are added without checking `leaf_bytes`."""
+"""Entries of up to this many bytes are added without checking `leaf_bytes`."""
 _LEVELS: Final = tuple(bytes((level,)) for level in range(256))
 
 
 class CountedTree:
-    """Ranks begin with 0. Nodes are loaded when they are needed."""
+    """Sorted byte strings that can be found by rank. Ranks begin with 0. Nodes are loaded when they are needed."""
 
     __slots__ = ("_root", "_store")
 

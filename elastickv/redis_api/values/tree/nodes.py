@@ -75,11 +75,11 @@ class Leaf:
     toggled: list[bytes] = field(default_factory=list)
     """Entries that were added or removed since the leaf or a slot of it was written."""
     applied: int = 0
-    """How many of them are considered in `entries`."""
+    """The number of entries in `toggled` that have been applied to `entries`."""
     changes: list[bytes] = field(default_factory=list)
-    """The same changes as `applied`, as a slot of the leaf contains them."""
+    """The applied changes, encoded for a slot of the leaf."""
     rewritten: bool = False
-    """The complete leaf must be written. It must not be unloaded before."""
+    """Whether the complete leaf must be written. Until then, the leaf must not be unloaded."""
 
 
 @dataclass(slots=True, eq=False)
@@ -99,13 +99,13 @@ class Inner:
     used: int = 0
     used_bytes: int = 0
     spent: int = 0
-    """These are for the slots, as in `Leaf`. Only nodes directly above leaves have slots."""
+    """The last four fields describe the slots, as in `Leaf`. Only nodes directly above leaves have slots."""
     written_counts: bytes = b""
     """The record with the counts, if it is known."""
     toggled: list[bytes] = field(default_factory=list)
-    """Entries for the next slot."""
+    """The added and removed entries that the next slot will contain."""
     places: list[int] = field(default_factory=list)
-    """For each of them, the index of its leaf."""
+    """For each entry in `toggled`, the index of its leaf."""
 
 
 Node = Leaf | Inner

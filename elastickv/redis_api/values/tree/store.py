@@ -120,7 +120,7 @@ class NodeStore:
             read_slot(node, slot)
 
     def _read_slots(self, node: Node) -> list[bytes]:
-        """The slots of this generation."""
+        """Read the slots of the node's current generation."""
         found = []
         prefix = self._slots + node.id
         stamp = u32(node.generation)
@@ -134,7 +134,7 @@ class NodeStore:
         return found
 
     def _write_slot(self, node: Node, record: bytes, most_bytes: int) -> bool:
-        """Write the next slot, unless there are too many."""
+        """Write the node's next slot. Returns False, without writing, if the slots would be too many or too large."""
         used = node.used
         size = node.used_bytes + len(record)
         if used >= self._slot_limit or size > most_bytes:
@@ -232,7 +232,7 @@ class NodeStore:
 
 
 def _next_generation(node: Node) -> None:
-    """All slots may be overwritten."""
+    """Begin a new generation of the node, which may overwrite all its slots."""
     node.spent = max(node.spent, node.used)
     node.used = node.used_bytes = 0
     node.generation += 1

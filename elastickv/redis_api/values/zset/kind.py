@@ -25,7 +25,7 @@ from elastickv.redis_api.values.zset.sorted_sets import ENCODINGS, opened, store
 _DOUBLE: Final = Struct("<d")
 _NAN, _INFINITE, _MINUS_INFINITE = 253, 254, 255
 _MEMBER_BYTES: Final = 18 + RECORD_OVERHEAD
-"""The record of a member of a sorted set, without the member and its score."""
+"""The memory of a member's record, without the member and its score."""
 
 
 class SortedSetKind(Kind):

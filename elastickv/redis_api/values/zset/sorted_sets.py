@@ -44,7 +44,7 @@ ENCODINGS: Final = {LISTPACK: b"listpack", SKIPLIST: b"skiplist"}
 _INLINE_HEADER: Final = bytes((INLINE,))
 _MEMBERS: Final = b"m"
 _Entries = set[bytes]
-"""In `SplitSet`, the name `set` is a method."""
+"""An alias for annotations in `SplitSet`, where the name `set` is a method."""
 
 
 class SortedSet(ABC):
@@ -262,7 +262,7 @@ class SplitSet(SortedSet):
             self._ordered()
 
     def _ordered(self) -> CountedTree:
-        """The tree with all changes. It is faster to change it once for many of them."""
+        """Apply the waiting changes to the tree, and return the tree. Applying many changes at once is faster."""
         if self._added or self._removed:
             self._tree.change(sorted(self._added), sorted(self._removed))
             self._added.clear()

@@ -27,7 +27,8 @@ NO_KEY: Final = RedisError(b"ERR could not perform this operation on a key that 
 
 
 def optional_path(call: Call, at: int, most_words: int) -> Path:
-    """Without a path, a command has the legacy path of the root."""
+    """Parse the path in `argv[at]`, which defaults to the legacy path of the root. Refuses more than `most_words`
+    words."""
     argv = call.argv
     if len(argv) > most_words:
         raise wrong_arity(argv[0].decode().lower())
@@ -51,7 +52,10 @@ def existing(call: Call) -> Document:
 
 
 def save(call: Call, document: Document, path: Path, event: bytes = b"") -> None:
-    """Only the matches of the path have changed. The event is the name of the command, unless another one is given."""
+    """Store the document if the command has changed it, and publish `event`, which defaults to the command's name.
+
+    Search indexes are told that only the matches of the path have changed.
+    """
     if document.changed:
         key = call.argv[1]
         document.finish(key)
@@ -71,7 +75,11 @@ def wrong_type(expected: str, value: Any) -> RedisError:
 def answer_each(
     document: Document, path: Path, wanted: str, answer: Callable[[Any], Reply], may_lack: bool = False
 ) -> Reply:
-    """The reply of a read of one type. A legacy path is answered for its first match, which it `may_lack`."""
+    """Build the reply of a read: `answer` for each match of the `wanted` type, and nil for each other match.
+
+    A legacy path is answered only for its first match. Without a match, the reply is nil if `may_lack`, and otherwise
+    an error.
+    """
     matches = select(document, path.query)
     if not path.legacy:
         return [answer(value) if type_of(value) == wanted else None for _, value in matches]
@@ -88,7 +96,8 @@ def edit_each(
     document: Document, path: Path, wanted: Collection[str], edit: Callable[[Location], Any], what: str
 ) -> list[Any]:
     """Edit the matches of the wanted types. Returns the results in the order of the matches, with None for the other
-    types. A legacy path leaves those out, and needs at least one match that is `what`."""
+    types. A legacy path leaves the other types out, and needs at least one match. `what` names the wanted types in the
+    error message."""
     results: list[Any] = []
     locations = Locations(document.values.parts)
     for location, value in select(document, path.query):

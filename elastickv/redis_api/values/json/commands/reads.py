@@ -35,7 +35,7 @@ from elastickv.thresholds import THRESHOLDS
 _LAYOUT: Final = (b"INDENT", b"NEWLINE", b"SPACE")
 _BRACKETS: Final = {ARRAY: (b"[", b"]"), OBJECT: (b"{", b"}")}
 _ITEM_BYTES: Final = 64
-"""What an item of a reply takes in memory besides its text."""
+"""The memory that an item of a reply takes besides its text."""
 
 
 def _first(document: Document, path: Path) -> Any:
@@ -46,7 +46,7 @@ def _first(document: Document, path: Path) -> Any:
 
 
 class _Text:
-    """Collects the JSON text of a reply. It follows `size` bytes of the same reply."""
+    """Collects the JSON text of a reply. `size` is the number of bytes that the reply already has before this text."""
 
     def __init__(self, call: Call, document: Document, layout: dict[bytes, bytes], size: int = 0) -> None:
         self._call = call
@@ -303,14 +303,14 @@ def json_objlen(call: Call) -> Reply:
 
 
 def length(call: Call, wanted: str) -> Reply:
-    """JSON.OBJLEN, JSON.ARRLEN and JSON.STRLEN."""
+    """Execute JSON.OBJLEN, JSON.ARRLEN or JSON.STRLEN, depending on the `wanted` type."""
     path = optional_path(call, 2, 3)
     document = read_or_refuse(call, path)
     return None if document is None else answer_each(document, path, wanted, length_of, wanted == OBJECT)
 
 
 def read_or_refuse(call: Call, path: Path) -> Document | None:
-    """A missing key is an error with JSONPath, and nil with a legacy path."""
+    """Read the command's document. A missing key is an error with JSONPath, and gives None with a legacy path."""
     document = read(call, call.argv[1])
     if document is None and not path.legacy:
         raise NO_KEY

@@ -54,7 +54,7 @@ def _outermost(locations: Locations, path: Path) -> Locations:
 
 
 def _new_member(document: Document, path: Path) -> Location | None:
-    """The place that a path without a match adds to an object, if that object exists."""
+    """Return the location of the member that a path without a match would add; None if the parent object is missing."""
     keys = path.query.keys
     if keys is None:
         raise _NOT_STATIC
@@ -67,7 +67,7 @@ def _new_member(document: Document, path: Path) -> Location | None:
 
 
 def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool, may_replace: bool) -> bool:
-    """Return whether a value was set."""
+    """Set the matches of the path to the JSON text, or add a new value. Returns whether a value was set."""
     if path.is_root and (may_replace if document.exists else may_add):
         document.replace(text)
         return True
@@ -82,7 +82,7 @@ def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool,
     elif may_add and (new := _new_member(document, path)):
         document.set(new, document.parse(text, len(new)))
         return True
-    argument(call.db, text)  # invalid JSON is an error all the same
+    argument(call.db, text)  # invalid JSON is an error even if nothing is set
     return False
 
 
