@@ -126,10 +126,10 @@ class Database:
     """One numbered database: the keys of its current generation."""
 
     __slots__ = (
-        "_asked_for",
-        "_found_at",
         "_get",
         "_indexed_initials",
+        "_last_lookup_key",
+        "_last_lookup_physical",
         "databases",
         "expiring",
         "generation",
@@ -160,9 +160,9 @@ class Database:
         """The prefixes of the keys that search indexes cover. Only the leader knows the prefixes."""
         self._indexed_initials = b""
         """For each value of a key's first byte, 1 if the key may begin with one of the `indexed_prefixes`."""
-        self._asked_for: bytes | None = None
+        self._last_lookup_key: bytes | None = None
         """The key that `collection` looked up last. The same key is often looked up many times in a row."""
-        self._found_at = b""
+        self._last_lookup_physical = b""
         """The physical key of that key's record."""
 
     def use_generation(self, generation: int) -> None:
@@ -171,7 +171,7 @@ class Database:
         self.prefix = redis_prefix(generation)
         self.use_indexed_prefixes()
         self.seed = self.view.hash_seed
-        self._asked_for = None
+        self._last_lookup_key = None
         self.size, self.expiring, self.with_field_deadlines = read_sizes(self.view.get(SIZE_PREFIX + u32(generation)))
 
     def use_indexed_prefixes(self) -> None:
@@ -415,13 +415,13 @@ class Database:
         else:
             self._release(old, raw)
             self._drop_deadline(physical, old, deadline)
-        if of_fields := (flags if old is None else flags | old[0]) & FIELD_DEADLINES:
+        if has_field_deadlines := (flags if old is None else flags | old[0]) & FIELD_DEADLINES:
             self._index_fields(physical, old, raw)
         self.view.put(physical, raw)
         if deadline:
             self._index(expiry_key(deadline, physical))
         self.changed(physical)
-        if of_fields or self.databases.listener is not None:
+        if has_field_deadlines or self.databases.listener is not None:
             if old is not None and has_expired(old, self.view.now_ms):
                 self._report_expired(key, old)
                 old = None
@@ -483,9 +483,9 @@ class Database:
         view = self.view
         unwritten = view.forming.unwritten
         if unwritten:
-            if key != self._asked_for:
-                self._asked_for, self._found_at = key, self.physical(key)
-            found = unwritten.get(self._found_at)
+            if key != self._last_lookup_key:
+                self._last_lookup_key, self._last_lookup_physical = key, self.physical(key)
+            found = unwritten.get(self._last_lookup_physical)
             if type(found) is kind and not (found.deadline and found.deadline <= view.now_ms):
                 view.dependency = view.forming
                 if reads:
@@ -740,7 +740,7 @@ class Databases:
             callback(name)
 
     def _touch_key_sets(self, name: bytes) -> None:
-        for keys in [one for one in self.key_sets if name in one.names]:
+        for keys in [key_set for key_set in self.key_sets if name in key_set.names]:
             if self.in_job:
                 self._touched[name] = None
             else:

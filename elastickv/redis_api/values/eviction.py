@@ -105,7 +105,7 @@ class Eviction:
 
     def fit(self) -> None:
         """Adapt the table of accesses to the number of keys. Call this regularly."""
-        if self.accesses is not None and self.accesses.fit(sum(one.size for one in self._databases)):
+        if self.accesses is not None and self.accesses.fit(sum(database.size for database in self._databases)):
             self._record()
 
     def _record(self) -> None:
@@ -120,7 +120,7 @@ class Eviction:
         """Whether there are keys that the policy may evict."""
         if self.policy == NO_EVICTION:
             return False
-        return any(one.expiring if self._volatile else one.size for one in self._databases)
+        return any(database.expiring if self._volatile else database.size for database in self._databases)
 
     def free(self, wanted: int, until_ns: int, stopwatch_ns: Callable[[], int]) -> int:
         """Evict keys until about `wanted` bytes are freed, no key is left, or `stopwatch_ns` reaches `until_ns`.
@@ -139,15 +139,15 @@ class Eviction:
     def _evict_soonest(self, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
         """Evict the keys with the nearest deadlines, which are first in the expiry index."""
         freed = 0
-        passed = None
+        first_skipped = None
         for index_key in [key for key, _ in islice(self._view.scan(self._clearing.due_from, prefix_end(EXPIRY)), _RUN)]:
             if freed >= wanted:
                 break
             evicted = self._evict(by_prefix, index_key[INDEXED_AT:])
-            if not evicted and passed is None:
-                passed = index_key  # no database on this node refers to its generation
+            if not evicted and first_skipped is None:
+                first_skipped = index_key  # no database on this node refers to its generation
             freed += evicted
-            self._clearing.due_from = passed or index_key + b"\0"
+            self._clearing.due_from = first_skipped or index_key + b"\0"
         return freed
 
     def _evict_best(self, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
@@ -182,14 +182,14 @@ class Eviction:
             first = prefix
         else:
             databases = list(by_prefix.values())
-            [database] = self._rng.choices(databases, [one.size for one in databases])
+            [database] = self._rng.choices(databases, [db.size for db in databases])
             prefix, skipped = database.prefix, 0
             first = prefix + u64(self._rng.getrandbits(64))
         view, samples = self._view, min(self.samples, _MOST_SAMPLES)
         # Scanning only flushed data is faster, and recently written keys are bad candidates anyway. But the flushed
         # data still have the keys that were evicted since the last flush. If the samples reach those keys again, scan
         # everything.
-        mostly_new = sum(one.size for one in by_prefix.values()) < samples * view.unflushed
+        mostly_new = sum(db.size for db in by_prefix.values()) < samples * view.unflushed
         scan = view.scan if mostly_new else view.scan_flushed
         run = []
         position = prefix

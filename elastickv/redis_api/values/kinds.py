@@ -7,7 +7,7 @@ from elastickv.redis_api.values.kind import Kind
 from elastickv.redis_api.values.records import RecordType
 
 KINDS: Final[dict[RecordType, Kind]] = {
-    one: import_module(f"{__package__}.{one.name.lower()}.kind").KIND for one in RecordType
+    record_type: import_module(f"{__package__}.{record_type.name.lower()}.kind").KIND for record_type in RecordType
 }
 TYPE_OF_REPLY: Final = {kind.type_name(type): type for type, kind in KINDS.items()}
 """Reply to TYPE -> record type."""

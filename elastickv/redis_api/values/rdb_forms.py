@@ -29,8 +29,8 @@ def counted(count: int, parts: Iterable[bytes]) -> Iterator[bytes]:
 
 def strings(count: int, words: Iterable[bytes], pause: Pause) -> list[Part]:
     parts: list[Part] = [rdb.length(count)]
-    for number, one in enumerate(words):
-        parts += rdb.string(one)
+    for number, word in enumerate(words):
+        parts += rdb.string(word)
         if not number % WORDS_BETWEEN_PAUSES:
             pause()
     return parts

@@ -39,8 +39,8 @@ def restore(payload: bytes, pause: Pause = lambda: None, most_bytes: int = rdb.M
 
 def type_of(kind: int, valkey: bool) -> RecordType:
     """Return the record type for an RDB type. Raises BadFormat if the RDB type cannot be read."""
-    for type, each in KINDS.items():
-        if kind in each.forms(valkey):
+    for type, value_kind in KINDS.items():
+        if kind in value_kind.forms(valkey):
             return type
     raise BadFormat(f"the type {kind} is unknown")
 
@@ -52,4 +52,4 @@ def elements(kind: int, reader: Reader) -> Iterator[Any]:
 
 def has_field_deadlines(kind: int) -> bool:
     """Whether the elements of this RDB type are (field, value, deadline or 0)."""
-    return any(each.has_deadlines(kind) for each in KINDS.values())
+    return any(value_kind.has_deadlines(kind) for value_kind in KINDS.values())

@@ -31,7 +31,7 @@ class RecordType(IntEnum):
     STREAM = 6
 
 
-TYPE_NAMES: Final = {one: one.name.lower().encode() for one in RecordType}
+TYPE_NAMES: Final = {record_type: record_type.name.lower().encode() for record_type in RecordType}
 """The names of the packages. TYPE replies with `Kind.type_name`."""
 
 Data = bytes | bytearray | memoryview
@@ -49,7 +49,7 @@ NEVER: Final = (1 << 64) - 1
 CHUNKED: Final = 0x08
 """The key is a large string, and the payload refers to its chunks (`string_chunks`). Read strings with `strings`."""
 _TYPE_MASK: Final = 0x07
-_TYPES: Final = {int(one): one for one in RecordType}
+_TYPES: Final = {int(record_type): record_type for record_type in RecordType}
 PLAIN: Final = frozenset((0, EDITED))
 """The heads of strings without optional parts."""
 

@@ -109,7 +109,7 @@ class Reservoirs:
             taken = max(part - 4 * spread, part // 2)
             reservoir.drawn = [member for member, _ in rng.sample(found, min(taken, len(found)))]
         self._by_prefix[prefix] = reservoir
-        total = sum(len(one.drawn) for one in self._by_prefix.values())
+        total = sum(len(cached.drawn) for cached in self._by_prefix.values())
         while len(self._by_prefix) > THRESHOLDS.reservoirs or (
             total > THRESHOLDS.reservoir_members and len(self._by_prefix) > 1
         ):

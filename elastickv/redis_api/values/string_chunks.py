@@ -82,8 +82,8 @@ class Chunks:
             return _padded(self._page(start // size)[start - first : end - first], end - start)
         pages = self._pages_between(first, end)
         if not pages:
-            return self._of_blocks(start, end)
-        beneath = self._of_blocks(first, end) if len(pages) * size < end - first else b""
+            return self._read_blocks(start, end)
+        beneath = self._read_blocks(first, end) if len(pages) * size < end - first else b""
         parts: list[bytes] = []
         done = 0
         for number, page in pages:
@@ -137,7 +137,7 @@ class Chunks:
         block = self._view.get(self._block_key(at)) if at < self._blocks_end else None
         return b"" if block is None else block
 
-    def _of_blocks(self, start: int, end: int) -> bytes:
+    def _read_blocks(self, start: int, end: int) -> bytes:
         """Read the bytes from `start` up to `end` from the blocks, ignoring the pages."""
         size = self._block_bytes
         parts: list[bytes] = []

@@ -62,12 +62,12 @@ class HashKind(Kind):
             create(db, key, [word for pair in value for word in pair], deadline)
             return
         check_format(db.view)
-        made = new(db, key)
-        made.key_deadline = deadline
+        restored = new(db, key)
+        restored.key_deadline = deadline
         for field, text, expires in db.view.paced(value):
             if not expires or expires > db.view.now_ms:
-                made.set(field, text, expires)
-        made.save()
+                restored.set(field, text, expires)
+        restored.save()
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         """Estimate the memory of the fields and their deadlines. Expired fields count until they are removed."""
@@ -125,13 +125,13 @@ class HashKind(Kind):
 
 
 def _plain_form(fields: list[Any]) -> list[Any]:
-    if fields and len(fields[0]) > 2 and not any(each[2] for each in fields):
-        return [each[:2] for each in fields]
+    if fields and len(fields[0]) > 2 and not any(field[2] for field in fields):
+        return [field[:2] for field in fields]
     return fields
 
 
 def _alive(fields: list[Any], now_ms: int) -> dict[bytes, bytes]:
-    return {each[0]: each[1] for each in fields if len(each) < 3 or not 0 < each[2] <= now_ms}
+    return {field[0]: field[1] for field in fields if len(field) < 3 or not 0 < field[2] <= now_ms}
 
 
 def _pieces(kind: Kind, value: Encoded) -> Iterator[Piece]:

@@ -159,10 +159,10 @@ class Document:
             return
         for key in keys:
             self.values.parts.work(1)
-            own, members, _ = self._slot(holder, parent, key)
-            self._begin(own)
-            if type(parent) is StoredObject and own is not None:
-                parent.forget(key, own.key)
+            member_holder, members, _ = self._slot(holder, parent, key)
+            self._begin(member_holder)
+            if type(parent) is StoredObject and member_holder is not None:
+                parent.forget(key, member_holder.key)
             self.values.drop(members.pop(key))
 
     def _delete_elements(self, array: StoredArray, indexes: Iterable[int]) -> None:

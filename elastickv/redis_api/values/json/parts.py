@@ -73,10 +73,10 @@ class Parts:
         """The keys that begin with `prefix`, in order. Some of them may have been deleted."""
         found = {key for key in self._changes if key.startswith(prefix)}
         if self.incarnation:
-            own = elements(self.incarnation)
-            for key, _ in self.view.scan(own + prefix, prefix_end(own + prefix)):
+            document_prefix = elements(self.incarnation)
+            for key, _ in self.view.scan(document_prefix + prefix, prefix_end(document_prefix + prefix)):
                 self.work(1)
-                found.add(key[len(own) :])
+                found.add(key[len(document_prefix) :])
         return sorted(found)
 
     def put(self, key: bytes, data: bytes | None) -> None:

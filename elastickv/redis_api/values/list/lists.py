@@ -47,10 +47,10 @@ def read_list(db: Database, key: bytes) -> List | None:
 
 def store_list(db: Database, key: bytes, values: Iterable[bytes], deadline: int = 0) -> None:
     """Store a new list, whatever the key held before. Without values, delete the key."""
-    made = List(db, key, None)
-    made.push(values, left=False)
-    made.save(deadline)
-    if not made.count:
+    new_list = List(db, key, None)
+    new_list.push(values, left=False)
+    new_list.save(deadline)
+    if not new_list.count:
         db.delete(key)
 
 
@@ -172,7 +172,7 @@ class List:
         """The head chunk is empty: replace it by the next one."""
         self._delete(self._head_id)
         self._head_changed = False
-        first = self._middle().take_first() if self._between_chunks() else None
+        first = self._middle().take_first() if self._has_middle_chunks() else None
         if first is not None:
             self._head_id, self._head_count = first
             self._head = None
@@ -186,10 +186,10 @@ class List:
     def _drop_tail(self) -> None:
         self._delete(self._tail_id)
         self._tail, self._tail_changed = None, False
-        last = self._middle().take_last() if self._between_chunks() else None
+        last = self._middle().take_last() if self._has_middle_chunks() else None
         self._tail_id, self._tail_count = last or (0, 0)
 
-    def _between_chunks(self) -> bool:
+    def _has_middle_chunks(self) -> bool:
         directory = self._directory
         return bool(directory.order) if directory is not None else self._had_middle
 
@@ -198,16 +198,16 @@ class List:
     def push(self, values: Iterable[bytes], *, left: bool) -> None:
         """Add the values one after the other, so the last one becomes the outermost."""
         waiting: list[bytes] = []
-        room = places = 0
+        room = free_slots = 0
         for value in self.db.view.paced(values):
-            if places > 0 and len(value) <= room:
+            if free_slots > 0 and len(value) <= room:
                 waiting.append(value)
                 room -= len(value)
-                places -= 1
+                free_slots -= 1
             else:
                 self._fill_end(waiting, left)
                 chunk = self._push_left(value) if left else self._push_right(value)
-                room, places = self._limit - chunks.size_of(chunk), THRESHOLDS.chunk_elements - chunk[1]
+                room, free_slots = self._limit - chunks.size_of(chunk), THRESHOLDS.chunk_elements - chunk[1]
             self.count += 1
         self._fill_end(waiting, left)
 
@@ -258,21 +258,21 @@ class List:
             if left or not self._tail_count:
                 chunk = self._head_chunk()
                 wanted = min(wanted, self._head_count)
-                some, rest = (chunks.take_first if left else chunks.take_last)(chunk, wanted)
+                popped, rest = (chunks.take_first if left else chunks.take_last)(chunk, wanted)
                 self._set_head(rest)
                 self.count -= wanted
                 if not self._head_count:
                     self._drop_head()
             else:
                 wanted = min(wanted, self._tail_count)
-                some, rest = chunks.take_last(self._tail_chunk(), wanted)
+                popped, rest = chunks.take_last(self._tail_chunk(), wanted)
                 self._set_tail(rest)
                 self.count -= wanted
                 if not self._tail_count:
                     self._drop_tail()
             if not left:
-                some.reverse()
-            taken += some
+                popped.reverse()
+            taken += popped
         return taken
 
     def trim(self, start: int, end: int) -> None:
@@ -305,7 +305,7 @@ class List:
         if reverse:
             ends.reverse()
         yield ends[0]
-        if self._between_chunks():
+        if self._has_middle_chunks():
             directory = self._middle()
             pages = range(len(directory.order))
             for page in reversed(pages) if reverse else pages:
@@ -333,35 +333,35 @@ class List:
 
     def _replace(self, position: ChunkPosition, values: list[bytes]) -> None:
         """Replace the elements of a chunk. The caller must update `count`."""
-        made = chunks.pieces(values, self._limit)
+        new_chunks = chunks.pieces(values, self._limit)
         if position == _HEAD:
-            if not made:
+            if not new_chunks:
                 self._head_count = 0
                 self._drop_head()
                 return
-            self._set_head(made[0])
-            if len(made) > 1 and not self._tail_count:
+            self._set_head(new_chunks[0])
+            if len(new_chunks) > 1 and not self._tail_count:
                 self._tail_id = self._new_id()
-                self._set_tail(made.pop())
-            for chunk in reversed(made[1:]):
+                self._set_tail(new_chunks.pop())
+            for chunk in reversed(new_chunks[1:]):
                 self._middle().add_first(self._added(chunk))
         elif position == _TAIL:
-            if not made:
+            if not new_chunks:
                 self._tail_count = 0
                 self._drop_tail()
                 return
-            self._set_tail(made[-1])
-            for chunk in made[:-1]:
+            self._set_tail(new_chunks[-1])
+            for chunk in new_chunks[:-1]:
                 self._middle().add_last(self._added(chunk))
         else:
             directory = self._middle()
             id = directory.page(position[0])[position[1]][0]
-            if not made:
+            if not new_chunks:
                 self._delete(id)
                 directory.replace(*position, [])
                 return
-            self._put(id, made[0])
-            directory.replace(*position, [(id, made[0][1]), *map(self._added, made[1:])])
+            self._put(id, new_chunks[0])
+            directory.replace(*position, [(id, new_chunks[0][1]), *map(self._added, new_chunks[1:])])
 
     def _added(self, chunk: bytes) -> tuple[int, int]:
         self._split()
@@ -375,7 +375,7 @@ class List:
         if position == _HEAD:
             yield position, self._head_count
             page = at = 0
-        if position != _TAIL and self._between_chunks():
+        if position != _TAIL and self._has_middle_chunks():
             directory = self._middle()
             while page < len(directory.order):
                 for number, (_, count) in enumerate(directory.page(page)[at:], start=at):
@@ -424,8 +424,8 @@ class List:
                 values = chunks.split(chunk)
                 if reverse:
                     values.reverse()
-                for at, one in enumerate(values[:left]):
-                    if one == value:
+                for at, element in enumerate(values[:left]):
+                    if element == value:
                         yield self.count - 1 - passed - at if reverse else passed + at
             passed += count
             left -= count
@@ -463,11 +463,11 @@ class List:
             if reverse:
                 values.reverse()
             kept: list[bytes] = []
-            for one in values:
-                if one == value and left:
+            for element in values:
+                if element == value and left:
                     left -= 1
                 else:
-                    kept.append(one)
+                    kept.append(element)
             if len(kept) != before:
                 removed += before - len(kept)
                 if reverse:
@@ -477,7 +477,9 @@ class List:
                 break
         # Replace from the end, so that positions stay valid, and replace the end chunks last, because chunks from the
         # middle may become end chunks.
-        for position, kept in sorted(changed, key=lambda one: (one[0][0] >= 0, one[0] == _TAIL, one[0]), reverse=True):
+        for position, kept in sorted(
+            changed, key=lambda edit: (edit[0][0] >= 0, edit[0] == _TAIL, edit[0]), reverse=True
+        ):
             self._replace(position, kept)
         self.count -= removed
         return removed
@@ -491,8 +493,8 @@ class List:
             if record is not None:
                 self.db.remove(record)
             return
-        alone = not self._tail_count and not self._between_chunks()
-        if alone and (
+        is_single_chunk = not self._tail_count and not self._has_middle_chunks()
+        if is_single_chunk and (
             not self._incarnation
             or (self._head is not None and len(self._head) <= self._limit // 2 and self._head_changed)
         ):

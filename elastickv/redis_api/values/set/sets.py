@@ -289,7 +289,7 @@ def in_order(packed: PackedMembers, encoding: int) -> PackedMembers:
     if encoding != INTSET:
         return packed
     numbers = list(map(int, packed))
-    if all(one < other for one, other in pairwise(numbers)):
+    if all(number < successor for number, successor in pairwise(numbers)):
         return packed
     return PackedMembers({member: packed[member] for member in sorted(packed, key=int)})
 

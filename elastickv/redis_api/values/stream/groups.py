@@ -192,10 +192,10 @@ class Group:
         """Create a consumer. The caller must save the group."""
         number = self._next_consumer
         self._next_consumer += 1
-        made = self._consumers[number] = Consumer(name, number, now_ms, NEVER, 0)
+        consumer = self._consumers[number] = Consumer(name, number, now_ms, NEVER, 0)
         self._view.put(self._name_key(number), name)
-        self.save_consumer(made)
-        return made
+        self.save_consumer(consumer)
+        return consumer
 
     def save_consumer(self, consumer: Consumer) -> None:
         if consumer is self.no_owner:
@@ -207,7 +207,7 @@ class Group:
         """All consumers, sorted by name."""
         prefix = b"%bk%b" % (self._stream.prefix, u32(self._number))
         found = [self._known(raw) for _, raw in self._view.scan(prefix, prefix_end(prefix))]
-        return sorted(found, key=lambda one: one.name)
+        return sorted(found, key=lambda consumer: consumer.name)
 
     def delete_consumer(self, consumer: Consumer) -> None:
         for id in list(self.pending_ids(consumer, 0, ids.LAST)):
@@ -400,7 +400,7 @@ def all_groups(stream: Stream) -> list[Group]:
         return []
     prefix = stream.prefix + b"g"
     found = [Group(stream, _name_in(raw), raw) for _, raw in stream.db.view.scan(prefix, prefix_end(prefix))]
-    return sorted(found, key=lambda one: one.name)
+    return sorted(found, key=lambda group: group.name)
 
 
 def new_group(stream: Stream, name: bytes, last: int, entries_read: int) -> Group:
@@ -409,9 +409,9 @@ def new_group(stream: Stream, name: bytes, last: int, entries_read: int) -> Grou
     stream.next_number += 1
     stream.groups += 1
     fixed = _GROUP.pack(number, ids.key_of(last), entries_read, 0, ids.key_of(last), 1)
-    made = Group(stream, name, fixed)
-    made.save()
-    return made
+    group = Group(stream, name, fixed)
+    group.save()
+    return group
 
 
 class References:
@@ -422,25 +422,25 @@ class References:
     def __init__(self, stream: Stream, in_use: Group | None = None) -> None:
         """`in_use` is a group that the command has read already."""
         self._groups = [
-            in_use if in_use is not None and one.name == in_use.name else one
-            for one in stream.db.view.paced(all_groups(stream))
+            in_use if in_use is not None and group.name == in_use.name else group
+            for group in stream.db.view.paced(all_groups(stream))
         ]
         self._changed: set[Group] = set()
-        self.delivered = min((one.last for one in self._groups), default=ids.LAST)
+        self.delivered = min((group.last for group in self._groups), default=ids.LAST)
         """All groups have read the entries up to this ID."""
 
     @property
     def pending(self) -> int:
-        return sum(one.pending for one in self._groups)
+        return sum(group.pending for group in self._groups)
 
     def is_acknowledged(self, id: int) -> bool:
         """Whether every group has read and acknowledged the entry."""
-        return id <= self.delivered and not any(one.pending and one.find(id) for one in self._groups)
+        return id <= self.delivered and not any(group.pending and group.find(id) for group in self._groups)
 
     def remove(self, id: int) -> bool:
         """Remove the entry from the PELs of all groups. Always returns True, which means that the entry may
         be deleted."""
-        self._changed.update([one for one in self._groups if one.acknowledge(id)])
+        self._changed.update([group for group in self._groups if group.acknowledge(id)])
         return True
 
     def trim_acknowledged(self, stream: Stream, most: int | None, min_id: int, limit: int) -> int:

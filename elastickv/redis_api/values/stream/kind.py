@@ -45,7 +45,7 @@ class StreamKind(Kind):
 
     def load(self, db: Database, record: Record) -> StreamValue:
         stream = Stream(db, b"", record)
-        groups = [_loaded(db, one) for one in all_groups(stream)]
+        groups = [_loaded(db, group) for group in all_groups(stream)]
         entries = list(db.view.paced(stream.range(0, ids.LAST)))
         return StreamValue(entries, stream.last, stream.max_deleted, stream.added, groups)
 
@@ -110,9 +110,9 @@ class StreamKind(Kind):
         added = b"%d" % (found if stream.added is None else stream.added)
         counters = [b"ENTRIESADDED", added, b"MAXDELETEDID", ids.text(stream.max_deleted)]
         yield Piece([b"XSETID", name, ids.text(stream.last), *counters])
-        for group, one in claims:
-            details = [b"TIME", b"%d" % one.delivered_ms, b"RETRYCOUNT", b"%d" % one.count, b"FORCE", b"JUSTID"]
-            yield Piece([b"XCLAIM", name, group, one.consumer, b"0", ids.text(one.id), *details])
+        for group, entry in claims:
+            details = [b"TIME", b"%d" % entry.delivered_ms, b"RETRYCOUNT", b"%d" % entry.count, b"FORCE", b"JUSTID"]
+            yield Piece([b"XCLAIM", name, group, entry.consumer, b"0", ids.text(entry.id), *details])
 
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
         return _without_times(one) == _without_times(other)
@@ -141,8 +141,15 @@ class StreamKind(Kind):
         for group in groups:
             for id in _delivered_out_of_order(group):
                 yield [b"XRESTORE", b"PENDING", group.name, ids.text(id)]
-            for one in group.consumers() if are_claimed else ():  # the XCLAIM of `pieces` changes their times
-                yield [b"XRESTORE", b"CONSUMER", group.name, one.name, b"%d" % one.seen_ms, b"%d" % one.active_ms]
+            for consumer in group.consumers() if are_claimed else ():  # the XCLAIM of `pieces` changes their times
+                yield [
+                    b"XRESTORE",
+                    b"CONSUMER",
+                    group.name,
+                    consumer.name,
+                    b"%d" % consumer.seen_ms,
+                    b"%d" % consumer.active_ms,
+                ]
 
 
 def _delivered_out_of_order(group: Group) -> Iterator[int]:
@@ -150,22 +157,22 @@ def _delivered_out_of_order(group: Group) -> Iterator[int]:
 
     A DUMP payload loses that order, because it has only the millisecond of a delivery.
     """
-    delivered = sorted((one.place, one.id) for one in group.all_pending(0, ids.LAST) if one.consumer)
-    for _, together in groupby(delivered, lambda one: one[0] >> 64):
-        found = [id for _, id in together]
+    delivered = sorted((entry.place, entry.id) for entry in group.all_pending(0, ids.LAST) if entry.consumer)
+    for _, same_millisecond in groupby(delivered, lambda delivery: delivery[0] >> 64):
+        found = [id for _, id in same_millisecond]
         if found != sorted(found):
             yield from found
 
 
 def _loaded(db: Database, group: Group) -> GroupValue:
-    consumers = [ConsumerValue(one.name, one.seen_ms, one.active_ms) for one in group.consumers()]
+    consumers = [ConsumerValue(consumer.name, consumer.seen_ms, consumer.active_ms) for consumer in group.consumers()]
     pending = []
     places = {}
-    for one in db.view.paced(group.all_pending(0, ids.LAST)):
-        owner = group.numbered(one.consumer).name if one.consumer else None
-        pending.append(PendingValue(one.id, owner, one.delivered_ms, one.count))
+    for entry in db.view.paced(group.all_pending(0, ids.LAST)):
+        owner = group.numbered(entry.consumer).name if entry.consumer else None
+        pending.append(PendingValue(entry.id, owner, entry.delivered_ms, entry.count))
         if owner is None:
-            places[one.id] = one.place
+            places[entry.id] = entry.place
     released = sorted(places, key=places.__getitem__)
     return GroupValue(group.name, group.last, group.entries_read, consumers, pending, released)
 
@@ -174,9 +181,9 @@ def _save_group(stream: Stream, value: GroupValue) -> None:
     read = stream.distance(value.last) if value.entries_read is None else value.entries_read
     group = new_group(stream, value.name, value.last, max(read, UNKNOWN))
     consumers = {}
-    for one in value.consumers:
-        consumer = consumers[one.name] = group.new_consumer(one.name, one.seen_ms)
-        consumer.active_ms = one.active_ms
+    for dumped in value.consumers:
+        consumer = consumers[dumped.name] = group.new_consumer(dumped.name, dumped.seen_ms)
+        consumer.active_ms = dumped.active_ms
     counts = {}
     for pending in value.pending:
         if pending.consumer is None:
@@ -199,7 +206,9 @@ def _save_producers(stream: Stream, value: ProducersValue) -> None:
 
 
 def _without_times(stream: StreamValue) -> object:
-    groups = {one.name: (one.last, {(each.id, each.consumer) for each in one.pending}) for one in stream.groups}
+    groups = {
+        group.name: (group.last, {(entry.id, entry.consumer) for entry in group.pending}) for group in stream.groups
+    }
     return stream.entries, stream.last, groups
 
 
@@ -218,11 +227,11 @@ def _take_claims(value: Encoded, stream: StreamValue) -> list[tuple[bytes, Any]]
     claims = []
     for group in stream.groups:
         pending, group.pending = group.pending, []
-        for one in pending:
-            if one.consumer is None or one.id in deleted:
-                group.pending.append(one)
+        for entry in pending:
+            if entry.consumer is None or entry.id in deleted:
+                group.pending.append(entry)
             else:
-                claims.append((group.name, one))
+                claims.append((group.name, entry))
     return claims
 
 

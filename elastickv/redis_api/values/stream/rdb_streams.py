@@ -143,7 +143,9 @@ def _newest_consumers(group: Group) -> Iterator[bytes]:
         yield from map(ids.key_of, group.pending_ids(consumer, 0, ids.LAST))
     yield rdb.length(group.no_owner.pending)
     if group.no_owner.pending:
-        for _, id in sorted([(one.place, one.id) for one in group.all_pending(0, ids.LAST) if not one.consumer]):
+        for _, id in sorted(
+            [(entry.place, entry.id) for entry in group.all_pending(0, ids.LAST) if not entry.consumer]
+        ):
             yield ids.key_of(id)
 
 
@@ -197,10 +199,10 @@ def _group(group: GroupValue, pause: Pause, kind: int) -> Parts:
     parts: Parts = [*rdb.string(group.name), *_id(group.last), rdb.length(read & _64_BITS)]
     parts.append(rdb.length(len(group.pending)))
     owned: dict[bytes, list[bytes]] = {consumer.name: [] for consumer in group.consumers}
-    for number, one in enumerate(group.pending):
-        parts += [ids.key_of(one.id), _time(one.delivered_ms), rdb.length(one.count)]
-        if one.consumer is not None:
-            owned[one.consumer].append(ids.key_of(one.id))
+    for number, entry in enumerate(group.pending):
+        parts += [ids.key_of(entry.id), _time(entry.delivered_ms), rdb.length(entry.count)]
+        if entry.consumer is not None:
+            owned[entry.consumer].append(ids.key_of(entry.id))
         if not number % WORDS_BETWEEN_PAUSES:
             pause()
     consumers = group.consumers
@@ -211,9 +213,9 @@ def _group(group: GroupValue, pause: Pause, kind: int) -> Parts:
         owned.setdefault(b"", []).extend(released)
     parts.append(rdb.length(len(consumers)))
     for consumer in consumers:
-        mine = owned[consumer.name]
+        owned_ids = owned[consumer.name]
         times = (consumer.seen_ms, consumer.active_ms) if kind == NEWEST else (consumer.seen_ms,)
-        parts += [*rdb.string(consumer.name), *map(_time, times), rdb.length(len(mine)), *mine]
+        parts += [*rdb.string(consumer.name), *map(_time, times), rdb.length(len(owned_ids)), *owned_ids]
     return [*parts, rdb.length(len(released)), *released] if kind == NEWEST else parts
 
 
@@ -276,7 +278,7 @@ def read_rest(reader: Reader, kind: int) -> tuple[int, StreamValue]:
         stream.max_deleted = _read_id(reader)
         stream.added = reader.length()
     stream.groups = [_read_group(reader, kind) for _ in range(reader.length())]
-    if len({one.name for one in stream.groups}) != len(stream.groups):
+    if len({group.name for group in stream.groups}) != len(stream.groups):
         raise BadFormat("a stream has two groups with the same name")
     if kind >= WITH_PRODUCERS:
         stream.producers = _read_producers(reader)
@@ -299,14 +301,14 @@ def _read_group(reader: Reader, kind: int) -> GroupValue:
         active = _read_time(reader) if kind >= NEW else seen
         if name or seen:
             group.consumers.append(ConsumerValue(name, seen, max(active, NEVER)))
-        for one in _read_owned(reader, pending):
-            if name or (seen and one.delivered_ms):
-                one.consumer = name
+        for entry in _read_owned(reader, pending):
+            if name or (seen and entry.delivered_ms):
+                entry.consumer = name
             else:
-                group.released.append(one.id)
+                group.released.append(entry.id)
     if kind >= NEWEST:
-        group.released += [one.id for one in _read_owned(reader, pending)]
-    if pending or len({one.name for one in group.consumers}) != len(group.consumers):
+        group.released += [owned.id for owned in _read_owned(reader, pending)]
+    if pending or len({consumer.name for consumer in group.consumers}) != len(group.consumers):
         raise BadFormat("a group has a pending entry without a consumer, or two consumers with the same name")
     return group
 
@@ -316,10 +318,10 @@ def _read_owned(reader: Reader, pending: dict[int, PendingValue]) -> Iterator[Pe
     for number in range(reader.length()):
         if not number % WORDS_BETWEEN_PAUSES:
             reader.pause()
-        one = pending.pop(ids.id_of(reader.take(16)), None)
-        if one is None:
+        entry = pending.pop(ids.id_of(reader.take(16)), None)
+        if entry is None:
             raise BadFormat("a consumer has an entry that is not pending in its group")
-        yield one
+        yield entry
 
 
 def _read_producers(reader: Reader) -> ProducersValue | None:
@@ -351,7 +353,7 @@ def _read_node(master: int, items: Sequence[bytes]) -> list[Entry]:
 
 
 def _entries(master: int, items: Sequence[bytes]) -> list[Entry]:
-    there, deleted, field_count = int(items[0]), int(items[1]), int(items[2])
+    live, deleted, field_count = int(items[0]), int(items[1]), int(items[2])
     if field_count < 0 or items[3 + field_count] != b"0":
         raise BadFormat
     fields = items[3 : 3 + field_count]
@@ -375,6 +377,6 @@ def _entries(master: int, items: Sequence[bytes]) -> list[Entry]:
         seen += 1
         if not flags & _DELETED:
             entries.append((milliseconds << 64 | sequence, words))
-    if len(entries) != there or seen != there + deleted:
+    if len(entries) != live or seen != live + deleted:
         raise BadFormat
     return entries

@@ -365,14 +365,14 @@ class Stream:
     def _trim_nodes(self, most: int | None, min_id: int, limit: int) -> int:
         removed = 0
         while self.count:
-            node = self._first_node_entries
-            stays = self.count - node < most if most is not None else self._first_node_last >= min_id
-            if stays or (limit and removed + node > limit):
+            node_entries = self._first_node_entries
+            stays = self.count - node_entries < most if most is not None else self._first_node_last >= min_id
+            if stays or (limit and removed + node_entries > limit):
                 break
             last = self._first_node_last
             for id, stored in self.stored(0, last):
                 self._remove(id, stored)
-            removed += node
+            removed += node_entries
             self._find_first_node(last + 1)
         return removed
 
@@ -487,7 +487,7 @@ def _add_to_old(
     """`add_next` for a stream with a long header. `size` is the total length of the words."""
     fields: _OldFields = _OLD_RECORD.unpack_from(old)
     head, incarnation, count, last_ms, last_sequence, start, added = fields[:7]
-    number, entries, node_bytes, first_number, first_entries, first_last, end = fields[7:]
+    node, entries, node_bytes, first_node, first_entries, first_last, end = fields[7:]
     if not count or last_sequence == ids.SEQUENCE:
         return None
     view = db.view
@@ -495,17 +495,17 @@ def _add_to_old(
     ms, sequence = (view.now_ms, 0) if view.now_ms > last_ms else (last_ms, last_sequence + 1)
     id: bytes = _HALVES.pack(ms, sequence)
     if is_full(limits, entries, node_bytes + size):
-        number += 1
+        node += 1
         entries = node_bytes = 0
-    if number == first_number:
+    if node == first_node:
         first_entries += 1
         first_last = id
     if count + 1 - first_entries >= most:
         return None
-    view.put(b"%b%b%b%b" % (ELEMENT, incarnation, ENTRY, id), packed_entry(number, words))
+    view.put(b"%b%b%b%b" % (ELEMENT, incarnation, ENTRY, id), packed_entry(node, words))
     raw = _OLD_RECORD.pack(
         head, incarnation, count + 1, ms, sequence, start, added + 1,
-        number, entries + 1, node_bytes + size, first_number, first_entries, first_last, end,
+        node, entries + 1, node_bytes + size, first_node, first_entries, first_last, end,
     )  # fmt: skip
     if len(old) > _OLD_LENGTH:
         raw += u64(read_u64(old, _OLD_LENGTH) + size)

@@ -168,14 +168,14 @@ class CountedTree:
     def fill(self, entries: Sequence[bytes]) -> None:
         """Build a new tree from sorted entries."""
         leaves: list[Leaf] = []
-        seps: list[bytes] = []
+        separators: list[bytes] = []
         chunk: list[bytes] = []
         size = 0
         most = max(THRESHOLDS.leaf_entries * 3 // 4, 1)
         for entry in entries:
             if len(chunk) >= most or (len(chunk) >= _FEW and size + len(entry) > THRESHOLDS.leaf_bytes):
                 leaves.append(self._store.new_leaf(chunk))
-                seps.append(separator(chunk[-1], entry))
+                separators.append(separator(chunk[-1], entry))
                 chunk, size = [], 0
             chunk.append(entry)
             size += len(entry)
@@ -183,15 +183,15 @@ class CountedTree:
         if len(leaves) == 1:
             self._root = leaves[0]
             return
-        nodes = self._parents(1, leaves, [len(leaf.entries or ()) for leaf in leaves], seps)
+        nodes = self._parents(1, leaves, [len(leaf.entries or ()) for leaf in leaves], separators)
         while len(nodes) > 1:
-            seps = [seps_above for _, seps_above in nodes[1:]]
+            separators = [boundary for _, boundary in nodes[1:]]
             inner = [node for node, _ in nodes]
-            nodes = self._parents(inner[0].level + 1, inner, [sum(node.counts) for node in inner], seps)
+            nodes = self._parents(inner[0].level + 1, inner, [sum(node.counts) for node in inner], separators)
         self._root = nodes[0][0]
 
     def _parents(
-        self, level: int, children: Sequence[Node], counts: list[int], seps: list[bytes]
+        self, level: int, children: Sequence[Node], counts: list[int], separators: list[bytes]
     ) -> list[tuple[Inner, bytes]]:
         """Build the inner nodes above `children`. Returns each with the separator before it."""
         most = max(self._children_limit(level) * 3 // 4, 2)
@@ -199,10 +199,10 @@ class CountedTree:
         for start in range(0, len(children), most):
             node = Inner(self._store.new_id(), level)
             node.children = list(children[start : start + most])
-            node.separators = seps[start : start + most - 1]
+            node.separators = separators[start : start + most - 1]
             node.counts = counts[start : start + most]
             self._store.reshape(node)
-            nodes.append((node, seps[start - 1] if start else b""))
+            nodes.append((node, separators[start - 1] if start else b""))
         return nodes
 
     def cut(self, start: int, stop: int) -> list[bytes]:
@@ -221,7 +221,7 @@ class CountedTree:
             return removed
         self._lower_root()
         for rank in (start - 1, start):
-            self._mend(rank)
+            self._merge_around(rank)
         return removed
 
     # splitting nodes
@@ -262,7 +262,7 @@ class CountedTree:
             root = Inner(self._store.new_id(), level)
             root.children = [child, other] if after else [other, child]
             root.separators = [boundary]
-            root.counts = [weight(one) for one in root.children]
+            root.counts = [weight(node) for node in root.children]
             self._root = root
             self._store.reshape(root)
             return
@@ -305,7 +305,7 @@ class CountedTree:
         """Remove a node without entries from its parent. If it was the last one, the tree is empty."""
         self._store.free(child)
         parent, at = nodes[-1], indexes[-1]
-        _take_out(parent, at, at + 1)
+        _remove_children(parent, at, at + 1)
         if not parent.children:
             if len(nodes) > 1:
                 self._drop_child(nodes[:-1], indexes[:-1], parent)
@@ -324,18 +324,18 @@ class CountedTree:
                 continue
             if parent.counts[left] + parent.counts[left + 1] > THRESHOLDS.leaf_entries * 3 // 4:
                 continue
-            one, other = parent.children[left], parent.children[left + 1]
-            assert isinstance(one, Leaf)
-            assert isinstance(other, Leaf)
-            entries = self._store.entries(one)
-            more = self._store.entries(other)
-            if one.size_bytes + other.size_bytes > THRESHOLDS.leaf_bytes:
+            left_leaf, right_leaf = parent.children[left], parent.children[left + 1]
+            assert isinstance(left_leaf, Leaf)
+            assert isinstance(right_leaf, Leaf)
+            entries = self._store.entries(left_leaf)
+            more = self._store.entries(right_leaf)
+            if left_leaf.size_bytes + right_leaf.size_bytes > THRESHOLDS.leaf_bytes:
                 continue
             entries += more
-            one.entries = entries  # reading the other leaf may have paused a script, and unloaded this one
-            one.size_bytes += other.size_bytes
-            one.rewritten = True
-            self._store.free(other)
+            left_leaf.entries = entries  # reading the other leaf may have paused a script, and unloaded this one
+            left_leaf.size_bytes += right_leaf.size_bytes
+            left_leaf.rewritten = True
+            self._store.free(right_leaf)
             self._joined(nodes, indexes, left)
             return True
         return False
@@ -360,19 +360,19 @@ class CountedTree:
         for left in (at, at - 1):
             if left < 0 or left + 1 >= len(parent.children):
                 continue
-            one, other = parent.children[left], parent.children[left + 1]
-            assert isinstance(one, Inner)
-            assert isinstance(other, Inner)
-            for each in (one, other):
-                if not each.children:
-                    self._store.load_inner(each)
-            if len(one.children) + len(other.children) > limit * 3 // 4:
+            left_node, right_node = parent.children[left], parent.children[left + 1]
+            assert isinstance(left_node, Inner)
+            assert isinstance(right_node, Inner)
+            for sibling in (left_node, right_node):
+                if not sibling.children:
+                    self._store.load_inner(sibling)
+            if len(left_node.children) + len(right_node.children) > limit * 3 // 4:
                 continue
-            one.separators += [parent.separators[left], *other.separators]
-            one.children += other.children
-            one.counts += other.counts
-            self._store.reshape(one)
-            self._store.free(other)
+            left_node.separators += [parent.separators[left], *right_node.separators]
+            left_node.children += right_node.children
+            left_node.counts += right_node.counts
+            self._store.reshape(left_node)
+            self._store.free(right_node)
             self._joined(nodes[:-1], indexes[:-1], left)
             return
 
@@ -422,11 +422,11 @@ class CountedTree:
             self._store.free(node)
             return True
         if empty:
-            _take_out(node, empty[0], empty[-1] + 1)
+            _remove_children(node, empty[0], empty[-1] + 1)
         self._store.reshape(node)
         return False
 
-    def _mend(self, rank: int) -> None:
+    def _merge_around(self, rank: int) -> None:
         """After the removal of a range, merge small nodes around this rank."""
         root = self._root
         if not isinstance(root, Inner) or not 0 <= rank < sum(root.counts):
@@ -454,7 +454,7 @@ def _end(nodes: list[Inner], indexes: list[int]) -> bytes | None:
     return None
 
 
-def _take_out(node: Inner, start: int, stop: int) -> None:
+def _remove_children(node: Inner, start: int, stop: int) -> None:
     """Remove children and their separators."""
     del node.children[start:stop], node.counts[start:stop]
     if start:
