@@ -221,7 +221,7 @@ def _take_claims(value: Encoded, stream: StreamValue) -> list[tuple[bytes, Any]]
     """If there are many pending entries, remove those that XCLAIM can add later. Return them with their groups."""
     if sum(len(group.pending) for group in stream.groups) <= PENDING_AT_ONCE:
         return []
-    deleted = {one.id for group in stream.groups for one in group.pending}
+    deleted = {pending_entry.id for group in stream.groups for pending_entry in group.pending}
     for id, _ in _entries(value):
         deleted.discard(id)
     claims = []

@@ -107,8 +107,8 @@ def stored_parts(stream: Stream, kind: int = WRITTEN) -> Iterator[bytes]:
     for group in all_groups(stream):
         yield b"".join((*rdb.string(group.name), *_id(group.last), rdb.length(group.entries_read & _64_BITS)))
         yield rdb.length(group.pending)
-        for one in group.all_pending(0, ids.LAST):
-            yield ids.key_of(one.id) + _time(one.delivered_ms) + rdb.length(one.count)
+        for pending in group.all_pending(0, ids.LAST):
+            yield ids.key_of(pending.id) + _time(pending.delivered_ms) + rdb.length(pending.count)
         yield from _newest_consumers(group) if kind == NEWEST else _common_consumers(group)
     if kind == NEWEST:
         yield b"".join(_producers(settings_of(Producers(stream))))
