@@ -64,7 +64,7 @@ class Notifier:
         self._settle()
 
     def track(self, tracked: bool) -> None:
-        """Create messages for `tracking`, or no longer."""
+        """Turn the messages for CLIENT TRACKING (`tracking`) on or off."""
         self._tracked = tracked
         self._settle()
 
@@ -80,7 +80,7 @@ class Notifier:
         mask = self._mask
         outgoing = self._outgoing()
         if self._tracked and event_class != events.KEY_MISS:
-            expired = event_class == events.EXPIRED or event == b"hexpired"  # a command has only noticed it
+            expired = event_class == events.EXPIRED or event == b"hexpired"  # the command only noticed the expiry
             change = changed(key, NO_CLIENT if expired else self.origin)
             if not outgoing or outgoing[-1] != change:
                 outgoing.append(change)

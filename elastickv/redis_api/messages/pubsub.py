@@ -64,7 +64,8 @@ class Nodes(Protocol):
         """Whether there are nodes that must know a subscription before it is confirmed."""
 
     async def informed(self) -> None:
-        """Wait until they know all subscriptions of this one or are silent, for at most the request timeout."""
+        """Wait until each other node knows all subscriptions of this node or is silent, for at most the request
+        timeout."""
 
     @property
     def unreachable(self) -> frozenset[str]:
@@ -123,7 +124,7 @@ class Subscriptions:
     def __init__(self) -> None:
         self.names: dict[Kind, dict[bytes, None]] = {kind: {} for kind in Kind}
         self.size = 0
-        """Their memory on one node."""
+        """The memory that the subscriptions take on one node."""
 
     def __bool__(self) -> bool:
         return any(self.names.values())
@@ -178,7 +179,8 @@ class PubSub:
         self.remote_subscribers: dict[str, RemoteSubscribers] = {}
         """The subscribers of the other nodes, by node ID."""
         self.recipients: dict[str, RemoteSubscribers] = {}
-        """The same, but a list outlasts its stream until the next one is complete."""
+        """Like `remote_subscribers`, but a node's list stays after its stream ends, until the next stream has sent a
+        complete list."""
         self.meant: Counter[str] = Counter()
         """How many messages were for the subscribers of each node, whether they could be sent or not."""
         self.links: Mapping[str, NodeLink] = {}
@@ -236,7 +238,7 @@ class PubSub:
         left = THRESHOLDS.step_subscriptions
         for kind, names in session.subscriptions.names.items():
             while names and left:
-                name, _ = names.popitem()  # unlike an iteration, this skips no places of removed names
+                name, _ = names.popitem()  # unlike a new iterator, this need not skip removed slots
                 self._remove(session, kind, name)
                 left -= 1
         if session.subscriptions:
@@ -244,7 +246,10 @@ class PubSub:
             asyncio.get_running_loop().call_soon(self.forget_in_steps, session)
 
     def held_bytes(self, session: Subscriber) -> int:
-        """All nodes know each subscription. So it counts once for each, and none holds more than its own budget."""
+        """Return the memory of a client's subscriptions, counted once for each node.
+
+        All nodes know each subscription. Counting it for each node keeps every node within its own budget.
+        """
         return session.subscriptions.size * (1 + len(self.links))
 
     def bytes_for(self, kind: Kind, names: Iterable[bytes]) -> int:

@@ -31,30 +31,32 @@ from elastickv.thresholds import THRESHOLDS
 log = logging.getLogger(__name__)
 
 CONGESTED_BYTES: Final = 8 << 20
-"""While more waits for a node that is heard, so does PUBLISH to its subscribers (`client.pauses`)."""
+"""While more bytes than this wait for a node that is not silent, PUBLISH to that node's subscribers waits, too
+(`client.pauses`)."""
 SILENT_BYTES: Final = 32 << 20
 SLOW_BYTES: Final = 128 << 20
-"""So much may wait for a silent node and for one that is heard, beside the largest write. Then the stream ends."""
+"""A stream is aborted when more than SLOW_BYTES wait in it, or more than SILENT_BYTES if the other node is silent. The
+largest write does not count."""
 
 _OPS: Final = {Kind.CHANNEL: b"M", Kind.SHARD: b"S", Kind.TRACKING: b"T"}
 
 
 class Streams:
-    """The open streams of one node, by the ID of the other."""
+    """The open streams of this node, by the ID of the node at the other end."""
 
     def __init__(
         self, pubsub: PubSub, changed: Callable[[], None], lost: Callable[[str], None], congested: Callable[[], None]
     ) -> None:
         self.pubsub = pubsub
         self.changed = changed
-        """Called when a stream from another node begins, and when any is confirmed or ends."""
+        """Called when a stream from another node begins, and when any stream is confirmed or ends."""
         self.lost = lost
-        """Called with a node of which messages have not arrived."""
+        """Called with the ID of a node whose messages were lost."""
         self.congested = congested
         self.outgoing: dict[str, Outgoing] = {}
         self.incoming: dict[str, Incoming] = {}
         self.arrived: dict[str, int] = {}
-        """The number that N should have."""
+        """For each node, the number of its messages (M and S) so far. A higher number in the command N shows a loss."""
         pubsub.links = self.outgoing
 
 
@@ -78,26 +80,28 @@ class _Stream(asyncio.Protocol):
 
 
 class Outgoing(_Stream):
-    """Implements `pubsub.NodeLink` and `process.budget.Holder`."""
+    """The stream to another node. Implements `pubsub.NodeLink` and `process.budget.Holder`."""
 
     def __init__(self, streams: Streams, node: str) -> None:
         super().__init__(streams, node)
         self.loop = asyncio.get_running_loop()
         self.asked = self.answered = 0
-        """Numbers of A, as are the next two."""
+        """The numbers of the last command A that was sent and answered. The next two attributes are such
+        numbers, too."""
         self._confirming = self._tracking_from = 0
         self._tracks = streams.pubsub.tracking_clients > 0
         self._waiters: deque[tuple[int, asyncio.Future[None]]] = deque()
         self._list: Iterator[bytes] = iter(())
-        """The rest of the subscriptions that there were at the beginning."""
+        """The unsent commands I for the subscriptions that existed when the stream began."""
         self._counts: deque[bytes] = deque()
-        """The I and A that follow it."""
+        """The commands I and A that are sent after that initial list."""
         self._count_bytes = self._largest_write = 0
         self._invalidations: list[bytes] = []
         self._messages: deque[bytes] = deque()
-        """They wait here and not in the transport, so that invalidations can pass them."""
+        """The commands M and S. They wait here and not in the transport, so that invalidations can overtake them."""
         self._held_bytes = self._new_bytes = 0
-        """The size of both, and how much of it has come since the last `_write`."""
+        """The bytes of `_invalidations` and `_messages`, and how many of these bytes were added since the last
+        `_write`."""
         self._input = b""
         self._paused = self._scheduled = False
 
@@ -113,14 +117,14 @@ class Outgoing(_Stream):
         self.release(self.asked)
         if self.streams.outgoing.get(self.node) is self:
             del self.streams.outgoing[self.node]
-            if self.answered or error:  # otherwise it was refused, and the next one would be, too
+            if self.answered or error:  # otherwise the stream was refused, and the next would be, too
                 self.streams.changed()
 
     # what the other node knows
 
     @property
     def confirmed(self) -> bool:
-        """It has the list of subscriptions, and has answered since the last silence."""
+        """Whether the other node has the list of subscriptions, and has answered since it was last silent."""
         return self.answered >= self._confirming
 
     @property
@@ -129,7 +133,7 @@ class Outgoing(_Stream):
 
     @property
     def awaited(self) -> bool:
-        """Whether clients wait for it."""
+        """Whether clients wait for the other node."""
         return not self.silent
 
     def confirm_again(self) -> None:
@@ -142,7 +146,7 @@ class Outgoing(_Stream):
         return self.asked
 
     def informed(self) -> asyncio.Future[None]:
-        """Return a future that is done when it knows all subscriptions so far, or is no longer awaited."""
+        """Return a future that is done when the other node knows all subscriptions so far, or is no longer awaited."""
         waiter: asyncio.Future[None] = self.loop.create_future()
         self._waiters.append((self.ask(), waiter))
         return waiter
@@ -227,7 +231,8 @@ class Outgoing(_Stream):
             parts.append(self._messages.popleft())
             size += len(parts[-1])
         self._held_bytes -= size
-        if self._counts and (parts or not self._paused):  # invalidations that keep it paused must not starve them
+        # Invalidations that keep the transport paused must not starve the counts.
+        if self._counts and (parts or not self._paused):
             parts += self._next_counts()
         write_or_abort(transport, b"".join(parts))
         self._largest_write = max(self.waiting_bytes - earlier, min(self._largest_write, earlier))

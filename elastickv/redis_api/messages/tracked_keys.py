@@ -9,12 +9,13 @@ from itertools import islice
 class TrackedKeys:
     def __init__(self) -> None:
         self._readers: dict[bytes, int | dict[int, None]] = {}
-        """Most keys have one reader, for which a dict would triple the memory."""
+        """Key -> the IDs of its readers. Most keys have one reader, which is a plain int: a dict would triple the
+        memory."""
         self._oldest: list[bytes] = []
         self.items = 0
         """The number of pairs of a key and a client."""
         self._key_bytes = self._shared = 0
-        """The length of all keys, and how many have several readers."""
+        """The total length of all keys, and the number of keys with several readers."""
 
     def held_bytes(self) -> int:
         return self._key_bytes + 64 * (len(self._readers) + self.items) + 192 * self._shared
@@ -54,7 +55,8 @@ class TrackedKeys:
         """Return one of the keys that were added first. The table must not be empty."""
         while True:
             if not self._oldest:
-                # An iteration skips the places of all removed keys first, so it must not begin again for each one.
+                # A new iterator of a dict first skips the slots of all removed keys, so take several keys with each
+                # iterator.
                 self._oldest = list(islice(self, len(self) // 64 + 1))[::-1]
             key = self._oldest.pop()
             if key in self._readers:

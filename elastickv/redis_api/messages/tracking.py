@@ -70,13 +70,13 @@ class TrackingOptions:
         self.optout = optout
         self.noloop = noloop
         self.prefixes: list[bytes] = []
-        """Sorted."""
+        """The prefixes of BCAST, sorted."""
         self.caching = False
         """CLIENT CACHING was the last command, so the rule of OPTIN or OPTOUT does not apply to the next one."""
         self.broken = False
         """The client of `redirect` has disconnected."""
         self.scripts = False
-        """Keys that the leader reports as read by scripts are remembered."""
+        """Whether to remember the keys that the leader reports as read by the client's scripts."""
 
     @property
     def caches(self) -> bool:
@@ -168,7 +168,11 @@ class Tracking:
     # whether invalidations arrive
 
     def cover(self, source: object) -> None:
-        """`source` stays equal while no invalidation can have been missed. It is None while some may be."""
+        """Set the source of invalidations. If the source has changed, tell clients to drop all keys.
+
+        `source` stays equal as long as no invalidation can have been missed. It is None while invalidations may be
+        missed.
+        """
         if source != self._source:
             self._source = source
             self.forget_all()
@@ -200,12 +204,14 @@ class Tracking:
             self._forget_some(len(keys))
 
     def expect_changes(self, session: TrackingClient, command: Command, argv: Sequence[bytes]) -> None:
-        """A tracking client has sent a write to the leader. As in Redis, its reply precedes its invalidations."""
+        """Note the keys of a write that a tracking client has sent to the leader. As in Redis, the write's reply
+        precedes its invalidations."""
         if session.unsent_reads is not None and len(argv) <= THRESHOLDS.tracked_at_once:
             session.unsent_reads.add([key for key, _ in keys_with_access(command, argv)])
 
     def expect_reads(self, session: TrackingClient) -> None:
-        """A tracking client has sent a script to the leader, which will report the keys that the script reads."""
+        """Note that a tracking client has sent a script to the leader, which will report the keys that the script
+        reads."""
         mode, unsent = session.tracking, session.unsent_reads
         if mode is not None and unsent is not None and mode.caches:
             mode.scripts, unsent.runs_script = not mode.broadcast, True
@@ -335,7 +341,8 @@ class Tracking:
             session.unsent_reads.hold_all()
 
     def _send(self, session: TrackingClient, keys: list[bytes] | None, encoded: bytes = b"") -> None:
-        """`encoded` has the keys in RESP, if many clients get them."""
+        """Send an invalidation of `keys`, or of all keys for None. `encoded` has the keys in RESP, if many clients get
+        them."""
         target, mode, what = session, session.tracking, keys or NULL_ARRAY
         assert mode is not None
         if mode.redirect:

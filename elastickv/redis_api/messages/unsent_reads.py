@@ -24,7 +24,7 @@ class UnsentReads:
     """The requests of one tracking client whose replies are not sent yet, with their keys."""
 
     def __init__(self, invalidate: Callable[[list[bytes] | None], None]) -> None:
-        """`invalidate` gets None for all keys."""
+        """`invalidate` sends an invalidation of some keys, or of all keys if its argument is None."""
         self.requests: deque[_Request] = deque()
         self.runs_script = False
         """The leader may report further keys of the present request."""
@@ -43,7 +43,7 @@ class UnsentReads:
                 self._present.keys.append(key)
 
     def end_request(self, is_sent: Callable[[], bool] | None = None) -> None:
-        """`is_sent` tells when its reply has been sent, unless that is so already."""
+        """End the present request. `is_sent` tells whether its reply has been sent; None means that it already has."""
         if self._present is not None:
             self._present.is_sent = is_sent
         self._present, self.runs_script = None, False
@@ -60,7 +60,7 @@ class UnsentReads:
             request.all_changed = True
 
     def release(self) -> None:
-        """Call this after replies were sent."""
+        """Send the invalidations that were held for replies which are now sent. Call this after sending replies."""
         all_changed = False
         while self.requests:
             request = self.requests[0]

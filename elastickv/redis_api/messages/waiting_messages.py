@@ -14,11 +14,11 @@ _MESSAGE_BYTES: Final = 384
 
 
 class WaitingMessages:
-    """Implements `process.budget.Holder`."""
+    """The queue of messages that are not delivered yet. Implements `process.budget.Holder`."""
 
     def __init__(self) -> None:
         self.work = 0
-        """The deliveries since the last `go_on`, and the patterns that were tried."""
+        """The number of deliveries and of tried patterns since the last `go_on`."""
         self.on_lost: Callable[[], None] = lambda: None
         self._waiting: deque[tuple[Callable[[], None], int]] = deque()
         self._size = 0
@@ -34,7 +34,7 @@ class WaitingMessages:
         self._size += size + _MESSAGE_BYTES
 
     def go_on(self) -> None:
-        """Take one step. Whoever adds messages calls this, too, and is so slowed down."""
+        """Send waiting messages for one step. Publishers call this, too, which slows them down."""
         self.work = 0
         while self._waiting and self.work < THRESHOLDS.step_deliveries:
             send, size = self._waiting.popleft()

@@ -2,7 +2,7 @@
 
     commands/scripts     the commands of clients: EVAL, SCRIPT, FCALL, FUNCTION
     engine       runs one script at a time
-    slices       suspends a long script between slices, so that it does not block the event loop
+    interrupts   makes Lua call its hook often, so that a long script does not block the event loop
     bridge       redis.call: executes a command for a script
     replies      converts the replies of commands to Lua values
     lua_state    the Lua interpreter and its memory limit

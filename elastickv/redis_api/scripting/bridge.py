@@ -49,7 +49,7 @@ class Bridge:
         self._policy = replace(_IN_SCRIPT, last_check=self._check)
         self._call: Call | None = None
         self._reader: Session | None = None
-        """The client that runs the script, if it tracks keys and is connected to another node."""
+        """The session that runs the script, if its client tracks keys and is connected to another node."""
         self._announced: set[bytes] = set()
         """The keys that have been reported to that node for tracking."""
         self._lua: LuaState | None = None
@@ -62,10 +62,10 @@ class Bridge:
         self.ended = False
         """The script was killed or aborted and must not call commands any more."""
         self.out_of_memory = False
-        """Lua had no room for a reply. The script has `ended`, also if it has used `redis.pcall`."""
+        """Whether Lua had no memory for a reply. The script has then `ended`, even if it used `redis.pcall`."""
 
     def open(self, session: Session, database: int, lua: LuaState, *, read_only: bool, allow_oom: bool) -> None:
-        """A script of this session begins."""
+        """Prepare for a script of this session."""
         call = self._call
         if call is None or call.session is not session:
             call = self._call = Call(session, self._state.databases, self._state.view)
@@ -131,7 +131,7 @@ class Bridge:
         return reply
 
     def _check(self, route: Route, argv: list[bytes]) -> None:
-        """The last check before a command is executed: flags of the script, and memory."""
+        """Check the script's flags and the memory limit. This is the last check before a command is executed."""
         if route.replicates:
             if self.read_only:
                 raise _READ_ONLY

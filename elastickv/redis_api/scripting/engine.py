@@ -43,7 +43,7 @@ BUSY_FUNCTION: Final = RedisError(
     b"BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
 )
 _LUA_HAS_NO_MEMORY: Final = b"not enough memory"
-"""Lua has no other way to tell this error from others."""
+"""The message of a memory error, which is the only way to tell that error from others."""
 _SCRIPT_KILLED, _FUNCTION_KILLED, _LOAD_TIMEOUT, _ENDED = range(1, 5)
 """Why a script must end. `lua/sandbox.lua` uses the same numbers."""
 _REASONS: Final = {
@@ -65,7 +65,7 @@ class Running:
         self.is_function = is_function
         self.started_ns = stopwatch_ns()
         self.stop = 0
-        """Why it must end, as a key of `_REASONS`; 0 when it may continue."""
+        """Why the script must end, as a key of `_REASONS`; 0 when it may continue."""
 
     @property
     def milliseconds(self) -> int:
@@ -81,7 +81,7 @@ class Engine:
         self.running: Running | None = None
         self._lua: LuaState | None = None
         self._format_version = 0
-        """That for which Lua has its constants."""
+        """The cluster's format version for which the constants in Lua were set."""
         self._load_until = self._kept_bytes = 0
         self.call = self._bridge.call
         self.set_protocol = self._bridge.set_protocol
@@ -101,7 +101,8 @@ class Engine:
         return self._lua.used_bytes if self._lua is not None else 0
 
     def tidy(self) -> None:
-        """Free what a large script has left. Lua only collects garbage while further scripts allocate."""
+        """Collect the garbage that a large script has left. Lua only collects garbage while further scripts
+        allocate."""
         self._kept_bytes = min(self._kept_bytes, self.used_bytes)
         if self._lua is not None and self.running is None and self.used_bytes > self._kept_bytes + _GARBAGE_BYTES:
             self._lua.collect_garbage()
@@ -199,7 +200,7 @@ class Engine:
         return INT64_MIN
 
     def load_library(self, code: bytes) -> tuple[list[tuple[bytes, Function, bytes, bytes | None]], bytes, bool]:
-        """See `LuaState.load_library`."""
+        """Call `LuaState.load_library` with the time limit LOAD_NS."""
         lua = self.lua
         self._load_until = self._state.stopwatch_ns() + LOAD_NS
         try:
@@ -237,7 +238,11 @@ class Engine:
 
 
 def _no_memory() -> KvError:
-    """Valkey has no such limit, so applications do not expect it halfway. A KvError discards the whole request."""
+    """Return the error for a script that exceeds --redisScriptMemory.
+
+    Valkey has no such limit, so applications do not expect a script to stop halfway. A KvError discards the whole
+    request.
+    """
     return KvError(Fault.TOO_LARGE, "not enough memory: the script exceeds --redisScriptMemory; nothing was done")
 
 

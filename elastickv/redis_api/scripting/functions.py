@@ -26,7 +26,7 @@ log = logging.getLogger(__name__)
 
 PREFIX: Final = META + b"redis-function:"
 MAX_NAME: Final = 400
-"""In bytes. Names are limited because they are part of keys."""
+"""The maximum length of a library's name in bytes. Names are limited because they are part of keys."""
 
 _NO_FUNCTIONS: Final = RedisError(b"ERR No functions registered")
 _NAME_TOO_LONG: Final = RedisError(b"ERR Library names can have at most %d bytes" % MAX_NAME)
@@ -59,7 +59,7 @@ class Functions:
         self._engine = engine
         self._libraries: dict[bytes, Library] = {}
         self._functions: dict[bytes, LibraryFunction] = {}
-        """By lower-case name."""
+        """The functions of all libraries, by lower-case name."""
         self._current = False
         """Whether `_libraries` and `_functions` agree with the records."""
 
@@ -165,7 +165,10 @@ class Functions:
         self._change({}, list(self.libraries))
 
     def _change(self, added: dict[bytes, Library], deleted: list[bytes]) -> None:
-        """This costs nothing for the other libraries, so loading thousands of them does not get slower."""
+        """Add and delete libraries, in the records and in memory.
+
+        The cost does not depend on the other libraries, so loading thousands of libraries does not get slower.
+        """
         libraries = self.libraries
         for name in deleted:
             self._view.delete(PREFIX + name)

@@ -22,10 +22,10 @@ import lupa.lua51
 log = logging.getLogger(__name__)
 
 INTERVAL: Final = 0.02
-"""Seconds."""
+"""The time between two interrupts, in seconds."""
 
 _ON_COUNT: Final = 8
-"""LUA_MASKCOUNT."""
+"""LUA_MASKCOUNT in Lua's C API: call the hook after a number of instructions."""
 
 
 class _Hooks:
@@ -55,18 +55,18 @@ class Interrupts:
         self._wake: SimpleQueue[None] = SimpleQueue()
 
     def entered(self, depth: int, name: bytes) -> None:
-        """A thread begins to run. `name` is the result of Lua's tostring: its type and address."""
+        """Register a Lua thread that begins to run. `name` is the result of Lua's tostring: its type and address."""
         with self._lock:
             self._running[int(depth)] = int(name.split()[-1], 16)
 
     def left(self, depth: int) -> None:
-        """The threads at `depth` and deeper have ended or yielded."""
+        """Unregister the Lua threads at `depth` and deeper, which have ended or yielded."""
         with self._lock:
             for each in [each for each in self._running if each >= depth]:
                 del self._running[each]
 
     def __enter__(self) -> None:
-        """A script begins."""
+        """Wake the interrupting thread, because a script begins."""
         self._scripts += 1
         if self._asleep:
             self._asleep = False

@@ -51,7 +51,8 @@ class Host(Protocol):
     """The functions of the server that scripts can call, with any arguments."""
 
     def call(self, *words: object) -> object:
-        """Catches its exceptions itself (`host_failed`), because scripts call it so often."""
+        """Execute a command. Scripts call this so often that it catches its own exceptions (`host_failed`), instead of
+        being wrapped by `_sealed`."""
         ...
 
     def tick(self) -> object: ...
@@ -162,7 +163,7 @@ class LuaState:
         return self._lua.table_from(value, recursive=True)
 
     def begin(self, client_protocol: int) -> None:
-        """A script is about to run. `client_protocol` is the protocol version of its reply."""
+        """Prepare for a script. `client_protocol` is the RESP version of the script's reply."""
         if self._protocols != (client_protocol, 2):
             self._protocols = (client_protocol, 2)
             self._set_protocols(client_protocol, 2)
@@ -222,7 +223,7 @@ def _no_attributes(*_: object) -> object:
 
 
 def _sealed(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Catch every exception, because lupa would pass it to Lua as an object."""
+    """Wrap a host function so that it never raises, because lupa would pass the exception to Lua as an object."""
 
     def sealed(*arguments: Any) -> Any:
         try:
@@ -240,7 +241,7 @@ def host_failed() -> tuple[bytes, int]:
 
 
 def _find(text: bytes, word: bytes, at: int) -> int:
-    """string.find for plain text, in linear time; 0 when the text does not contain it."""
+    """string.find without patterns, in linear time. Returns 0 if `text` does not contain `word`."""
     return text.find(word, at - 1) + 1
 
 
@@ -254,7 +255,7 @@ def _unescape(quoted: bytes) -> bytes | None:
 
 
 def _pack_float(number: float, size: int, big: bool) -> bytes:
-    """Size 0: four bytes if they are exact, else eight."""
+    """Pack a float of `size` bytes. Size 0 means four bytes if that is exact, and otherwise eight."""
     if not size:
         short = _pack_float(number, 4, big)
         return short if _FLOATS[4, big].unpack(short)[0] == number else _FLOATS[8, big].pack(number)

@@ -40,7 +40,7 @@ _LINES: Final[dict[bytes, Callable[[bytes], object]]] = {
     b"#": lambda line: line == b"t",
     b"_": lambda _: None,
 }
-"""The replies of one line, by their first byte."""
+"""The parsers of single-line RESP replies, by the first byte."""
 
 
 def to_lua(reply: object, protocol: int, lua: LuaState) -> object:

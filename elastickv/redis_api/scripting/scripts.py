@@ -14,7 +14,7 @@ from elastickv.redis_api.scripting.store import ScriptStore
 
 
 def scripts_of(state: ServerState) -> Scripts:
-    """`state.scripts` with its type."""
+    """Return `state.scripts`, narrowed to the type `Scripts`."""
     scripts = state.scripts
     assert isinstance(scripts, Scripts)
     return scripts
@@ -47,6 +47,6 @@ class Scripts:
         return None if function is None else function.flags
 
     def reset(self) -> None:
-        """This node became leader, or writes were dropped."""
+        """Read scripts and libraries from the records again, because this node became leader or writes were dropped."""
         self.store.reset()
         self.functions.reset()

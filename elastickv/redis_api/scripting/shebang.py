@@ -28,7 +28,7 @@ class ScriptHead:
     """The script with an empty line in place of the shebang, so that line numbers stay right."""
     flags: frozenset[bytes]
     compatible: bool
-    """There is no shebang: the rules from before Redis 7 apply."""
+    """Whether the script has no shebang, so that the rules from before Redis 7 apply."""
 
 
 _PLAIN: Final[frozenset[bytes]] = frozenset()

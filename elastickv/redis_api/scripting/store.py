@@ -52,7 +52,7 @@ class ScriptStore:
         self._evaluated: dict[bytes, None] | None = None
         """SHA1s of scripts that EVAL stored, oldest first. None: not read yet."""
         self.evicted = 0
-        """How many of these this node has removed to make room."""
+        """The number of scripts from EVAL that this node has removed to make room."""
 
     def reset(self) -> None:
         """This node became leader, or its proposals were dropped: read the records again."""
@@ -104,7 +104,7 @@ class ScriptStore:
         return script
 
     def load(self, source: bytes) -> Script:
-        """SCRIPT LOAD."""
+        """Compile a script for SCRIPT LOAD, and store it so that it is never evicted."""
         sha = hashlib.sha1(source).hexdigest().encode()
         script = self._by_sha.get(sha) or self._compile(sha, source)
         record = self._record(sha)

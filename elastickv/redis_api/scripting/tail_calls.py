@@ -54,7 +54,8 @@ def _past_string(code: bytearray, at: int) -> int:
 
 
 def _function(code: bytearray, at: int) -> int:
-    """Change a function and the functions within it. Returns the position after its end."""
+    """Rewrite the tail calls of the function at `at` and of its nested functions. Returns the position after
+    its end."""
     is_script = code[at + 8 : _past_string(code, at)] == b"@user_script\0"  # inner functions have no name
     at = _past_string(code, at) + 4 + 4 + 4
     count = _integer(code, at)
@@ -123,7 +124,8 @@ def _calls_library(words: Sequence[int], call: int, changeable: set[int]) -> boo
 
 
 def _last_write(words: Sequence[int], at: int) -> int:
-    """The last instruction before `at` that writes the register A of that one; `at` if there is none."""
+    """Return the index of the last earlier instruction that writes register A of instruction `at`; `at` if
+    none does."""
     register = _register(words[at])
     for before in range(at - 1, -1, -1):
         if words[before] >> 6 & 0xFF == register and words[before] & _OPCODE not in _READERS:
