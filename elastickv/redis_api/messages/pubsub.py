@@ -276,7 +276,11 @@ class PubSub:
 
     def congested(self) -> list[RemoteSubscribers]:
         """Return the subscribers of the nodes that take messages more slowly than they are published."""
-        return [one for node, one in self.recipients.items() if node in self.links and self.links[node].congested]
+        return [
+            subscribers
+            for node, subscribers in self.recipients.items()
+            if node in self.links and self.links[node].congested
+        ]
 
     def publish_all(self, events: Iterable[Event]) -> None:
         """Publish messages that belong together."""
@@ -293,13 +297,13 @@ class PubSub:
     def publish(self, event: Event) -> None:
         """Deliver a message on this node, and send it to the nodes that have subscribers for it."""
         self.published += 1
-        self._in_turn(self._publish, event)
+        self._send_or_queue(self._publish, event)
 
     def deliver(self, event: Event) -> None:
         """Send a message to the subscribers on this node: first by channel, then by pattern, as in Redis."""
-        self._in_turn(self._deliver, event)
+        self._send_or_queue(self._deliver, event)
 
-    def _in_turn(self, send: Callable[[Event], None], event: Event) -> None:
+    def _send_or_queue(self, send: Callable[[Event], None], event: Event) -> None:
         kind, channel, message = event
         if kind is not Kind.TRACKING and self.waiting.must_wait:
             self.waiting.add(partial(send, event), len(channel) + len(message))
@@ -351,7 +355,7 @@ class PubSub:
     def pattern_count(self) -> int:
         """Return the number of different patterns in the cluster."""
         own = self.listeners[Kind.PATTERN]
-        others = set[bytes]().union(*(one.counts[Kind.PATTERN] for one in self.remote_subscribers.values()))
+        others = set[bytes]().union(*(node.counts[Kind.PATTERN] for node in self.remote_subscribers.values()))
         return len(own) + len(others.difference(own))
 
     def count(self, kind: Kind, name: bytes) -> int:
@@ -378,7 +382,9 @@ class PubSub:
     @property
     def tracked(self) -> bool:
         """Whether any client in the cluster tracks keys."""
-        return bool(self.tracking_clients) or any(one.counts[Kind.TRACKING] for one in self.remote_subscribers.values())
+        return bool(self.tracking_clients) or any(
+            node.counts[Kind.TRACKING] for node in self.remote_subscribers.values()
+        )
 
 
 def _size(kind: Kind, name: bytes) -> int:

@@ -231,8 +231,8 @@ class Tracking:
                 events.append((Kind.TRACKING, key, _READ + origin))
 
     def _take_read(self, key: bytes, origin: bytes) -> None:
-        node, _, number = origin.rpartition(b":")
-        session = self.sessions.get(int(number)) if node == self._node else None
+        node, _, client_id = origin.rpartition(b":")
+        session = self.sessions.get(int(client_id)) if node == self._node else None
         if session is None or session.tracking is None or session.unsent_reads is None:
             return
         if session.unsent_reads.runs_script:
@@ -288,15 +288,15 @@ class Tracking:
                     origins[key] = origin if origins.get(key, origin) == origin else NO_CLIENT
 
     def _invalidate(self, key: bytes, origin: bytes) -> None:
-        for number in self.keys.pop(key):
-            session = self.sessions.get(number)
+        for client_id in self.keys.pop(key):
+            session = self.sessions.get(client_id)
             mode = session.tracking if session is not None else None
             if session is None or mode is None or mode.broadcast:
                 continue
             if mode.noloop and origin == self.origin(session):
                 # A change is announced after its commit, so the client may have read the key again meanwhile.
                 reached("a key stays tracked for the client that has changed it")
-                self.keys.add(key, number)
+                self.keys.add(key, client_id)
             else:
                 self._send_or_hold(session, [key])
 
@@ -343,7 +343,7 @@ class Tracking:
     def _send(self, session: TrackingClient, keys: list[bytes] | None, encoded: bytes = b"") -> None:
         """Send an invalidation of `keys`, or of all keys for None. `encoded` has the keys in RESP, if many clients get
         them."""
-        target, mode, what = session, session.tracking, keys or NULL_ARRAY
+        target, mode, invalidated = session, session.tracking, keys or NULL_ARRAY
         assert mode is not None
         if mode.redirect:
             found = self.clients.get(mode.redirect) if self.clients is not None else None
@@ -354,6 +354,6 @@ class Tracking:
                 return
             target = found
         if target.call.protocol == 3:
-            target.link.push_unheld(_INVALIDATE + (encoded or encode(what, 3)))
+            target.link.push_unheld(_INVALIDATE + (encoded or encode(invalidated, 3)))
         elif mode.redirect and target.subscriptions:
-            target.link.push_out(_REDIRECTED + (encoded or encode(what, 2)))
+            target.link.push_out(_REDIRECTED + (encoded or encode(invalidated, 2)))

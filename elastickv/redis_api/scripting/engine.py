@@ -181,17 +181,17 @@ class Engine:
         if kind is bytes or kind is int or result is None:
             return result
         if kind is tuple:
-            text, what = result[:2]
-            if what == RAW:
+            text, text_kind = result[:2]
+            if text_kind == RAW:
                 return Raw(text)
-            if what == STATUS:
+            if text_kind == STATUS:
                 return Simple(text)
-            raised = CountedError if result[-1] is True else RedisError
-            if what == ERROR:
-                raise raised(text)
+            error_class = CountedError if result[-1] is True else RedisError
+            if text_kind == ERROR:
+                raise error_class(text)
             if text.endswith(_LUA_HAS_NO_MEMORY):
                 raise _no_memory()
-            raise _error(text, name, result[2], result[3], raised)
+            raise _error(text, name, result[2], result[3], error_class)
         if kind is bool:
             return int(result)
         # Convert a double to an integer as C does.

@@ -62,8 +62,8 @@ class Interrupts:
     def left(self, depth: int) -> None:
         """Unregister the Lua threads at `depth` and deeper, which have ended or yielded."""
         with self._lock:
-            for each in [each for each in self._running if each >= depth]:
-                del self._running[each]
+            for level in [level for level in self._running if level >= depth]:
+                del self._running[level]
 
     def __enter__(self) -> None:
         """Wake the interrupting thread, because a script begins."""
@@ -87,9 +87,9 @@ class Interrupts:
             )
             return
         kept = ref(interpreter, lambda _: self._wake.put(None))
-        Thread(target=self._ask_often, args=(hooks, kept), name="lua-interrupts", daemon=True).start()
+        Thread(target=self._interrupt_regularly, args=(hooks, kept), name="lua-interrupts", daemon=True).start()
 
-    def _ask_often(self, hooks: _Hooks, interpreter: ref[object]) -> None:
+    def _interrupt_regularly(self, hooks: _Hooks, interpreter: ref[object]) -> None:
         while (kept := interpreter()) is not None:
             with self._lock:
                 for state in self._running.values():

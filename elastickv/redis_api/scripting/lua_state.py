@@ -202,8 +202,10 @@ class LuaState:
             return [], loaded[1], bool(loaded[2])
         functions = []
         for position in range(1, len(loaded) + 1):
-            one = loaded[position]
-            functions.append((one[b"name"], one[b"body"], one[b"flags"], one[b"description"]))
+            registered = loaded[position]
+            functions.append(
+                (registered[b"name"], registered[b"body"], registered[b"flags"], registered[b"description"])
+            )
         return functions, b"", False
 
     def run(self, function: Function, key_count: int, words: Sequence[bytes], *, is_function: bool) -> Any:

@@ -59,7 +59,7 @@ def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
             flat = _flat(reply, protocol)
     elif isinstance(reply, dict):
         if protocol == 2 and 2 * len(reply) <= _FLAT:
-            flat = _flat([one for pair in reply.items() for one in pair], protocol)
+            flat = _flat([item for pair in reply.items() for item in pair], protocol)
     elif isinstance(reply, RedisError):
         return reply.text, ERROR
     if flat is not None:
@@ -113,7 +113,7 @@ def _value(reply: object, protocol: int, lua: LuaState) -> tuple[Any, int]:  # n
         return {b"verbatim_string": {b"format": reply.format, b"string": reply.text}}, len(reply.text) + 300
     if isinstance(reply, dict):
         if protocol == 2:
-            return _list([one for pair in reply.items() for one in pair], protocol, lua)
+            return _list([item for pair in reply.items() for item in pair], protocol, lua)
         mapping: dict[Any, Any] = {}
         size = 150
         for key, value in reply.items():

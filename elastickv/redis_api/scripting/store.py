@@ -99,7 +99,7 @@ class ScriptStore:
         script = self._by_sha.get(sha) or self._compile(sha, source)
         if self._record(sha) is None:
             self._view.put(PREFIX + bytes.fromhex(sha.decode()), _EVALUATED + source)
-            self._forget_beyond(sha)
+            self._evict_oldest(sha)
         self._recorded.add(sha)
         return script
 
@@ -132,7 +132,7 @@ class ScriptStore:
         self._by_sha[sha] = self._by_source[source] = script
         return script
 
-    def _forget_beyond(self, newest: bytes) -> None:
+    def _evict_oldest(self, newest: bytes) -> None:
         evaluated = self._evaluated
         if evaluated is None:
             evaluated = self._evaluated = {
