@@ -57,7 +57,7 @@ class Housekeeping:
             chore.fed_by = (DYNAMO,)
 
     def _add(self, name: str, step: Callable[[View], float], backlog: Callable[[], float], unit: str) -> Chore:
-        """`step` returns the seconds until the next step."""
+        """Register a chore with the scheduler. `step` returns the seconds until the next step."""
         return self._scheduler.add(Chore(name, partial(self._execute, step), backlog, unit))
 
     async def _execute(self, step: Callable[[View], float]) -> float:

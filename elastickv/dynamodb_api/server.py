@@ -33,7 +33,7 @@ CHECK_SECONDS: Final = 1.0
 
 
 class DynamoServer:
-    """Create it inside the running event loop, `start()` it, and `stop()` it before the loop ends."""
+    """The DynamoDB server. Create it in the running event loop, `start()` it, and `stop()` it before the loop ends."""
 
     def __init__(
         self,
@@ -75,7 +75,7 @@ class DynamoServer:
         long_requests = self.context.long_requests
         relay.server.services[DYNAMODB] = RelayService(router, long_requests)
         self.credentials: Mapping[str, Credentials] = {}
-        """Those of --dynamoCredentialsFile. Their clients may do everything."""
+        """The credentials from --dynamoCredentialsFile, by access key ID. Their clients may do everything."""
         self.on_keys: Callable[[], None] = lambda: None
         """Called after each change of access keys."""
         self._stored: Keys | None = None
@@ -127,7 +127,8 @@ class DynamoServer:
         return await self.context.serve_carried(data)
 
     async def start(self) -> None:
-        """Raises OSError when the server cannot listen on its address."""
+        """Start listening, and start the background work. Raises OSError when the server cannot listen on its
+        address."""
         address = self._settings.address
         self.port = await self._listener.start(address.host, address.port)
         self._checks = self.context.loop.call_later(CHECK_SECONDS, self._check_connections)

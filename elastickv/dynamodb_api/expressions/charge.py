@@ -21,9 +21,9 @@ _REMOVE_OR_DELETE: Final = 1
 _TARGET_STEP: Final = 4
 _READ: Final = 1
 _READ_STEP: Final = 14
-"""For each step of a path that is read. The value there does not count."""
+"""The size of each step of a path that is read. The value at the path does not count."""
 _FUNCTIONS: Final = {"+": 34, "-": 37, "list_append": 37, "if_not_exists": 39}
-"""The operands count as well, but not the results."""
+"""The size of each operator and function. The operands count as well, but not the results."""
 
 
 def charge(update: nodes.Update, values: Mapping[str, Value]) -> int:

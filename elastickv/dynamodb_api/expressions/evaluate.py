@@ -26,7 +26,7 @@ MAX_SECONDS: Final = 0.25
 """The limit of CPU time for testing one item."""
 TOO_LONG: Final = "The condition takes too long for an item of this size"
 _UNLIMITED_COMPARISONS: Final = 8
-"""The time is limited for conditions with more comparisons."""
+"""MAX_SECONDS is only enforced for conditions with more comparisons than this."""
 
 
 def condition_test(condition: nodes.Condition) -> Test:

@@ -185,7 +185,7 @@ class _ConditionParser(_Parser):
         return nodes.ConditionTree(condition, self.redundant)
 
     def as_condition(self, node: nodes.Condition | nodes.Operand) -> nodes.Condition:
-        """Report a path or value without an operator after it."""
+        """Return the node as a condition. A path or value without an operator after it is a syntax error."""
         if isinstance(node, nodes.Path | nodes.ValueRef | nodes.Arithmetic):
             raise self.unexpected()
         return node
@@ -341,7 +341,7 @@ class _ProjectionParser(_Parser):
 
 
 def parse_condition(text: str) -> nodes.ConditionTree:
-    """Raises ExpressionError, whose message does not contain the name of the parameter."""
+    """Parse a condition. Raises ExpressionError, whose message does not contain the name of the parameter."""
     return _ConditionParser(text).tree()
 
 

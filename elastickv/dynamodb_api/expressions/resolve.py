@@ -53,7 +53,7 @@ class Prepared(Generic[Tree]):
 
     @property
     def nested_heads(self) -> set[str]:
-        """The attributes of which the expression uses members or elements."""
+        """The top-level attributes of the expression's nested paths, such as `a` for `a.b` or `a[0]`."""
         return {str(path.steps[0]) for path in self.paths if len(path.steps) > 1}
 
     @property
@@ -63,11 +63,11 @@ class Prepared(Generic[Tree]):
 
 
 _cache: dict[tuple[Any, ...], Prepared[Any]] = {}
-"""Oldest first. When the cache is full, the older half is removed."""
+"""The checked trees, oldest first. When the cache is full, the older half is removed."""
 
 
 def _signature(names: Names | None, values: Values | None) -> tuple[Any, ...]:
-    """The names, and the types of the values."""
+    """Return the part of the cache key that has the attribute names and the types of the values."""
     return (
         tuple(names.items()) if names else None,
         tuple([(name, next(iter(value))) for name, value in values.items()]) if values else None,

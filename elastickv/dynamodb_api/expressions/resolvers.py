@@ -2,7 +2,7 @@
 
 AWS does not report the first error in the text. It checks one kind of error after the other: for example, an unknown
 function is reported before a reserved word, wherever they are. So this module notes the first error of each kind, and
-reports that whose kind comes first in AWS. (dynalite has recorded this order with AWS.)
+reports the error whose kind comes first in AWS. (dynalite has recorded this order with AWS.)
 """
 
 from __future__ import annotations
@@ -283,7 +283,7 @@ class ConditionResolver(Resolver):
             self.check_values(check)
 
     def check_values(self, check: Callable[[Values], str | None]) -> None:
-        """Do a check that must be repeated for each request."""
+        """Run a check of the request's values now, and keep the check for later requests that use the cached tree."""
         message = check(self.given_values)
         if message is not None:
             self.note("type", message)

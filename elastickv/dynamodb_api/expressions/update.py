@@ -111,7 +111,7 @@ class _Changes:
         return self.lists.setdefault(id(parent), (parent, {}))[1]
 
     def finish(self) -> None:
-        """Change the elements of lists."""
+        """Apply the postponed changes to the elements of lists."""
         for parent, changed in self.lists.values():
             elements: list[Value] = parent["L"]
             length = len(elements)

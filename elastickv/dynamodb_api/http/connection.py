@@ -53,7 +53,7 @@ MAX_DISCARDED: Final = 64 << 20
 """The server reads and ignores up to this many bytes after it has refused a request. If it closed the connection while
 the client is sending, the client would not read the response but repeat the request."""
 _REQUEST_BYTES: Final = 2048
-"""The objects of a request, with its headers."""
+"""The approximate memory of a request's objects, including its headers."""
 
 # Numbers, because the members of an enum are slow in code that is not compiled.
 OPEN: Final = 0
@@ -84,12 +84,13 @@ class Connection(asyncio.Protocol):
         self._postponed: list[Request] = []
         """Postponed requests that are parsed already. The others are in the reader."""
         self._long = 0
-        """How many requests wait for `LongRequests`. The following ones join them, to keep their order."""
+        """The number of requests that wait for `LongRequests`. Later requests wait there, too, to keep their order."""
         self._transport: asyncio.Transport | None = None
         self._congested = False
         """The client does not read its responses fast enough."""
         self.held = HeldInput()
-        """What the client has sent while it did not read. It may read only after it has written everything."""
+        """Unparsed input that arrived while the client did not read its responses. Some clients only read after they
+        have written everything."""
         self._discarded = 0
         self._buffered_bytes = 0
         """The bytes of incomplete requests, and of large requests that wait for their responses, for the memory
@@ -420,7 +421,7 @@ class Connection(asyncio.Protocol):
         return False
 
     def long_request_ended(self, exchange: Exchange, result: bytes | Exception | None, on_follower: bool) -> None:
-        """`result` is the HTTP response, an error, or None if the request was not executed."""
+        """Handle the end of a long request. `result` is the HTTP response, an error, or None if it was not executed."""
         self._long -= 1
         exchange.ticket = None
         if result is None:

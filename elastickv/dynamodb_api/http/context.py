@@ -77,7 +77,7 @@ class Context:
         self.long_requests = LongRequests(store, clock, router)
         self.relay = relay
         self.forwarder = forwarder
-        """Used until the format of the cluster has the relay."""
+        """Forwards requests to the leader until the cluster's format version has the relay."""
         self.local_reads = LocalReads(store, clock)
         self.max_connections = max_connections
         self.connections: set[Connection] = set()
@@ -181,7 +181,7 @@ class _Carried:
 
 
 class LongRequest:
-    """A request of a connection. Implements `long_requests.Caller`."""
+    """Reports the result of a long request to its connection. Implements `long_requests.Caller`."""
 
     def __init__(self, connection: Connection, exchange: Exchange, on_follower: bool) -> None:
         self._connection = connection

@@ -50,7 +50,7 @@ Verify = Callable[[Request], AccessKey | None]
 the request is missing or invalid."""
 
 UNPARSED: Final[dict[str, Any]] = {}
-"""Stands for the JSON of a write with a larger body. It is parsed only on the leader, as a long request."""
+"""A placeholder for the JSON of a write with a large body, which only the leader parses, as a long request."""
 
 
 class Route:
@@ -94,7 +94,7 @@ class Exchange:
         self.started = perf_counter_ns()
         self.route: Route | None = None
         self.access_key: AccessKey | None = None
-        """What the client may do; None for everything."""
+        """The client's access key with its permissions; None if the client may do everything."""
         self.response = b""
         self.outcome = "ok"
         self.ticket: object = None
@@ -122,7 +122,7 @@ class Router:
     def __init__(self, operations: Mapping[str, Operation], verify: Verify | None = None) -> None:
         self.routes = {target.encode(): Route(one) for target, one in operations.items()}
         self.verify = verify
-        """None if no signature is required. This is another function after access keys have changed."""
+        """Checks signatures; None if no signature is required. The function is replaced whenever access keys change."""
 
     def find(self, exchange: Exchange) -> dict[str, Any] | None:
         """Set the route of the exchange and return the JSON of the request. Returns None if no operation is to be

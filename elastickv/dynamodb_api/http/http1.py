@@ -33,7 +33,7 @@ JSON_1_0: Final = b"application/x-amz-json-1.0"
 JSON: Final = b"application/json"
 JSON_TYPES: Final = frozenset({JSON_1_0, b"application/x-amz-json-1.1", JSON})
 HEALTHY: Final = b"healthy: dynamodb.%b.amazonaws.com "
-"""The response of AWS has the space at the end, too."""
+"""The body of the health check. The response of AWS has the space at the end, too."""
 NOT_AN_OPERATION: Final = b"<UnknownOperationException/>\n"
 CONTINUE: Final = b"HTTP/1.1 100 Continue\r\n\r\n"
 

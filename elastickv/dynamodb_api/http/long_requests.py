@@ -24,10 +24,10 @@ from elastickv.kv.view import View
 
 
 class Caller(Protocol):
-    """Whoever waits for a long request. At most one of the last two methods is called."""
+    """Waits for a long request. At most one of `executed` and `not_executed` is called."""
 
     def is_waiting(self) -> bool:
-        """If not, the request is aborted."""
+        """Whether the caller still wants the result. If not, the request is aborted."""
 
     def wrap(self, encoded: bytes) -> bytes:
         """Create the result from the JSON of the response. This is a part of the request, and may pause."""
@@ -36,7 +36,7 @@ class Caller(Protocol):
         """Receive the result. On the leader, call `Store.settle`."""
 
     def not_executed(self) -> None:
-        """This node is not the leader any more, or cannot read its state."""
+        """Called instead of `executed` if this node is not the leader any more, or cannot read its state."""
 
 
 class LongRequests:
@@ -48,7 +48,7 @@ class LongRequests:
         self.router = router
         self._at_once = Pace(clock.stopwatch_ns)
         self._lines: dict[object, deque[_Request]] = {}
-        """For each line that has a job, the requests behind that."""
+        """For each line (see `postpone`) with a running job, the requests that wait behind that job."""
 
     def execute(self, exchange: Exchange, parsed: dict[str, Any]) -> bytes | None:
         """Like `Router.execute`. Returns None if nothing was done, and the request must be passed to `postpone`."""
@@ -82,7 +82,7 @@ class LongRequests:
         self.jobs.add(request)
 
     def continue_line(self, line: object) -> None:
-        """The present request of this line has ended."""
+        """Start the next request of this line, because the present request has ended."""
         if self._lines.get(line):
             self.jobs.add(self._lines[line].popleft())
         else:
@@ -126,7 +126,7 @@ class _Request(Job):
         self.pause()
         result = self._caller.wrap(router.execute(self._exchange, parsed, view))
         self.pause()
-        del parsed  # this takes milliseconds if it is large
+        del parsed  # freeing a large request takes milliseconds
         self.pause()
         return result
 
@@ -136,7 +136,7 @@ class _Request(Job):
         cannot_serve = (self.leading or isinstance(self.result, NotServing)) and not requests.store.serving
         was_dropped = fault is not None and fault.fault in (Fault.NOT_LEADER, Fault.NO_QUORUM)
         is_waiting = self._caller.is_waiting()
-        if is_waiting and was_dropped and not cannot_serve:  # what it has read was dropped
+        if is_waiting and was_dropped and not cannot_serve:  # the request has read writes that were dropped
             self.jobs.add(_Request(requests, self._exchange, self._caller, True, self._line))
             return
         requests.continue_line(self._line)

@@ -29,10 +29,10 @@ class Client(Protocol):
     """The connection of a client."""
 
     def execute_here(self, exchange: Exchange) -> None:
-        """This node has become the leader."""
+        """Execute the request on this node, which has become the leader."""
 
     def forwarded(self, exchange: Exchange) -> None:
-        """The response is set."""
+        """Called when the response of a forwarded request is set."""
 
 
 class Relayed:
@@ -46,7 +46,8 @@ class Relayed:
         request = relay.Request(self)
         request.write = exchange.route.write
         self._request: relay.Request | None = request
-        """None once it has ended. It refers to this object, so the bodies would wait for the garbage collector."""
+        """The relay's request; None once it has ended. That breaks a reference cycle, which would keep the bodies in
+        memory until the garbage collector runs."""
 
     def submit(self) -> None:
         assert self._request is not None
@@ -103,10 +104,10 @@ class RelayService:
             _answer(incoming, exchange, result)
 
     def signal(self, head: bytes) -> None:
-        """Followers send none."""
+        """Do nothing, because followers send no signals for DynamoDB."""
 
     def closed(self, follower: Follower) -> None:
-        """Its long requests are dropped before their next slice."""
+        """Do nothing, because the long requests of a disconnected follower are aborted before their next slice."""
 
 
 def _answer(incoming: Incoming, exchange: Exchange, result: bytes | Exception) -> None:
@@ -122,7 +123,7 @@ def _answer(incoming: Incoming, exchange: Exchange, result: bytes | Exception) -
 
 
 class _Long:
-    """Implements `long_requests.Caller`."""
+    """Answers a relayed request that is executed as a job. Implements `long_requests.Caller`."""
 
     def __init__(self, incoming: Incoming, exchange: Exchange) -> None:
         self._incoming = incoming

@@ -19,7 +19,7 @@ from elastickv.dynamodb_api.model.signature import ALGORITHM
 
 SKEW_SECONDS: Final = 15 * 60
 MAX_SIGNERS: Final = 4096
-"""Enough for the largest number of access keys, each with several SDKs."""
+"""The size of the cache of signers, which is enough for the largest number of access keys, each with several SDKs."""
 _LONGEST_HEADER: Final = 1024
 _SIGNATURE_BYTES: Final = 64
 _TIME: Final = re.compile(rb"T([01]\d|2[0-3])([0-5]\d)([0-5]\d)Z").fullmatch
@@ -46,7 +46,7 @@ class Signer:
         self._date_ms = self._midnight_ms
         self._names = set(names)
         self._present: list[bytes] = []
-        """The names of all headers of a recent request. None of them lacks a required signature."""
+        """The names of all headers of a recent request in which every x-amz- header was signed."""
         self._values: Callable[[dict[bytes, bytes]], Any] = itemgetter(*names)
         lines = b"".join([_escaped(name) + b":%b\n" for name in names])
         self._canonical = b"POST\n/\n\n%b\n%b\n" % (lines, _escaped(signed))
@@ -85,7 +85,8 @@ class Signer:
         return not self._token if token is None else compare_digest(self._token, token)
 
     def _use_date(self, date: bytes) -> bool:
-        """Return False unless the date is valid, and on the day of the scope."""
+        """Parse and cache X-Amz-Date. Returns False if the date is invalid, or not on the day of the
+        credential scope."""
         found = _TIME(date, 8)
         if found is None or not date.startswith(self._day):
             return False
@@ -99,7 +100,7 @@ class Signers:
 
     def __init__(self) -> None:
         self.known: dict[bytes, Signer] = {}
-        """By the header Authorization without the signature, oldest first."""
+        """The signers by their header Authorization without the signature, oldest first."""
 
     def find(self, request: Request, now_ms: int) -> Signer | None:
         """Return the signer of a valid request, or None if the general code must decide."""

@@ -23,7 +23,7 @@ _LENGTH: Final = re.compile(rb"\r\ncontent-length: *(\d+)\r\n", re.IGNORECASE)
 
 
 class Upstream(asyncio.Protocol):
-    """A connection. Wait for the response of a request before you send the next one."""
+    """A connection to the leader. Wait for the response of a request before you send the next one."""
 
     def __init__(self) -> None:
         self.transport: asyncio.Transport | None = None

@@ -74,5 +74,5 @@ class Backfill:
                 else:
                     self._reached.pop(identity, None)
                 return 1
-        self._reached.clear()  # some may have been deleted before they were filled
+        self._reached.clear()  # an index or table may have been deleted before it was filled
         return 0

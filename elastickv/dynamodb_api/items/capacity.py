@@ -52,7 +52,7 @@ class Consumed:
         self.reads = 0.0
         self.writes = 0.0
         self.repeated = 0.0
-        """What a repetition of the transaction with the same token consumes, because it only reads."""
+        """The read units that a repetition of the transaction with the same token consumes. A repetition only reads."""
         self.local_indexes: dict[str, float] = {}
         self.global_indexes: dict[str, float] = {}
 
@@ -136,7 +136,7 @@ def collection_metrics(view: View, table: Table, item: Item) -> dict[str, Any] |
         return None
     value = item[table.hash.name]
     total = 0
-    if counts(view, table.id)[1] >= _GIGABYTE:  # otherwise no collection can have one
+    if counts(view, table.id)[1] >= _GIGABYTE:  # otherwise no collection can have a gigabyte
         prefix = table.prefix + partition(value)
         for _, record in islice(view.scan(prefix, prefix_end(prefix)), _SAMPLE):
             total += records.size(record)

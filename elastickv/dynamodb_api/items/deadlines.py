@@ -23,7 +23,7 @@ from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 
 _NEVER: Final = 1e11
-"""In the year 5138. Later times, such as all in milliseconds, have no entries."""
+"""A Unix time in the year 5138. Later deadlines, such as times given in milliseconds, get no index entry."""
 
 
 def of_item(table: Table, item: Item) -> float:
@@ -46,7 +46,7 @@ def suspected(table: Table, record: bytes) -> float:
 
 
 def of_record(table: Table, record: bytes) -> float:
-    """Like `of_item`."""
+    """Return the deadline of a stored item, or 0 if it has none."""
     return of_item(table, records.decode(record)) if suspected(table, record) else 0.0
 
 

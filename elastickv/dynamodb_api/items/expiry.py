@@ -20,9 +20,9 @@ from elastickv.thresholds import THRESHOLDS
 
 OLDEST_SECONDS: Final = 5 * 365 * 24 * 3600
 _WORTHWHILE: Final = 10
-"""A scan is not slowed down while it deletes one of so many items."""
+"""A scan is not slowed down while it deletes at least one item in this many."""
 _TABLE_COST: Final = 5
-"""To look at the index of a table takes as long as to delete so many items."""
+"""Checking the index of one table takes as long as deleting this many items."""
 
 
 class Expiry:
@@ -30,7 +30,7 @@ class Expiry:
         self._position = 0
         """The position of the present table in `_tables`."""
         self._reached = b""
-        """The last key that was read of this table: of an item, or of an entry in the index."""
+        """The last key that was read in the present table: the key of an item or of an index entry."""
         self._version = -1
         """The version of the catalog from which `_tables` comes."""
         self._tables: list[Table] = []
@@ -126,5 +126,5 @@ class Expiry:
 
 
 def _most_deletions(table: Table, limit: int) -> int:
-    """Each index, the stream and backups make a deletion more expensive."""
+    """Return how many items one step may delete. Each index, the stream and backups make a deletion more expensive."""
     return max(1, limit // (2 + 2 * len(table.indexes) + bool(table.stream_view) + (table.versions is not None)))

@@ -53,7 +53,7 @@ class WriteShape(Shape):
     """The request of PutItem, UpdateItem or DeleteItem. If it has all required members, the newer validation of AWS
     checks it, which has different messages for some members (see `validation_messages`).
 
-    `one_by_one`: only the first of these errors is reported. This is so for UpdateItem.
+    `one_by_one`: only the first of these errors is reported. UpdateItem does that.
     """
 
     def __init__(self, *, one_by_one: bool = False, **members: Kind) -> None:

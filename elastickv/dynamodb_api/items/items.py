@@ -161,7 +161,6 @@ def remove(
 
 
 def same(old: Item, new: Item) -> bool:
-    """Whether two items are equal."""
     return old == new or equal({"M": old}, {"M": new})
 
 

@@ -22,7 +22,7 @@ from elastickv.thresholds import THRESHOLDS
 
 _LONGEST_NAME: Final = 255
 _LONGEST_KEY: Final = 255
-"""In characters. Such a key is short enough, also if each character has four bytes."""
+"""A key value of up to this many characters is within the size limit, even if each character has four bytes."""
 _equality: Final = re.compile(r"(#[A-Za-z0-9_]{1,99}|[A-Za-z][A-Za-z0-9_]{0,99}) ?= ?(:[A-Za-z0-9_]{1,99})").fullmatch
 _valid_table_names: Final = TABLE_NAME.valid_names
 
@@ -83,7 +83,8 @@ def _plain_document(value: dict[str, Any], depth: int) -> int:
 
 
 def plain_table(view: View, name: Any) -> Table | None:
-    """Return a table if the normal path has checked its name before."""
+    """Return the table for a fast path; None if it is missing or being restored, or the normal path has not checked its
+    name before."""
     found = tables.find(view, name) if name.__class__ is str and name in _valid_table_names else None
     return None if found is None or found.restoring else found
 

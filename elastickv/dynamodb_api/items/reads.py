@@ -29,7 +29,7 @@ PAGE_BYTES: Final = 1 << 20
 PAGE_SECONDS = 0.25
 """A page with a filter or projection ends after this CPU time."""
 _ITEM_COST: Final = 500
-"""Besides its size, each item takes as long as so many bytes."""
+"""The fixed cost of reading an item, as a number of bytes that is added to the item's size."""
 
 BAD_START: Final = "The provided starting key is invalid"
 

@@ -43,7 +43,7 @@ def _has_many_values(record: bytes) -> bool:
 
 
 def decode_first(record: bytes) -> Item:
-    """Like `decode`, where the request may still be postponed (`pacing.checkpoint`)."""
+    """Like `decode`, but with checkpoints (`pacing.checkpoint`), so only for a request that may still be restarted."""
     if len(record) <= THRESHOLDS.large_item_bytes:
         return decode(record)
     pacing.checkpoint(long=_has_many_values(record))

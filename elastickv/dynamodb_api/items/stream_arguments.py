@@ -33,8 +33,11 @@ _DIGITS: Final = 21
 
 
 def _offset(stream: Stream) -> int:
-    """As in AWS, a sequence number has no leading zeros. A client that keeps it as an integer would drop them, and
-    its SDK would then refuse the number as too short."""
+    """Return the offset that is added to the stream's sequence numbers, so that they have no leading zeros, as in AWS.
+
+    A client that keeps a number as an integer would drop the zeros, and its SDK would then refuse the number as too
+    short.
+    """
     return (stream.leading_digit or 0) * 10**20
 
 

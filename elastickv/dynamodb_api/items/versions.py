@@ -80,7 +80,7 @@ class Trim:
         self._reached = b""
         """The last version that was checked, as <key of the item> <timestamp>."""
         self._previous = b""
-        """The last one of them that was not deleted."""
+        """The last version that was checked and not deleted."""
 
     def reset(self) -> None:
         """Start from the beginning, because this node begins to serve, or executed writes were dropped."""

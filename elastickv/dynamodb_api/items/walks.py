@@ -57,7 +57,7 @@ def _range_after(key: bytes, start: bytes, end: bytes, reverse: bool) -> tuple[b
 
 
 def _smaller_end(one: bytes, other: bytes) -> bytes:
-    """The smaller one of two ends. b"" means no end."""
+    """Return the smaller of two range ends. b"" means no end."""
     return min(one, other) if one and other else one or other
 
 

@@ -50,7 +50,7 @@ class Change:
 
     @property
     def old(self) -> Item | None:
-        """The old item."""
+        """The old item, which is decoded on first use; None if the item did not exist."""
         if self.decoded is None and self.before is not None:
             self.decoded = records.decode(self.before)
         return self.decoded
@@ -102,7 +102,7 @@ def _read_and_test(
 def put(
     view: View, table: Table, item: Item, size: int, condition: ItemTest | None = None, *, return_item: bool = False
 ) -> Change:
-    """`return_item` is True if ReturnValuesOnConditionCheckFailure is ALL_OLD."""
+    """Put an item if the condition holds. `return_item` is True if ReturnValuesOnConditionCheckFailure is ALL_OLD."""
     engine_key = item_key(table, item)
     before, old = _read_and_test(view, engine_key, condition, return_item)
     store(view, table, engine_key, before, item, size, old=old)

@@ -53,7 +53,7 @@ def kind_of(value: Value) -> str:
 
 
 def text_bytes(text: str) -> int:
-    """Length in UTF-8."""
+    """The length of the text in UTF-8 bytes."""
     return len(text) if text.isascii() else len(text.encode())
 
 

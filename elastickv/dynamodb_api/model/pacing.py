@@ -23,9 +23,10 @@ class Pace:
     def __init__(self, stopwatch_ns: Callable[[], int]) -> None:
         self._stopwatch_ns = stopwatch_ns
         self.job: Job | None = None
-        """None for requests that are executed at once."""
+        """The job that executes the request; None for a request that is executed at once."""
         self.end_ns = 0
-        """When such a request becomes long; 0 before its first checkpoint."""
+        """The stopwatch time at which a request that is executed at once becomes long; 0 before its first
+        checkpoint."""
         self.others_cpu = 0.0
         """The CPU time that has passed outside of the slices of the job."""
 
@@ -40,7 +41,7 @@ class Pace:
 
 
 PACE: Final[ContextVar[Pace | None]] = ContextVar("pace", default=None)
-"""That of the present request. Work in the background has none, because it limits its steps itself."""
+"""The `Pace` of the present request. Background work has none, because it limits its steps itself."""
 
 
 def checkpoint(*, long: bool = False) -> None:
@@ -73,7 +74,7 @@ def paced(elements: Iterable[T]) -> Iterator[T]:
 
 
 def pause_at(size: int) -> int:
-    """Pause in a loop that has added up this size of an item. Return the size at which it should do so again."""
+    """Pause in a loop that adds up the size of an item and has reached `size`. Returns the size for the next pause."""
     pause()
     return size + THRESHOLDS.large_item_bytes
 

@@ -11,8 +11,6 @@ CLIENT: Final = b"x-elastickv-client"
 
 
 class Request:
-    """An HTTP request."""
-
     __slots__ = (
         "_head",
         "_header_list",
@@ -32,16 +30,17 @@ class Request:
     )
 
     def __init__(self, head: bytes = b"") -> None:
-        """`head` is that of a forwarded request, whose headers are seldom needed. Without it, call `set_headers`."""
+        """`head` is the HTTP head of a forwarded request, which is parsed only if a header is needed. Without `head`,
+        call `set_headers`."""
         self._head = head
         self._header_list: list[tuple[bytes, bytes]] | None = None
         self._headers: dict[bytes, bytes] | None = None
         self.client = ""
-        """The address from which it came."""
+        """The address from which the request came."""
         self.method = b""
         self.url = b""
         self.target = b""
-        """X-Amz-Target."""
+        """The value of X-Amz-Target."""
         self.content_type = b""
         self.encoding = b""
         """The value of Content-Encoding."""
@@ -86,7 +85,7 @@ class Request:
 
     @property
     def headers(self) -> dict[bytes, bytes]:
-        """Names are in lower case. Of repeated headers, this has the last one."""
+        """The headers by lower-case name. If a header is repeated, its last value counts."""
         if self._headers is None:
             self._headers = {name.lower(): value for name, value in self.header_list}
         return self._headers

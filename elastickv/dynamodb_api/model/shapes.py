@@ -35,7 +35,7 @@ class AttributeValueKind(Kind):
     plain = True
 
     def __init__(self, levels: int = MAX_LEVELS) -> None:
-        """Each level has a kind of its own, so that counting them costs a request nothing."""
+        """Each nesting level has its own instance, so that a request need not count its levels."""
         inner = AttributeValueKind(levels - 1) if levels > 1 else _TooDeep()
         self._struct = _AttributeValue(
             "AttributeValue",
@@ -92,7 +92,7 @@ ATTRIBUTE_VALUE: Final = AttributeValueKind()
 
 
 class Shape(Struct):
-    """A request.
+    """The members of an operation's request, with their types and constraints.
 
     `parameters` are members that AWS requires before all other checks, with the message "The parameter 'TableName' is
     required but was not present in the request".

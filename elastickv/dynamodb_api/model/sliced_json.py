@@ -17,7 +17,8 @@ from elastickv.dynamodb_api.model import pacing
 from elastickv.thresholds import THRESHOLDS
 
 _LEVELS: Final = 3
-"""Responses of several MB have at most 100 items, which are inside of this many arrays and objects."""
+"""The depth to which a response is encoded piece by piece. A response of several MB has at most 100 items, which are
+inside this many arrays and objects."""
 
 # Clients cannot know these names, so no member of theirs has one.
 _BEGIN: Final = secrets.token_hex(16)
@@ -105,7 +106,7 @@ def _split_at_quotes(text: bytes) -> list[bytes]:
 
 def _follow(brackets: bytearray, found: bytes) -> int:
     """Open and close `brackets` as a piece does. Return how many of them were never closed."""
-    for _ in range(8):  # this leaves few for the slower loop
+    for _ in range(8):  # removing matched pairs leaves few brackets for the slower loop
         found = found.replace(b"[]", b"").replace(b"{}", b"")
     still_open = len(brackets)
     for bracket in pacing.paced(found):
@@ -124,7 +125,7 @@ def _remove_ends(piece: Any, depth: int) -> list[Any]:
     found: list[Any] = []
     members: Any = (piece,)
     for _ in range(depth):
-        # It is the last member, unless an object has a name twice.
+        # The open array or object is the last member, unless an object has a name twice.
         inner = next(one for one in reversed(members) if _is_unfinished(one))
         found.append(inner)
         if isinstance(inner, dict):

@@ -13,7 +13,7 @@ from elastickv.dynamodb_api.model.pacing import cpu_seconds
 
 
 class TimeLimit:
-    """Is exceeded after `seconds` to `2 * seconds` of CPU time.
+    """A limit that is exceeded after `seconds` to `2 * seconds` of CPU time.
 
     It starts to measure the CPU time after `seconds` of real time, because reading the CPU time is slower.
     """

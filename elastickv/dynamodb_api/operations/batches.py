@@ -159,7 +159,7 @@ _REQUESTS: Final = ListOf(
 
 
 class _Shape(Shape):
-    """An invalid table name is only reported if there is no other error."""
+    """The request of BatchWriteItem. An invalid table name is only reported if there is no other error."""
 
     def exception(self, request: dict[str, Any], errors: list[str]) -> ValidationException:
         others = [error for error in errors if BAD_KEYS not in error]

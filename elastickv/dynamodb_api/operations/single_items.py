@@ -269,8 +269,8 @@ def update_item(call: Call) -> dict[str, Any]:
 
 @prefixed_messages
 def _read_update(request: Mapping[str, Any]) -> tuple[Update | None, Mapping[str, Value], set[str], ItemTest | None]:
-    """Check everything that does not depend on the table. Returns the update, its values, the attributes of which the
-    update uses members or elements, and the condition."""
+    """Check everything that does not depend on the table. Returns the update, its values, the top-level attributes of
+    its nested paths, and the condition."""
     check_styles(
         request,
         ("UpdateExpression", "ConditionExpression"),

@@ -176,7 +176,7 @@ def _billing(call: Call, table: Table, record: Record) -> None:
     table_rules.check_on_demand(request.get("OnDemandThroughput"), after == "PAY_PER_REQUEST")
     now = call.now_ms / 1000
     if throughput is not None:
-        record["WarmThroughput"] = warm_throughput_of(record)  # it never decreases
+        record["WarmThroughput"] = warm_throughput_of(record)  # WarmThroughput never decreases
         record["ProvisionedThroughput"] = changed_throughput(
             record["ProvisionedThroughput"], throughput, "the table", now, switched=before != after
         )

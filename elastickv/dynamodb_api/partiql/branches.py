@@ -186,7 +186,10 @@ def _spans(branch: Branch, attribute: KeyAttribute, values: Values, typed: bool)
 
 
 def _intersections(spans: Counter[Span], others: Counter[Span]) -> Counter[Span]:
-    """Equal ranges are only counted, because each IN with repeated values multiplies their number."""
+    """Return the non-empty intersections of two multisets of ranges.
+
+    Equal ranges are counted instead of listed, because each IN with repeated values multiplies their number.
+    """
     found: Counter[Span] = Counter()
     for span, times in spans.items():
         is_key = span.low is not None and span.low == span.high

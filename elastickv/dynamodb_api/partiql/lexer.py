@@ -105,7 +105,7 @@ def tokens_of(text: str) -> tuple[Token, ...]:
 
 @lru_cache(maxsize=256)
 def _cached_read(text: str) -> tuple[Token, ...]:
-    """Clients often repeat statements with other parameters, so the tokens are cached."""
+    """`_read` with a cache, because clients often repeat statements with other parameters."""
     return _read(text)
 
 

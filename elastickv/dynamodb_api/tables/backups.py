@@ -25,9 +25,10 @@ CATALOG: Final = DYNAMO + b"b"
 
 USER: Final = "USER"
 SYSTEM: Final = "SYSTEM"
-"""Made when a table with point-in-time recovery was deleted."""
+"""The type of the backup that is made when a table with point-in-time recovery is deleted."""
 RESTORE: Final = "RESTORE"
-"""Made for RestoreTableToPointInTime, and deleted when the new table is complete. Clients do not see it."""
+"""The type of a temporary backup for RestoreTableToPointInTime. Clients do not see such a backup, and it is deleted
+when the new table is complete."""
 
 SYSTEM_BACKUP_SECONDS: Final = 35 * 24 * 3600
 _DAY_MS: Final = 24 * 3600 * 1000
@@ -37,20 +38,20 @@ _NEVER: Final = (1 << 64) - 1
 @dataclass(frozen=True, slots=True)
 class Backup:
     id: str
-    """The end of its ARN. It begins with the time of its creation."""
+    """The last part of the backup's ARN. The ID begins with the time of the backup's creation."""
     name: str
     type: str
     """USER, SYSTEM or RESTORE."""
     timestamp: int
     """The backup contains the changes with earlier hybrid timestamps."""
     created: float
-    """In Unix seconds."""
+    """The time of creation in Unix seconds."""
     expires: float
-    """When it is deleted automatically, in Unix seconds; 0 for never."""
+    """When the backup is deleted automatically, in Unix seconds; 0 for never."""
     items: int
     size_bytes: int
     table: dict[str, Any]
-    """The record of the table at this time (see `Table.raw`)."""
+    """The record of the table at the time of the backup (see `Table.raw`)."""
 
     @property
     def table_name(self) -> str:
@@ -59,7 +60,7 @@ class Backup:
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """A table with earlier versions of items. It may be deleted."""
+    """A table with earlier versions of items. The table itself may have been deleted."""
 
     name: str
     table_id: int
@@ -177,7 +178,7 @@ def first_restorable_ms(view: View, table: Table) -> int:
 
 
 def _kept_since(view: View, table: Table) -> int:
-    """The same in steady time."""
+    """Like `first_restorable_ms`, but in steady time."""
     versions = table.raw["Versions"]
     return int(max(versions["Since"], view.steady_ms - versions["Days"] * _DAY_MS))
 
@@ -227,7 +228,7 @@ def is_being_restored(view: View, backup: Backup) -> bool:
 
 
 def end_restore(view: View, table: Table) -> None:
-    """The restored table is complete, or was deleted before."""
+    """Delete the temporary backup of a point-in-time restore, when the new table is complete or is being deleted."""
     if table.raw["Restore"]["PointInTime"]:
         backup = find_backup(view, *restore_of(table))
         if backup is not None:

@@ -111,6 +111,6 @@ def describe_index(call: Call, table: Table, index: Index, *, status: str = "") 
     }
     if "OnDemandThroughput" in index.raw:
         described["OnDemandThroughput"] = index.raw["OnDemandThroughput"]
-    if status != "CREATING":  # the response of CreateTable does not have it, as in AWS
+    if status != "CREATING":  # as in AWS, the response of CreateTable has no WarmThroughput here
         described["WarmThroughput"] = {**throughput.warm_throughput_of(index.raw), "Status": "ACTIVE"}
     return described

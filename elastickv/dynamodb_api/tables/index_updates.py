@@ -99,7 +99,7 @@ def change_index(call: Call, table: Table, record: Record, update: Record) -> No
         )
     if "ProvisionedThroughput" in requested:
         table_rules.check_throughput(requested["ProvisionedThroughput"])
-        own["WarmThroughput"] = warm_throughput_of(own)  # it never decreases
+        own["WarmThroughput"] = warm_throughput_of(own)  # WarmThroughput never decreases
         own["ProvisionedThroughput"] = changed_throughput(
             own["ProvisionedThroughput"],
             requested["ProvisionedThroughput"],

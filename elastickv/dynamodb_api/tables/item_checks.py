@@ -131,7 +131,7 @@ def check_index_value(index: Index, attribute: KeyAttribute, value: Value, parti
 
 
 _SAFE_LENGTH: Final = 64
-"""In characters. Eight texts of this length cannot exceed any limit."""
+"""Eight key values of this many characters cannot exceed any size limit."""
 
 
 def fits(index: Index, item: Item) -> bool:
@@ -228,8 +228,8 @@ def check_updated(table: Table, update: Update, item: Item) -> None:
 
 
 def check_nested_keys(table: Table, heads: Iterable[str]) -> None:
-    """Check that an expression does not use members or elements of a key attribute. `heads` are the attributes of which
-    it uses some."""
+    """Check that an expression does not use members or elements of a key attribute. `heads` are the top-level
+    attributes of the expression's nested paths."""
     heads = set(heads)
     if not heads:
         return

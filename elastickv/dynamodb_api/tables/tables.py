@@ -69,7 +69,7 @@ class Index:
     status: str
     """ACTIVE, or CREATING while it is being filled and cannot be read. Writes update it in both cases."""
     raw: Mapping[str, Any]
-    """Its part of the table's record."""
+    """The index's part of the table's record."""
 
     @property
     def keys(self) -> tuple[KeyAttribute, ...]:
@@ -126,11 +126,11 @@ class Table:
     deadlines: bytes
     """The prefix of the index of its items by time to live; empty without one."""
     has_all_deadlines: bool
-    """This index is complete."""
+    """Whether the index by time to live is complete."""
     versions: Versions | None
     """None if the table has no backups and no point-in-time recovery."""
     restoring: bool
-    """The items of a backup are being added. Until then, the table cannot be read or written."""
+    """Whether the items of a backup are still being added. Meanwhile, the table cannot be read or written."""
     raw: Mapping[str, Any]
 
     @property

@@ -58,7 +58,7 @@ _SEE: Final = (
 
 
 def warm_throughput_of(record: Mapping[str, Any]) -> dict[str, int]:
-    """Return the present values of a table or index. `record` is its record."""
+    """Return the present WarmThroughput from the record of a table or index."""
     provisioned = record.get("ProvisionedThroughput", {})
     requested = record.get("WarmThroughput", {})
     return {
@@ -68,8 +68,8 @@ def warm_throughput_of(record: Mapping[str, Any]) -> dict[str, int]:
 
 
 def check_new(requested: Mapping[str, int] | None, provisioned: Mapping[str, int] | None, what: str) -> None:
-    """Check the values for a new table or index. `what` is "table" or "index …". `provisioned` is None with the billing
-    mode PAY_PER_REQUEST."""
+    """Check WarmThroughput for a new table or index. `what` is "table" or "index …". `provisioned` is None with the
+    billing mode PAY_PER_REQUEST."""
     for member, value in (requested or {}).items():
         if provisioned is None:
             if value < INITIAL[member]:
@@ -79,7 +79,7 @@ def check_new(requested: Mapping[str, int] | None, provisioned: Mapping[str, int
 
 
 def check_change(requested: Mapping[str, int] | None, record: Mapping[str, Any], what: str) -> None:
-    """Check new values for an existing table or index. They cannot be decreased."""
+    """Check the new WarmThroughput of an existing table or index. The values cannot be decreased."""
     before = warm_throughput_of(record)
     for member, value in (requested or {}).items():
         if value < before[member]:
