@@ -16,7 +16,7 @@ operations and the state) and never searches from the same one twice. Three thin
   configuration is skipped when a cached one has the same state and used only a part of its unknown operations.
 - There is a deadline, because the problem is NP-complete. A key that takes too long is reported as undecided.
 
-For a violation, the report shows the shortest beginning of the history that is not linearizable. It ends with the
+For a violation, the report shows the shortest prefix of the history that is not linearizable. It ends with the
 operation whose reply was impossible; operations that are not needed for the violation are left out.
 """
 
@@ -133,6 +133,7 @@ class _Budget:
         self.spent = False
 
     def out(self) -> bool:
+        """Count one step of the search, and return whether the deadline has passed."""
         self._countdown -= 1
         if self._countdown <= 0:
             self._countdown = 1024
@@ -264,7 +265,7 @@ def _explain(key: str, operations: Sequence[Operation], model: Model, budget: _B
 
     relevant = [each for each in operations if each.outcome is not Outcome.FAIL]
     ends = sorted({each.returned_at for each in relevant if each.outcome is Outcome.OK})
-    # When a beginning of the history is not linearizable, no longer one is, so a binary search finds the shortest.
+    # If a prefix of the history is not linearizable, no longer prefix is, so a binary search finds the shortest.
     low, high = 0, len(ends) - 1
     while low < high:
         middle = (low + high) // 2
@@ -333,7 +334,7 @@ def _weakened(
 
 
 def _shrink(items: list[Operation], fails: Callable[[list[Operation]], bool]) -> list[Operation]:
-    """Remove items as long as `fails` returns true for the rest. It must return true for all of them."""
+    """Remove items as long as `fails` returns true for the rest. `fails` must be true for the whole list."""
     size = max(1, len(items))
     while size and items:
         start = 0

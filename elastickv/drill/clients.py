@@ -71,6 +71,7 @@ class Keys:
 
     @property
     def now(self) -> list[tuple[str, str]]:
+        """The keys of the current epoch."""
         return self.of(self.epoch)
 
     @property
@@ -79,7 +80,7 @@ class Keys:
 
     @property
     def stored(self) -> list[str]:
-        """What must be deleted at the end."""
+        """The Redis keys that must be deleted at the end of the drill."""
         return [key for key, _ in self.all]
 
 
@@ -98,14 +99,15 @@ class Shared:
     passwords: Sequence[str | None]
     """The passwords that clients try, as applications do while the password is changed. None is no password."""
     tls: Mapping[str, Any]
-    """The parameters for TLS of redis-py; empty if the clients do not use it."""
+    """The TLS parameters for redis-py; empty if the clients do not use TLS."""
     stopping: asyncio.Event
     errors: Counter[tuple[str, str]] = field(default_factory=Counter)
     """How often which error occurred, by node and text."""
     avoided: dict[str, float] = field(default_factory=dict)
     """Until when nodes are avoided, in the time of the event loop, because they did not accept a connection."""
     tls_context: RedisSSLContext | None = field(init=False, default=None)
-    """All connections share it. Creating one blocks the other clients, which would report this as an interruption."""
+    """The TLS context that all connections share. Creating a context blocks the other clients, which would
+    report an interruption."""
 
     def __post_init__(self) -> None:
         if self.tls:
@@ -216,7 +218,7 @@ class Client:
             reply = error
         if isinstance(reply, list) and (errors := [each for each in reply if isinstance(each, RedisError)]):
             if len(reply) > 1:
-                raise OutcomeUnknown(_error_text(errors[0]))  # it says nothing about the rest of the transaction
+                raise OutcomeUnknown(_error_text(errors[0]))  # the other commands may have been executed
             reply = errors[0]
         if isinstance(reply, Exception):
             text = _error_text(reply)
@@ -349,7 +351,7 @@ class Closer(Client):
 
 
 async def _is_closed(connection: Connection) -> bool:
-    """Report whether the server has closed an idle connection, as redis-py does before it uses one."""
+    """Report whether the server has closed an idle connection, as redis-py does before it reuses a connection."""
     try:
         return bool(await connection.can_read())
     except (OSError, RedisError):
@@ -358,7 +360,7 @@ async def _is_closed(connection: Connection) -> bool:
 
 def _error_text(error: Exception) -> str:
     """Return the text of an error for the report, shortened to a length that fits a table."""
-    # redis-py removes the first word of an error reply if it knows it.
+    # redis-py removes the error code from the beginning of an error reply if it knows that code.
     code = getattr(error, "status_code", None)
     text = " ".join(filter(None, (code, str(error).strip()))) or type(error).__name__
     return text if len(text) <= 160 else text[:157] + "..."

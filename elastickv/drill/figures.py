@@ -41,6 +41,7 @@ class Limit:
     name: str
     """The path of the figure in report.json."""
     words: str
+    """The name of the figure in messages."""
     most: float
     unit: str = "s"
 
@@ -114,6 +115,7 @@ def _verdict(report: Report) -> dict[str, Any]:
 
 
 def _held(limit: Limit, summary: dict[str, Any]) -> dict[str, Any]:
+    """Return the entry of a limit in report.json: the measured value, and whether the limit has held."""
     kind, _, figure = limit.name.partition(".")
     value = summary[kind]["interruptions"][0]["seconds"] if figure == "interruption" else summary[kind][figure]
     return {
@@ -171,7 +173,7 @@ def interruptions(answered: Sequence[float], begin: float, end: float) -> list[d
 
 
 def _quantile(ordered: Sequence[float], part: float) -> float | None:
-    """Nearest rank; None when there are no values."""
+    """Return a quantile by the nearest-rank method; None when there are no values."""
     if not ordered:
         return None
     return round(ordered[max(0, math.ceil(part * len(ordered)) - 1)], 5)
@@ -286,6 +288,7 @@ def _leaders(samples: Iterable[Sample], seconds: float) -> Iterator[dict[str, An
 
 
 def _runs(rows: Sequence[tuple[float, str, int]], seconds: float, name: Any) -> Iterator[dict[str, Any]]:
+    """Merge consecutive rows that differ only in their time. `name` returns the other fields of each interval."""
     groups = [list(group) for _, group in itertools.groupby(rows, key=lambda row: row[1:])]
     for group, after in itertools.zip_longest(groups, groups[1:]):
         begin, end = group[0][0], after[0][0] if after else seconds

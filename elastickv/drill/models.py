@@ -24,7 +24,8 @@ ILLEGAL: Final = Sentinel.ILLEGAL
 
 
 class Model(Protocol):
-    """States must be hashable and compare by value, because the checker remembers the states that it has visited."""
+    """The sequential specification of a data type. States must be hashable and compare by value, because the checker
+    remembers the states that it has visited."""
 
     @property
     def name(self) -> str: ...
@@ -36,7 +37,7 @@ class Model(Protocol):
 
     @property
     def readers(self) -> frozenset[str]:
-        """The kinds that never change the state. Those of unknown outcome need not be searched."""
+        """The kinds that never change the state. Reads of unknown outcome need not be searched."""
         ...
 
     @property

@@ -28,7 +28,7 @@ TRANSACTIONS = "transactions.jsonl"
 REPORT_JSON, REPORT_HTML = "report.json", "report.html"
 
 NOT_RECORDED = "the web console does not show this report"
-"""The last line of a drill begins with this if it could not store its report in the cluster."""
+"""The beginning of a drill's last line of output if the report could not be stored in the cluster."""
 
 FAULT, REPAIR, NOTE, END = "fault", "repair", "note", "end"
 """Kinds of events. `END` asks the drill to finish."""
@@ -88,7 +88,7 @@ class Run:
     ended_at: float | None = None
     """When the clients finished; None while they run, or when the drill was killed."""
     errors: list[tuple[str, str, int]] = field(default_factory=list)
-    """Node, error that its clients received, how often."""
+    """(node ID, error text, count) for each error that the clients have received."""
     transaction_errors: list[tuple[str, str, int]] = field(default_factory=list)
     transactions_unchecked: str = ""
     """Why the drill does not check transactions; empty if it does."""

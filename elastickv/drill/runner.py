@@ -86,7 +86,7 @@ class Plan:
     """The Redis user; None is the default user."""
     passwords: Sequence[str | None]
     tls: Mapping[str, Any]
-    """The parameters for TLS of redis-py; empty if the clients do not use it."""
+    """The TLS parameters for redis-py; empty if the clients do not use TLS."""
     options: Mapping[str, str]
     """The flags as the operator wrote them, for the report."""
     endpoint: Address | None = None
@@ -160,7 +160,7 @@ class _Drill:
         self._watchers: dict[str, asyncio.Task[None]] = {}
         """The tasks that query the status of each member, by its address."""
         self._group = asyncio.TaskGroup()
-        """The clients."""
+        """The tasks of the clients."""
         self._numbers = itertools.count()
         self._recorder = Recorder(self._now, history.write)
         self._stopping = asyncio.Event()
@@ -256,7 +256,8 @@ class _Drill:
         return not self._run.transactions_unchecked
 
     def _give_up_transactions(self, reason: str) -> None:
-        """Send no more transactions, and do not judge those so far: an old node may have got some unnoticed."""
+        """Send no more transactions, and do not check the recorded ones, which a node of an old release may
+        have executed unnoticed."""
         if not self._run.transactions_unchecked:
             self._run.transactions_unchecked = reason
             save_run(self._directory, self._run)

@@ -25,7 +25,7 @@ READ, SHORT, LONG, WATCHED = "get", "short", "long", "watched"
 FINDINGS = {"half": "half transactions", "lost_updates": "lost updates", "extra_updates": "extra updates"}
 SHOWN_OF_EACH = 3
 ENOUGH_ATTEMPTS = 20
-"""A drill fails if so many updates were tried and none was committed."""
+"""A drill fails if at least this many updates were tried and none was committed."""
 
 
 def transaction_figures(recording: Recording) -> dict[str, Any]:

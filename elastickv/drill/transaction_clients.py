@@ -22,20 +22,22 @@ from elastickv.drill.recording import Node
 from elastickv.drill.transaction_checker import LONG, READ, SHORT, WATCHED
 
 OFFSET, DIGITS = 10 * 1024, 10
-"""Where the number is in the large string."""
+"""The offset and the length of the counter in the large string."""
 DELAY = """-- elastickv drill
 local stop = os.clock() + ARGV[1]
 for _ = 1, 1000000 do
   for _ = 1, 1000 do end
   if os.clock() > stop then break end
 end"""
-"""A long transaction computes between its two writes for a given time, so that fast leaders suspend it, too."""
+"""The script that a long transaction runs between its two writes. It computes for a given time, so that even a fast
+leader suspends the transaction."""
 SPREAD_SECONDS = 0.005
 """The clients begin within this time, so that some read while the write of another is not committed yet."""
 
 
 def round_seconds(pause: float) -> float:
-    """Round n begins when `time.monotonic` is n times this. `pause` is that of the other clients."""
+    """Return the length of a round. Round n begins when `time.monotonic` reaches n times this length. `pause` is the
+    pause between the requests of the other clients."""
     return max(0.1, 25 * pause)
 
 
@@ -70,7 +72,7 @@ def _put(key: str, number: int) -> tuple[str, ...]:
 
 
 class Transactions(Client):
-    """Each transaction returns the numbers that it has left in the keys of its counter."""
+    """A client whose transactions return the numbers that they have left in the keys of their counter."""
 
     async def read(self, kind: str, key: str) -> Value:
         replies = await self._transact([_get(each) for each in _keys(key)])

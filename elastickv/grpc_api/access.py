@@ -58,7 +58,7 @@ ALL_DATA: Final = _OF_ACCESS_KEYS | {"/RaftAdmin/Backup", "/RaftAdmin/Entries", 
 user of a member's machine could read what is protected by passwords."""
 PROTECTED: Final = ADMINISTRATION | ALL_DATA | {RECORD_REPORT, "/elastickv.dynamodb.v1.DynamoDb/Carry"}
 ROLES: Final = ("read", "write", "admin")
-"""Each role may also do what those before it may."""
+"""Each role includes the permissions of the roles before it."""
 RAW: Final = {
     **dict.fromkeys(("/RawKV/RawGet", "/RawKV/RawScanAt", "/RawKV/RawLatestCommitTS"), "read"),
     **dict.fromkeys(("/RawKV/RawPut", "/RawKV/RawDelete"), "write"),
@@ -77,7 +77,7 @@ Tokens = Mapping[bytes, str]
 
 
 def read_tokens(path: Path) -> Tokens:
-    """Raises UsageError."""
+    """Read the file of --grpcTokensFile. Raises UsageError."""
     try:
         return {_hash(text): role for text, role in secret_files.tokens(path, ROLES).items()}
     except ValueError as error:
@@ -147,7 +147,7 @@ class Access:
         )
 
     def record(self, path: str, request: Message, context: Context, outcome: str = "") -> None:
-        """Write administration to the audit log, without secrets."""
+        """Write an administration call to the audit log, without its secrets."""
         # An archive reports its progress every few seconds.
         routine = getattr(request, "dry_run", False) or not getattr(request, "forget", True)
         if path in ADMINISTRATION and not routine:
@@ -229,8 +229,8 @@ def client_of_grpc(peer: str) -> str:
 
 
 def is_own(address: Address) -> bool:
-    """Whether the address belongs to this machine. If so, the system would use it as the source of a connection to
-    it."""
+    """Whether the address belongs to this machine, in which case the kernel chooses it as the source address of a
+    connection to that address."""
     family = socket.AF_INET if address.version == 4 else socket.AF_INET6
     with socket.socket(family, socket.SOCK_DGRAM) as probe:
         try:

@@ -71,7 +71,7 @@ class AdminLimits:
     request_timeout: float = 5.0
     """The time for an operation whose client has set no deadline, in seconds."""
     join_timeout: float = 300.0
-    """The same for AddVoter, which waits until the new member has caught up."""
+    """The default timeout of AddVoter, which waits until the new member has caught up."""
     shutdown_linger: float = 1.0
     """After Shutdown the node waits this long for the client's calls of Await and Forget, in seconds."""
 
@@ -95,7 +95,7 @@ class RaftAdmin:
         self._stopping = False
 
     def stop(self) -> None:
-        """End the streams that would never end."""
+        """End the `Entries` streams, which never end by themselves."""
         self._stopping = True
 
     def methods(self) -> Methods:
@@ -165,6 +165,7 @@ class RaftAdmin:
         return await execute_at_leader(self._store, start, start_at, timeout=starting, write=True)
 
     def _forward_only_once(self, context: Context) -> None:
+        """Raise NOT_LEADER for a call that another node has forwarded to this node, unless this node serves."""
         if is_forwarded(context) and not self._store.serving:
             now = self._control.status()
             raise KvError(
@@ -184,7 +185,8 @@ class RaftAdmin:
         return response.index
 
     async def _result_at(self, leader: Leader, future: pb.Future, timeout: float) -> pb.AwaitResponse:
-        """A node that removes itself loses its link to the leader, and the new connection may need several attempts."""
+        """Call Await on the leader, and retry while the leader is unreachable. A node that removes itself loses its
+        link to the leader, and the new connection may need several attempts."""
         loop = asyncio.get_running_loop()
         last_attempt = loop.time() + min(timeout, self._limits.request_timeout)
         while True:
@@ -379,7 +381,8 @@ class RaftAdmin:
         return pb.FinalizeUpgradeResponse(format_version=self._control.status().format_version, index=index)
 
     async def correct_time(self, request: pb.CorrectTimeRequest, context: Context) -> pb.CorrectTimeResponse:
-        """This ends with its call: the time is either changed or not, and a repetition does no harm."""
+        """Have the leader correct the cluster time. Cancelling the call also cancels the operation, which is atomic and
+        safe to repeat."""
         self._forward_only_once(context)
 
         async def correct(timeout: float) -> pb.CorrectTimeResponse:
@@ -390,7 +393,7 @@ class RaftAdmin:
         return await execute_at_leader(self._store, correct, forward, timeout=self._timeout(context), write=True)
 
     async def defragment(self, request: pb.DefragmentRequest, _: Context) -> pb.DefragmentResponse:
-        """Unlike other operations, this one ends with its call."""
+        """Defragment the state of this node. Unlike most operations, this is cancelled together with its call."""
         done = await self._control.defragment(min_percent=request.min_percent, dry_run=request.dry_run)
         return pb.DefragmentResponse(bytes_before=done.bytes_before, bytes_after=done.bytes_after)
 
@@ -412,7 +415,7 @@ class RaftAdmin:
         after = request.after
         while not self._stopping:
             steady_ms = self._control.steady_ms()
-            # So a node without a quorum does not report that everything was sent.
+            # The barrier keeps a node without a quorum from reporting that all entries were sent.
             await self._store.read_barrier()
             data, after = await self._control.entries(after)
             while data:

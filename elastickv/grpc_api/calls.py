@@ -49,7 +49,7 @@ that the client receives the reason for a failure and not only DEADLINE_EXCEEDED
 
 SMALL_BYTES: Final = 64 << 10
 SMALL_RESPONSE_BYTES: Final = 8 << 10
-"""A smaller response is part of what each call counts against the budget of clients."""
+"""A response up to this size is covered by the fixed amount that each call counts against the budget of clients."""
 MAX_FIELDS: Final = 16_384
 """A request of more than `SMALL_BYTES` may have this many fields, counting each element of a list."""
 
@@ -107,7 +107,8 @@ def ignore(method: str, code: str, ns: int | None) -> None:
 
 
 Hold = Callable[[Context, int], None]
-"""Counts so much memory against the client until its call has ended. Raises KvError if it may not have it."""
+"""Counts a number of bytes against the client's budget until the call has ended. Raises KvError if the
+memory is refused."""
 
 
 def unlimited(context: Context, size: int) -> None:
@@ -115,7 +116,8 @@ def unlimited(context: Context, size: int) -> None:
 
 
 def holding(hold: Callable[[str, int], Callable[[], None] | None]) -> Hold:
-    """`hold` gets the name of the client's connection. It returns what ends the count, or None if it is refused."""
+    """Adapt `hold` to a `Hold`. `hold` gets the name of the client's connection and a size, and returns a function that
+    releases the memory, or None if the memory is refused."""
 
     def count(context: Context, size: int) -> None:
         release = hold(context.peer(), size)
@@ -162,7 +164,7 @@ def _check_fields(data: bytes) -> None:
     at = 0
     for _ in range(MAX_FIELDS):
         tag, at = _varint(data, at)
-        if tag & 7 in (0, 2):  # a number, or a length and so many bytes
+        if tag & 7 in (0, 2):  # the wire types VARINT and LEN
             number, at = _varint(data, at)
             at += number if tag & 7 else 0
         else:
@@ -173,7 +175,7 @@ def _check_fields(data: bytes) -> None:
 
 
 def _varint(data: bytes, at: int) -> tuple[int, int]:
-    """Return a number and the position after it. The parser reports one that is malformed."""
+    """Return a varint and the position after it. A malformed varint is left for the protobuf parser to report."""
     number = 0
     for place, byte in enumerate(data[at : at + 10]):
         number |= (byte & 0x7F) << 7 * place
@@ -201,7 +203,7 @@ def _handler(
             await authorize(path, context)
             if len(data) > SMALL_BYTES:
                 _check_fields(data)
-                hold(context, 2 * len(data))  # parsed, and in the view or the relay
+                hold(context, 2 * len(data))  # one copy is parsed, and one is in the view or the relay
             try:
                 request = parse(data)
             except DecodeError:

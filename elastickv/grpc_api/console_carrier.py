@@ -44,7 +44,7 @@ class ConsoleCarrier:
         return {"Observe": self.observed, "RecordReport": self.record_report}
 
     async def observed(self, request: pb.ObserveRequest, context: Context | None = None) -> pb.ObserveResponse:
-        """Answer the question of another node, or of this one."""
+        """Return the status and the figures of this node, for its own console or that of another member."""
         return pb.ObserveResponse(
             status=self._admin.status_now(),
             configuration=self._admin.configuration_now(),
@@ -53,7 +53,7 @@ class ConsoleCarrier:
         )
 
     async def ask(self, member: Leader, request: pb.ObserveRequest, timeout: float) -> pb.ObserveResponse:
-        """Ask another member. Raises AdminError with the words of `elastickv status`."""
+        """Call Observe on another member. Raises AdminError with the same message that `elastickv status` shows."""
         try:
             response: pb.ObserveResponse = await self._forwarder.send(_OBSERVE, request, member, timeout)
             return response
@@ -74,7 +74,7 @@ class ConsoleCarrier:
 
     async def record_report(self, request: pb.RecordReportRequest, context: Context) -> pb.RecordReportResponse:
         """Store the report of `elastickv drill`."""
-        read_report(request.report)  # refuses anything else
+        read_report(request.report)  # raises unless this is a valid report
         response: pb.RecordReportResponse = await self._record_report(request, context)
         return response
 

@@ -2,8 +2,8 @@
 
 There is one group with all keys, so every node can return the routes, which are the ranges of its --shardRanges.
 Timestamps come from the leader. They are committed before they are returned, so that the next leader cannot return the
-same or a smaller one. Where writes need a token, they are committed in advance, many at once: everybody may ask for
-one, but must not cause a log entry with each call.
+same or a smaller one. Where writes need a token, timestamps are reserved in advance, many at once: everybody may ask
+for a timestamp, but must not cause a log entry with each call.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ class _Pending:
 
     request: bytes
     deadline: float
-    """In the time of the event loop."""
+    """The deadline of the request, in the time of the event loop."""
     response: asyncio.Future[bytes]
 
 
@@ -127,7 +127,7 @@ class DynamoDbCarrier:
         self._forwarder = forwarder
         self._serve = serve
         self._queues: dict[tuple[Leader, bool], _Queue] = {}
-        """By leader, and whether the requests write."""
+        """The queues by leader and by whether their requests write."""
 
     def methods(self) -> Methods:
         return {"Carry": self.arrived}

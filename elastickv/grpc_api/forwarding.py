@@ -1,8 +1,7 @@
 """Calls the gRPC methods of other nodes: for administration, and in a cluster of format 1 for data (`leader_calls`).
 
 Calls use the links between the nodes (`node_calls`). gRPC itself only connects to older nodes, and for
-`Method.without_link`. Calls are sent on established connections only,
-so that the outcome of a write is rarely unknown.
+`Method.without_link`. Calls are sent on established connections only, so that the outcome of a write is rarely unknown.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ from elastickv.network.tls import Tls
 from elastickv.process.tasks import cancel
 
 MAX_CHANNELS: Final = 16
-"""Connections to the last leaders that are kept. A group has few members, but their addresses may change."""
+"""How many gRPC channels to recent leaders are kept open. A group has few members, but their addresses may change."""
 
 _NOT_EXECUTED: Final = frozenset(
     {
@@ -41,7 +40,8 @@ _NOT_EXECUTED: Final = frozenset(
 """Statuses with which gRPC or a proxy refuses a call before the method runs. They are passed on to the client."""
 
 _LIKE_NOT_LEADER: Final = frozenset({Fault.NO_QUORUM, Fault.SHUTTING_DOWN})
-"""With these faults of the leader, too, the call was not executed, and there may soon be another leader."""
+"""Faults of the leader that are treated like NOT_LEADER: the call was not executed, and there may soon be
+another leader."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,9 +51,10 @@ class Method:
     path: str
     response: type[Message]
     write: bool
-    """A write must not be executed twice."""
+    """Whether the call is a write, which must not be executed twice."""
     without_link: bool = False
-    """It may be repeated, and must also work when one of the two nodes is excluded, or has just been removed."""
+    """Whether the call is repeated over a gRPC connection if the link fails. This is for calls that are safe to repeat,
+    and must work when one of the two nodes is excluded or has just been removed."""
 
 
 class Forwarder:
@@ -84,7 +85,7 @@ class Forwarder:
             ("grpc.keepalive_timeout_ms", 5_000),
         )
         self._channels: OrderedDict[str, grpc.aio.Channel] = OrderedDict()
-        """By address, least recently used first."""
+        """The gRPC channels by address, least recently used first."""
         self._closing: set[asyncio.Task[None]] = set()
         self._closed = False
 

@@ -34,7 +34,7 @@ def new_token() -> str:
 class _Future:
     task: asyncio.Task[int]
     finished_at: float | None = None
-    """Monotonic time; None while the operation runs."""
+    """When the operation ended, in monotonic time; None while it runs."""
     forgotten: asyncio.Event = field(default_factory=asyncio.Event)
 
 
@@ -58,7 +58,7 @@ class Futures:
         self._max_age_seconds = max_age_seconds
         self._token = token
         self._futures: dict[str, _Future] = {}
-        """Oldest first."""
+        """The operations by token, oldest first."""
         self._tasks: set[asyncio.Task[int]] = set()
         """All running operations, including those whose token is forgotten."""
         self._closed = False

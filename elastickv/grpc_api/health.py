@@ -115,6 +115,6 @@ class Health:
             changed.set()
 
     def stop(self) -> None:
-        """Also end all watches, because the server waits for them when it stops."""
+        """Report NOT_SERVING and end all watches, because a stopping server waits for them."""
         self._stopping = True
         self.drain()

@@ -52,7 +52,7 @@ class _Outcome:
 
 
 class LeaderCalls:
-    """Also implements `relay.server.Service`."""
+    """Executes calls on the leader, and forwards them on followers. Implements `relay.server.Service`."""
 
     def __init__(
         self, store: Store, relay: Relay, forwarder: Forwarder, request_timeout: float, scheduler: Scheduler
@@ -71,7 +71,7 @@ class LeaderCalls:
 
     @property
     def index(self) -> int:
-        """A committed entry that is not older than any response that the leader has sent to this node."""
+        """The index of a committed entry that is at least as new as every response that the leader has sent here."""
         return self._relay.index
 
     def add(self, method: Method, body: Body) -> Call:
@@ -96,7 +96,7 @@ class LeaderCalls:
             request = parse(incoming.body)
             try:
                 response = self._store.view.atomically(lambda view: body(view, request))
-            except KvError as error:  # a refusal is a read, too
+            except KvError as error:  # the error depends on data that were read, so it waits like a read
                 incoming.fail(error, self._store.settle())
             else:
                 incoming.answer(b"", [response.SerializeToString()])
@@ -110,7 +110,8 @@ class LeaderCalls:
         return partial(self._call, method, here)
 
     async def _wait_for_turn(self, timeout: float) -> float:
-        """Wait while the purge or the log is behind, and return the rest of the timeout. The write needs half of it."""
+        """Wait while the purge or the log is behind, and return the rest of the timeout. Raises KvError(OVERLOAD) after
+        half of the timeout, because the write needs the other half."""
         reached("a write of gRPC waits for the purge or the log")
         loop = asyncio.get_running_loop()
         deadline = loop.time() + timeout
@@ -129,6 +130,7 @@ class LeaderCalls:
         task.add_done_callback(self._tasks.discard)
 
     def add_long_read(self, method: Method, read: LongRead) -> Call:
+        """Like `add`, for a read that takes several steps."""
         parse = _parser(method)
 
         async def answer(incoming: Incoming) -> None:
@@ -171,7 +173,7 @@ class LeaderCalls:
         self._services[incoming.head](incoming)
 
     def signal(self, head: bytes) -> None:
-        """Followers send none."""
+        """Do nothing, because followers send no signals for gRPC calls."""
 
     def closed(self, follower: Follower) -> None:
         """Nothing has to be cancelled: the relay drops the waiting writes of a closed stream."""

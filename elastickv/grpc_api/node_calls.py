@@ -30,11 +30,13 @@ Metadata = Sequence[tuple[str, str]]
 
 
 class _End(asyncio.Protocol):
+    """One end of a call's channel, which sends one message and receives one."""
+
     def __init__(self) -> None:
         self.head: dict[str, Any] = {}
         self.body = bytearray()
         self.arrived: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        """False if the channel has ended before its message."""
+        """Resolves to True when the message is complete, or to False if the channel ends first."""
         self.task: asyncio.Task[None] | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -64,7 +66,8 @@ class _End(asyncio.Protocol):
 async def call_node(
     network: Network, node_id: str, path: str, request: bytes, metadata: Metadata, *, timeout: float, silence: float
 ) -> bytes:
-    """Return the response. Raises ConnectionError if nothing was sent, and otherwise what a call of gRPC raises.
+    """Call a method of another node, and return the response. Raises ConnectionError if nothing was sent, and otherwise
+    AioRpcError, as a gRPC call does.
 
     The call is given up when the node has been silent for `silence` seconds."""
     loop, end = asyncio.get_running_loop(), _End()
@@ -91,7 +94,7 @@ def _error(code: grpc.StatusCode, details: str, metadata: Metadata = ()) -> grpc
 
 
 class NodeContext:
-    """What handlers use of gRPC's context, and who has called."""
+    """The part of gRPC's `ServicerContext` that handlers use, with the caller's address and certificate."""
 
     def __init__(self, end: _End, tls: Tls | None) -> None:
         self._end = end
@@ -140,7 +143,7 @@ class NodeCalls:
             end.send(await handler(bytes(end.body), context))
 
     async def stop(self, grace: float) -> None:
-        """Like `GrpcServer.stop`."""
+        """Refuse new calls, wait at most `grace` seconds for those in progress, and cancel the rest."""
         self._stopping = True
         if self._tasks:
             await asyncio.wait(self._tasks, timeout=grace)

@@ -27,7 +27,7 @@ RESPONSE_OVERHEAD: Final = 64 << 10
 PAIR_BYTES: Final = 24
 """An upper limit for the bytes of a pair besides its key and value."""
 _COPIES: Final = 3
-"""The pairs of a scan are also in its response, and in the bytes of that."""
+"""A scan holds each pair three times: in its list, in the response, and in the serialized response."""
 
 _PUT = Method("/RawKV/RawPut", pb.RawPutResponse, write=True)
 _GET = Method("/RawKV/RawGet", pb.RawGetResponse, write=False)
@@ -37,7 +37,7 @@ _SCAN = Method("/RawKV/RawScanAt", pb.RawScanAtResponse, write=False)
 
 
 class _Scan:
-    """What a scan has read. Implements `process.budget.Holder`."""
+    """The pairs that a scan has read so far. Implements `process.budget.Holder`."""
 
     def __init__(self) -> None:
         self.pairs: list[tuple[bytes, bytes]] = []
@@ -106,7 +106,8 @@ class RawKv:
             )
 
     def commit_index(self, reported: int) -> int:
-        """A committed index that includes the write that was just answered. `reported` is that of its response."""
+        """Return a committed index that includes the write that was just answered. `reported` is the index
+        in the write's response."""
         return max(reported, self._control.status().commit_index, self._calls.index)
 
     async def put(self, request: pb.RawPutRequest, context: Context) -> pb.RawPutResponse:
@@ -153,7 +154,7 @@ class RawKv:
     def _read_page(self, scan: _Scan, read: Callable[[View], raw.Page], view: View) -> raw.Page:
         page = read(view)
         scan.pairs += page.pairs
-        page.pairs.clear()  # so that `shed` frees them
+        page.pairs.clear()  # so that `shed` frees the pairs
         scan.size += _COPIES * page.size
         self._store.budget.note(_COPIES * page.size)
         return page

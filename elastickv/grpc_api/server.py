@@ -60,7 +60,7 @@ logging.getLogger("grpc._cython.cygrpc").addFilter(lambda record: "ExecuteBatchE
 ADMIN_CALLS: Final = 1024
 """The limit of administration calls in progress. Most of them are calls of Await."""
 CONSOLE_CALLS: Final = 64
-"""The limit of questions from the web consoles of other nodes."""
+"""The limit of calls in progress from the web consoles of other nodes."""
 WATCH_CALLS: Final = 4096
 """The limit of health calls in progress, and of reflection calls in progress."""
 
@@ -159,7 +159,7 @@ class GrpcServer:
         return read_tokens(self._settings.tokens_file) if self._settings.tokens_file is not None else None
 
     def use_tokens(self, tokens: Tokens | None) -> bool:
-        """Return whether these are other tokens than before."""
+        """Accept these tokens from now on. Return whether they differ from the previous tokens."""
         before, self._access.tokens = self._access.tokens, tokens
         return before != tokens
 

@@ -71,7 +71,7 @@ def configuration_text(status: ClusterStatus) -> str:
 
 
 def judged(status: ClusterStatus, ready: Health, network: Network) -> ClusterStatus:
-    """Add the facts that would cost too much for each `ClusterControl.status`, which requests call."""
+    """Add the facts about readiness and links. They cost too much for `ClusterControl.status`, which requests call."""
     facts: Facts = {
         **status.facts,
         "not_ready": list(ready.reasons),

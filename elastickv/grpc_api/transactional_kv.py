@@ -115,7 +115,8 @@ def _key_error(failure: Failure) -> pb.KeyError:
 
 
 def _of_format_2(call: Call) -> Call:
-    """Report the same error whether or not the leader's release knows the method."""
+    """Wrap a call that needs format 2, so that it fails with the same error whether or not the leader's
+    release knows the method."""
 
     async def translated(request: Any, context: Context) -> Any:
         try:

@@ -63,7 +63,7 @@ class AccessKey:
     enabled: bool = True
 
     def permits(self, permission: Permission, table: str) -> bool:
-        """Whether the key has a permission for a table. For "*", it must have it for all tables."""
+        """Whether the key has a permission for a table. For "*", the key needs the permission for all tables."""
         return self.permission >= permission and _matcher(self.tables)(table) is not None
 
 
@@ -77,7 +77,7 @@ Keys = Mapping[str, AccessKey]
 
 
 def decode(record: bytes | None) -> Keys:
-    """Return the keys in the record, by their IDs. There may be no record."""
+    """Return the access keys in the record by their IDs; an empty mapping if there is no record."""
     return {key_id: _from_json(key_id, one) for key_id, one in _load(record).items()}
 
 
@@ -111,7 +111,8 @@ class Change:
     before: AccessKey | None
     after: AccessKey
     first: bool
-    """No key has been stored before. So nodes without --dynamoCredentialsFile have accepted all requests until now."""
+    """Whether no key has ever been stored before. If so, nodes without --dynamoCredentialsFile have accepted all
+    requests until now."""
 
 
 def read(view: View) -> Keys:

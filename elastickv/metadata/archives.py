@@ -1,4 +1,4 @@
-"""What the archives of the cluster have reported (`elastickv archive`). It is part of the data, so every node knows it.
+"""The reports of the cluster's archives (`elastickv archive`). They are replicated, so every node knows them.
 
 A cluster may have several archives, such as one on the disk of each machine.
 """
@@ -24,7 +24,8 @@ _SILENT_MS: Final = 3_600_000
 @dataclass(frozen=True, slots=True)
 class Report:
     cluster_id: str
-    """A restored cluster has the reports of the former one."""
+    """The cluster that is archived. A restored cluster has a new ID, but still has the reports of the
+    former cluster."""
     restorable_ms: int
     """The newest steady time that can be restored; 0 when there is none."""
     needs_from: int
@@ -56,7 +57,7 @@ class Archives:
         return max(times, default=None)
 
     def archivers(self, cluster_id: str, steady_ms: int) -> dict[str, ArchiverReport]:
-        """Return who has last reported for each archive, by its ID."""
+        """Return the last report of each archive of this cluster, by the archive's ID."""
         return {
             name: {
                 "machine": one.machine,
@@ -75,6 +76,7 @@ class Archives:
 
 
 def note(view: View, archive_id: str, report: Report) -> None:
+    """Store the report of an archive, and forget the archives that have long been silent."""
     known = _reports_in(view.get(ARCHIVES_KEY))
     if report.problem and (before := known.get(archive_id)) is not None and before.cluster_id == report.cluster_id:
         report = replace(report, restorable_ms=before.restorable_ms, needs_from=before.needs_from)

@@ -14,7 +14,8 @@ from elastickv.kv.view import View
 from elastickv.observability.status import BackupFailure
 
 FAILURES_KEY: Final = META + b"backup-failures"
-"""A JSON object with the `cluster_id` and the `failures` by task. A restored cluster has that of the former one."""
+"""A JSON object with the `cluster_id` and the `failures` by task. A restored cluster still has the record
+of the former cluster."""
 MOST_CHARACTERS: Final = 500
 
 

@@ -1,6 +1,6 @@
-"""The requests that people want to undo, such as FLUSHALL. Log entries contain only changed records, so these requests
-also write a record about themselves. Every node logs it, `elastickv doctor` names it, and
-`elastickv restore --list` finds it in an archive."""
+"""Records the requests that people want to undo, such as FLUSHALL. Log entries contain only changed records, so these
+requests also write a record about themselves. Every node logs the event, `elastickv doctor` names it, and `elastickv
+restore --list` finds it in an archive."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _MOST_IN_AN_ENTRY: Final = 16
 class Event(NamedTuple):
     unix_ms: int
     what: str
-    """Such as "FLUSHDB 3"."""
+    """The request, such as "FLUSHDB 3"."""
     client: str
     user: str
     """The Redis user or the access key; may be empty."""
@@ -45,10 +45,11 @@ class EventLog:
     def __init__(self) -> None:
         self._known: bytes | None = None
         self.recent: deque[Event] = deque(maxlen=_MOST_IN_AN_ENTRY)
-        """After a start, these are only those of the record."""
+        """The latest events. After a start, these are only the events in the stored record."""
 
     def use(self, record: bytes | None) -> None:
-        """The first call has the record with which the node has started."""
+        """Log the events of a changed record. The first call passes the record with which the node has started, whose
+        events are not logged again."""
         if record != self._known:
             self.recent += events_in(record)
         if self._known not in (None, record):

@@ -58,7 +58,7 @@ def read_report(report: bytes) -> dict[str, Any]:
 
 
 def summary_of(figures: dict[str, Any]) -> dict[str, Any]:
-    """Return what a list of reports shows."""
+    """Return the figures of a report that the list of reports shows."""
     return {
         "began_ms": int(datetime.fromisoformat(figures["began"]).timestamp() * 1000),
         "title": str(figures["title"]),

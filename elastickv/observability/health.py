@@ -18,7 +18,7 @@ from elastickv.problems import Code, Problem
 class Health:
     ok: bool
     reasons: tuple[Problem, ...] = ()
-    """Sentences without a full stop; empty when `ok`."""
+    """Why the check has failed, as sentences without a full stop; empty when `ok`."""
     faults: tuple[LinkFault, ...] = ()
     """The faults of links that are among the reasons."""
 
@@ -36,8 +36,9 @@ def liveness(status: ClusterStatus) -> Health:
 def readiness(status: ClusterStatus, *, contact_limit_seconds: float, pending_limit: int = 100_000) -> Health:
     """Check whether clients can send requests to this node.
 
-    It is not ready when its last contact with the leader is longer ago than `contact_limit_seconds` (a few election
-    timeouts), or when more than `pending_limit` committed entries are not applied yet, such as after a restart.
+    The node is not ready when its last contact with the leader is longer ago than `contact_limit_seconds` (a few
+    election timeouts), or when more than `pending_limit` committed entries are not applied yet, such as after a
+    restart.
     """
     if status.role == "shutdown":
         return _SHUT_DOWN

@@ -15,9 +15,9 @@ ROOT: Final = Path("/")
 class Memory(NamedTuple):
     total: int
     available: int
-    """What is free, or only used to cache files."""
+    """The bytes that are free, or only used by the page cache."""
     limited: bool = False
-    """These are the figures of a cgroup, and not of the machine."""
+    """Whether the figures describe a cgroup instead of the machine."""
 
 
 def total_memory(root: Path = ROOT) -> int:
@@ -36,7 +36,8 @@ def memory(root: Path = ROOT) -> Memory:
 
 
 def own_memory() -> Callable[[], int]:
-    """Return a quick function for the memory that this process uses, without mapped files. Without /proc it is 0."""
+    """Return a fast function that measures the resident memory of this process without mapped files, or returns 0 if
+    there is no /proc."""
     try:
         statm = _statm()
     except OSError:
@@ -52,7 +53,8 @@ def own_memory() -> Callable[[], int]:
 
 @cache
 def _statm() -> int:
-    """It stays open, so that it can be read when clients have used up the file descriptors."""
+    """Return a descriptor of /proc/self/statm. The file stays open, so that it can be read when clients have used up
+    the file descriptors."""
     return os.open("/proc/self/statm", os.O_RDONLY)
 
 

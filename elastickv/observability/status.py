@@ -18,14 +18,14 @@ BACKUP_TASKS: Final = ("create", "verify")
 
 class Repair(TypedDict):
     time: float
-    """Unix time."""
+    """When the repair was made, in Unix time."""
     reason: str
 
 
 class ArchiverReport(TypedDict):
     machine: str
     process: str
-    """Both are empty for archivers of earlier releases."""
+    """`machine` and `process` are empty for archivers of earlier releases."""
     problem: str
     """Why the process cannot archive; empty when it does."""
     unprotected: NotRequired[str]
@@ -35,7 +35,7 @@ class ArchiverReport(TypedDict):
 
 class BackupFailure(TypedDict):
     time: float
-    """Unix time."""
+    """When the task failed, in Unix time."""
     reason: str
 
 
@@ -54,52 +54,53 @@ class Lag(TypedDict):
     entries: int
     """How many committed entries a member has not acknowledged."""
     seconds: float
-    """How long ago the first of them was committed, but at most for how long the leader has been the leader."""
+    """How long ago the first of these entries was committed, but at most for how long the leader has led."""
 
 
 class Facts(TypedDict, total=False):
     """What a node reports about itself besides the state of Raft."""
 
     warnings: list[str]
-    """About the settings of the node."""
+    """Warnings about the node, such as about its settings."""
     warning_codes: list[str]
-    """The code of each (`problems.Code`), in the same order."""
+    """The code of each warning (`problems.Code`), in the same order."""
     cannot_catch_up: dict[str, str]
     """On the leader: the reason for each member that cannot catch up."""
     cannot_catch_up_codes: dict[str, str]
     zone: str
     leader_zones: list[str]
-    """--zone and --leaderZones."""
+    """The values of --leaderZones; `zone` is the value of --zone."""
     member_zones: dict[str, Place]
-    """What the leader has last recorded of each member that has one of them."""
+    """The zone settings that the leader has last recorded, for each member with --zone or --leaderZones."""
     leader_zone_obstacle: str
     """On the leader: why the leadership does not go to a voter in a better zone."""
     successor: str
-    """On the leader: the voter to which it would hand over now."""
+    """On the leader: the voter that would get the leadership in a transfer now."""
     member_lags: dict[str, Lag]
-    """On the leader."""
+    """On the leader: how far each member lags behind."""
     strangers: list[Stranger]
     """The nodes of other clusters that try to connect, as they describe themselves."""
     time_error_seconds: float
-    """On the leader: how far the cluster time is ahead of the clocks of a majority, if these agree with each other and
-    not with it; otherwise 0."""
+    """On the leader: how far the cluster time is ahead of the clocks of a majority, if those clocks agree with each
+    other but not with the cluster time; otherwise 0."""
     agreeing_clocks: list[str]
-    """Then, the members with these clocks."""
+    """If `time_error_seconds` is not 0: the members whose clocks agree with the majority."""
     timestamp_lead_ms: int
-    """How far timestamps are ahead of the cluster time, because it was set back."""
+    """How far timestamps are ahead of the cluster time, because the cluster time was set back."""
     disk_bytes: int
     """The size of the fullest file system of the data directory; 0 when it is unknown."""
     disk_free_bytes: int
     state_bytes: int
     """The size of the state on disk; 0 when it is unknown."""
     reclaimable_bytes: int
-    """How much of it `elastickv defrag` would return to the file system."""
+    """How much of `state_bytes` `elastickv defrag` would return to the file system."""
     certificate_expires: float | None
     """The earliest expiry in the chain, in Unix time; 0 without TLS, None when it is unknown."""
     certificate_renewal_due: float | None
     """From this Unix time on, the expiry is a warning; 0 without TLS, None when it is unknown."""
     certificate_authority: str
-    """The name of the authority whose certificate expires then; empty if that of the node is the first to expire."""
+    """The name of the authority whose certificate expires at `certificate_expires`; empty if the node's own certificate
+    is the first to expire."""
     archive_restorable: float | None
     """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
     archivers: dict[str, ArchiverReport]
@@ -107,13 +108,13 @@ class Facts(TypedDict, total=False):
     backup_verified: float | None
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
     backup_failures: dict[str, BackupFailure]
-    """Those of BACKUP_TASKS whose last attempt has failed."""
+    """The failure of each of BACKUP_TASKS whose last attempt has failed."""
     atomic_transactions: bool
     """False for earlier releases, which can commit half a transaction, and lose updates in spite of WATCH."""
     data_agreed: float | None
     """When all members last had the same data, in Unix time; 0 when no comparison has shown that, None if unknown."""
     comparison_overdue: bool
-    """On the leader: whether that is too long ago."""
+    """On the leader: whether `data_agreed` is too long ago."""
     disputed_digests: dict[str, str]
     """The digest of each voter in the last comparison, if they differ and none has a majority; otherwise empty."""
     lacks_checksums: bool
@@ -121,12 +122,13 @@ class Facts(TypedDict, total=False):
     repairs: list[Repair]
     """The last ten times that a damaged state was replaced, the oldest first."""
     recent_repairs: int
-    """How many of them were in the last 30 days."""
+    """How many of `repairs` were made in the last 30 days."""
     not_ready: list[str] | None
-    """The reasons of /readyz. Like the following, it is only calculated for `Stats`. None for earlier releases."""
+    """The reasons for which /readyz fails; None for earlier releases. This field and the following ones are only
+    calculated for `Stats`."""
     not_ready_codes: list[str]
     not_ready_faults: list[dict[str, str]]
-    """Those of `link_faults` that are among the reasons."""
+    """The entries of `link_faults` that are among the reasons in `not_ready`."""
     link_faults: list[dict[str, str]] | None
     """The fields of each `network.nodes.LinkFault`."""
     heard_members: list[str] | None
@@ -141,23 +143,23 @@ class MemberStatus:
     address: str
     voter: bool
     instance: str
-    """Its instance ID; empty until the leader has learned it."""
+    """The member's instance ID; empty until the leader has learned it."""
     leader: bool
     match_index: int | None = None
-    """Only the leader knows it."""
+    """The last entry that the member has acknowledged; None unless this node is the leader."""
     last_contact_seconds: float | None = None
-    """Time since its last message; None when there was none."""
+    """Time since the member's last message; None when there was none."""
     refused: str = ""
-    """Why its connections are refused ("amnesiac", "wrong_cluster", ...); empty when they are accepted."""
+    """Why the member's connections are refused ("amnesiac", "wrong_cluster", ...); empty when they are accepted."""
     redis_address: str = ""
-    """Where other members reach its Redis server; empty when they cannot."""
+    """Where other members reach the member's Redis server; empty when they cannot."""
     dynamo_address: str = ""
-    """The same for its DynamoDB server."""
+    """Where other members reach the member's DynamoDB server; empty when they cannot."""
     connected: bool = True
     """False if this node is the leader, and has no connection to the member or has had no message from it for an
     election timeout."""
     stuck: str = ""
-    """Why it cannot catch up; empty when it can. Only the leader knows it."""
+    """Why the member cannot catch up; empty when it can, or when this node is not the leader."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +184,7 @@ class ClusterStatus:
     snapshot_index: int
     snapshot_term: int
     pending_entries: int
-    """Committed but not applied."""
+    """The number of entries that are committed but not applied."""
     configuration_index: int
     pending_configuration_change: bool
     members: tuple[MemberStatus, ...]
@@ -192,8 +194,8 @@ class ClusterStatus:
     format_version: int = 1
     """The format version of the cluster (see `elastickv.formats`)."""
     next_format_version: int = 0
-    """The one after the upgrade is finalized; the present one when there is nothing to finalize. Only the leader knows
-    it, and followers say 0."""
+    """The format version after the upgrade is finalized, or the current version when there is nothing to finalize. Only
+    the leader knows this version, and followers report 0."""
     upgrade_obstacle: str = ""
     """Why the upgrade cannot be finalized yet; empty when it can."""
     problem: Problem = NO_PROBLEM
@@ -201,12 +203,13 @@ class ClusterStatus:
     transferring_to: str = ""
     """The member to which this leader is transferring the leadership."""
     counters: dict[str, int] = field(default_factory=dict)
-    """How often things have happened since the node has started. Only people read them."""
+    """Counts of events since the node has started, such as leader changes. They are only for people to read."""
     facts: Facts = field(default_factory=Facts)
 
 
 def with_warnings(facts: Facts, warnings: Iterable[Problem]) -> Facts:
-    """Return the facts with further warnings. Each line counts as one, because `Stats` separates them by lines."""
+    """Return the facts with further warnings. Each line counts as one warning, because `Stats` separates
+    warnings by newlines."""
     lines = [(line, warning.code) for warning in warnings for line in warning.splitlines()]
     return {
         **facts,
@@ -223,7 +226,7 @@ def to_stats(facts: Facts) -> dict[str, str]:
 
 
 def from_stats(stats: Mapping[str, str]) -> Facts:
-    """Older releases do not report all of them."""
+    """Parse the facts in a response of `Stats`. Facts that an older release does not report get default values."""
 
     def time(name: str) -> float | None:
         return float(stats[name]) if stats.get(name) else None

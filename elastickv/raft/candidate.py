@@ -50,7 +50,7 @@ def leader_disconnected(core: Core, leader: NodeId) -> None:
 def campaign(core: Core) -> None:
     """Start an election before the timeout, as soon as no leader can have a lease that depends on this node's vote.
 
-    The only voter need not wait for that. A node that has a leader does nothing.
+    The only voter need not wait for a lease to end. A node that has a leader does nothing.
     """
     if not core.bound_to_leader or core.tracker.sole_voter:
         hup(core)
@@ -59,6 +59,7 @@ def campaign(core: Core) -> None:
 
 
 def hup(core: Core, *, transfer: bool = False) -> None:
+    """Start an election if this node may, as MsgHup does in etcd. A leadership `transfer` skips the pre-vote."""
     if core.role is Role.LEADER or not core.tracker.is_voter(core.id):
         return
     if core.handicap:

@@ -23,13 +23,14 @@ class RaftConfig:
     if lease_seconds is longer than its default."""
     lease_seconds: float = _LEASE_SECONDS
     """How long the leader may answer reads alone after it sent a message that a quorum has acknowledged. This must be
-    shorter than lease_ticks, because the clocks of the nodes run at different speeds. -inf is never."""
+    shorter than lease_ticks, because the clocks of the nodes run at different speeds. -inf disables lease reads."""
     max_append_bytes: int = 1 << 20
     """Limit for the entries in one APPEND, which contains at least one entry."""
     max_inflight_appends: int = 64
     """Limit for unacknowledged APPENDs to one follower in the replicate state."""
     max_inflight_bytes: int = 16 << 20
-    """The same in bytes of entries; 0 is no limit. The APPEND that reaches this limit is still sent."""
+    """Limit for the bytes of entries in these APPENDs; 0 is no limit. The APPEND that reaches this limit is
+    still sent."""
     max_uncommitted_bytes: int = 256 << 20
     """Proposals are dropped while more than this is not committed; 0 is no limit."""
     max_committed_bytes_per_ready: int = 16 << 20
@@ -37,7 +38,7 @@ class RaftConfig:
 
     def __post_init__(self) -> None:
         if self.lease_ticks == _NOT_GIVEN:
-            # Programs that are older than this setting have chosen a lease that is only safe with election_ticks.
+            # Programs that are older than `lease_ticks` have chosen a lease that is only safe with election_ticks.
             most = _LEASE_TICKS if self.lease_seconds <= _LEASE_SECONDS else self.election_ticks
             object.__setattr__(self, "lease_ticks", min(most, self.election_ticks))
 

@@ -80,7 +80,7 @@ class Core:
         replaced."""
         self.awaited = (0, 0)
         """Index and term of a committed entry that the log lacks, if the caller has deleted its state. Then this node
-        takes no entries, only a snapshot that contains this one. It still votes."""
+        takes no entries, only a snapshot that contains that entry. The node still votes."""
         self.damaged = False
         """The caller cannot use its state. Then this node takes no entries, only a snapshot that is at least as up to
         date as its log. It still votes."""
@@ -88,12 +88,14 @@ class Core:
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""
         self.diverged = False
-        """A leader has replaced entries that this node has committed. This is only possible after others have lost
-        them, so the caller must not use the state any more."""
+        """A leader has replaced entries that this node has committed. This is only possible after other nodes have lost
+        the entries, so the caller must not use the state any more."""
         self.expected_entry = (0, 0)
-        """Index and term (or 0) of an entry that this node has acknowledged, according to a leader that misses it."""
+        """Index and term (or 0) of an entry that this node has acknowledged, according to a leader that has
+        found the entry missing."""
         self.declined: dict[NodeId, str] = {}
-        """Why this node has not voted for a candidate, or under its own ID has not become one. Only for the log."""
+        """Why this node has not voted for each candidate and, under its own ID, why it has not started an election.
+        Only used for log messages."""
         self.election_elapsed = 0
         """Ticks since the election timer was reset, or on the leader since the last check-quorum."""
         self.heartbeat_elapsed = 0
@@ -241,7 +243,7 @@ class Core:
         return index
 
     def forget_uncommitted(self, commit: int) -> None:
-        """Entries up to `commit` no longer count as uncommitted."""
+        """Stop counting the entries up to `commit` in `uncommitted_bytes`."""
         waiting = self._uncommitted
         while waiting and waiting[0][0] <= commit:
             self.uncommitted_bytes -= waiting.popleft()[1]

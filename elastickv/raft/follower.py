@@ -13,12 +13,12 @@ def on_append(core: Core, message: Message) -> None:
         _ask_for_snapshot(core, message.sender)
         return
     if core.damaged:
-        return  # each heartbeat is answered with a request
+        return  # `on_heartbeat` asks for the snapshot
     log = core.log
     if message.index < log.committed:
         last = min(len(message.entries), log.committed - message.index)
         if (message.entries[last - 1].term if last else message.log_term) > log.term_or_zero(log.committed):
-            core.diverged = True  # terms never decrease within a log, so these are not its committed entries
+            core.diverged = True  # terms never decrease within a log, so the leader has other entries here
             return
         # A delayed message: these entries are committed already.
         _acknowledge(core, message.sender, log.committed, message.round)

@@ -14,7 +14,7 @@ class Inflights:
     def __init__(self, max_count: int, max_bytes: int) -> None:
         self._max_count = max_count
         self._max_bytes = max_bytes
-        """0 is no limit. The append that exceeds the limit is still sent."""
+        """The limit for unacknowledged bytes; 0 is no limit. The append that exceeds the limit is still sent."""
         self._window: deque[tuple[int, int]] = deque()
         """(index of the last entry, bytes) of each append, oldest first."""
         self._bytes = 0

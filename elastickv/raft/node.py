@@ -74,7 +74,7 @@ class RawNode:
 
     @property
     def leader_silence(self) -> float:
-        """For how many times `election_ticks` this follower has had no message from its leader; 0 if it has none."""
+        """The time since this follower last heard from its leader, in units of `election_ticks`; 0 without a leader."""
         core = self._core
         if core.role is not Role.FOLLOWER or not core.leader:
             return 0.0
@@ -116,8 +116,8 @@ class RawNode:
     def propose(self, data: bytes, *, majority_only: bool = False) -> int:
         """Append an entry and return its index. Raises ProposalDropped.
 
-        The entry is committed when an entry with this index *and the current term* is committed. With
-        `majority_only`, it is sent to the followers that the last commit needed; the caller soon calls `send_delayed`.
+        The entry is committed when an entry with this index *and the current term* is committed. With `majority_only`,
+        the entry is only sent to the followers that the last commit needed; the caller soon calls `send_delayed`.
         """
         return leader.propose(self._core, data, majority_only=majority_only)
 
@@ -157,14 +157,14 @@ class RawNode:
         return True
 
     def open_read_round(self) -> bool:
-        """Start a round for the reads that wait for the end of an earlier one. Return whether there are any."""
+        """Start a round for the reads that wait for an earlier round to end. Return whether any reads were waiting."""
         waiting = self._core.reads.has_waiting
         if waiting:
             replication.open_read_round(self._core)
         return waiting
 
     def commit_for(self, follower: NodeId) -> int:
-        """Return the commit index of this leader, and send it to the follower if that may not know it yet."""
+        """Return the commit index of this leader, and send it to the follower unless an append has carried it."""
         replication.send_commit(self._core, follower)
         return self._core.log.committed
 
@@ -390,7 +390,7 @@ class RawNode:
 
     @property
     def lease(self) -> Lease:
-        """The lease, of which callers may only read `granted`. It is always the same object."""
+        """The lease, which is the same object for the life of this node. Callers may only read `granted`."""
         return self._core.lease
 
     @property

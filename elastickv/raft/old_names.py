@@ -1,6 +1,6 @@
 """Keeps the names of earlier releases working, with a warning that gives the new name (docs/compatibility.md).
 
-They are added from outside, so mypy refuses them in this project, and compiled code does not become slower.
+The old names are added at run time, so mypy refuses them in this project, and compiled code does not become slower.
 """
 
 from __future__ import annotations

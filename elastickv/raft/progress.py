@@ -61,7 +61,7 @@ class Progress:
         """The follower has lost entries that it had acknowledged in this term, so it does not count towards a majority
         until it has been replaced."""
         self.lost_match = 0
-        """If so, the last entry that it had acknowledged."""
+        """If `lost` is set, the last entry that the follower had acknowledged."""
         self.next = next_index
         """The next entry to send; match < next."""
         self.state = ProgressState.PROBE

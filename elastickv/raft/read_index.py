@@ -30,7 +30,7 @@ def encode_round(number: int) -> bytes:
 
 
 def decode_round(context: bytes) -> int:
-    """Return the number of the round, or 0 when the context is not that of a round."""
+    """Return the number of the round, or 0 when the context encodes no round."""
     return int.from_bytes(context, "big") if len(context) == _NUMBER_BYTES else 0
 
 

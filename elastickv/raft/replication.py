@@ -159,7 +159,7 @@ def own_disk_reached(core: Core) -> None:
 
 
 def renew_lease_alone(core: Core) -> None:
-    """Renew the lease when this node is the only voter, so that no reply of another node does it."""
+    """Renew the lease of the only voter, which cannot rely on replies from other nodes."""
     stamp(core)
     core.lease.confirm(core.tracker.agreed(_ACKED_ROUND))
 

@@ -32,7 +32,7 @@ class Tracker:
         self.progress: dict[NodeId, Progress] = {}
         """The progress of all members, including this node, sorted by ID."""
         self.peers: tuple[tuple[NodeId, Progress], ...] = ()
-        """The same without this node."""
+        """The items of `progress` without this node."""
         self.votes: dict[NodeId, bool] = {}
         self.doubtful: set[NodeId] = set()
         """Voters that have granted their vote, but may have lost log entries."""
@@ -45,7 +45,7 @@ class Tracker:
             if known is None or self._has_new_disk(config, node):
                 # Begin with the last entry, so that there is something to send immediately.
                 known = Progress(max(last_index, 1), Inflights(self._max_inflight_appends, self._max_inflight_bytes))
-                # The next check-quorum must not count it as inactive, because it had no time to answer yet.
+                # The next check-quorum must not count a new member as inactive, because it had no time to answer yet.
                 known.recent_active = True
             known.learner = node in config.learners
             progress[node] = known

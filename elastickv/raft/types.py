@@ -1,6 +1,6 @@
 """The data types of the Raft core: entries, configurations and messages. None of them is changed after its creation.
 
-Those that every write needs are not declared as frozen, because that makes their creation three times as slow.
+The types that every write needs are not declared as frozen, because that makes their creation three times as slow.
 
 Indexes and terms start at 1; 0 means "none". Node IDs are not empty; the empty string means "no node".
 """
@@ -15,8 +15,8 @@ NO_NODE: NodeId = ""
 SNAPSHOT_REQUEST = b"snapshot"
 """The context of an APPEND_REPLY by which a follower asks for a snapshot with the entry (`commit`, `log_term`)."""
 REPAIR_REQUEST = b"repair"
-"""The same for a follower with a damaged state, whose log ends with the entry (`reject_hint`, `log_term`). Leaders of
-earlier releases take it for a delayed refusal, and ignore it."""
+"""The context of an APPEND_REPLY by which a follower with a damaged state asks for a snapshot. The follower's log ends
+with the entry (`reject_hint`, `log_term`). Leaders of earlier releases ignore the reply as a delayed rejection."""
 
 
 class Role(Enum):
@@ -66,9 +66,9 @@ class Member:
     address: str = ""
     instance: str = ""
     redis_address: str = ""
-    """The address at which the other members reach its Redis listener; empty when they cannot."""
+    """The address at which the other members reach this member's Redis listener; empty when they cannot."""
     dynamo_address: str = ""
-    """The same for DynamoDB."""
+    """Like `redis_address`, for the DynamoDB listener."""
 
 
 @dataclass(frozen=True, slots=True)

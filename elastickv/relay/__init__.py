@@ -1,8 +1,8 @@
 """The relay: a follower has the leader execute the requests of its clients, each exactly once.
 
 One stream carries the requests of all clients and APIs. The entry that logs the writes of a request also has its reply,
-the *receipt*. When the stream is lost, the follower waits until it has applied every entry that can have a receipt for
-it. Then it answers the requests that have one, and sends the others again.
+the *receipt*. When the stream is lost, the follower waits until it has applied every entry that can have a receipt from
+that stream. Then the follower answers the requests that have a receipt, and sends the others again.
 
 `client` is the follower's side, `server` the leader's. The APIs decide what the requests and replies mean.
 

@@ -9,8 +9,9 @@
 | | no entry with a receipt can come any more | it waits again |
 
 A request fails when it waits, or is in doubt, for the request timeout, and at once if this node has long had no leader.
-One that is sent has no limit as long as the link is not silent: the leader limits the time for a commit, and a script
-or a blocking command may take long. A blocking command that was sent waits longer for a leader (`Request.patience`).
+A request that was sent has no timeout as long as the link is not silent: the leader limits the time for a commit, and a
+script or a blocking command may take long. A blocking command that was sent waits longer for a leader
+(`Request.patience`).
 """
 
 from __future__ import annotations
@@ -41,9 +42,10 @@ TICK_SECONDS: Final = 0.05
 DOUBT_TICK_SECONDS: Final = 0.005
 PING_TICKS: Final = 5
 MOST_LOSSES: Final = 3
-"""So often the loss of a stream renews the timeout of a request. The request itself may be what stops each leader."""
+"""How many times the loss of a stream renews the timeout of a request. There is a limit because the request itself may
+be what stops each leader."""
 MOST_PATIENCE: Final = 60.0
-"""Seconds. Afterwards a blocked client had better try another node."""
+"""The longest time in seconds that a blocked client waits for a leader. After that, it should try another node."""
 
 NO_LEADER: Final = "no leader, or no majority of the members can be reached"
 UNKNOWN: Final = {
@@ -76,20 +78,20 @@ class Request:
     def __init__(self, caller: Caller) -> None:
         self.caller = caller
         self.write = False
-        """It must not be executed twice."""
+        """Whether the request is a write, which must not be executed twice."""
         self.patient = False
-        """It may wait at the leader for any time, so MOST_LOSSES does not apply to it."""
+        """Whether the request may block at the leader for any time, so that MOST_LOSSES does not apply."""
         self.patience: Callable[[], float] = float
         """Returns for how many more seconds a patient request wants to wait."""
         self.waits_until = 0.0
-        """After the loss of its stream, it does not fail for lack of a leader before this loop time."""
+        """After the loss of its stream, the request does not fail for lack of a leader before this loop time."""
         self.id = 0
-        """The ID with which it was sent last."""
+        """The ID with which the request was last sent."""
         self.pending = False
         self.losses = 0
-        """On how many streams it was sent that are lost."""
+        """How many streams were lost while they carried this request."""
         self.deadline = 0.0
-        """Loop time until which it may wait; 0 if it has not had to."""
+        """The loop time until which the request may wait; 0 if it has not had to wait."""
         self.interim: tuple[bytes, list[bytes]] | None = None
         self.executed = False
 
@@ -108,15 +110,15 @@ class _Doubt:
     term: int
     deadline: float
     after: int
-    """Their receipts can only be in entries after this one."""
+    """The receipts of these writes can only be in entries after this index."""
     index: int = -1
-    """The last entry that can have their receipts, if the leader of `term` has named it."""
+    """The last entry that can have the receipts; -1 until the leader of `term` has named that entry."""
 
 
 class RelayClient:
     def __init__(self, store: Store, dial: Dial, origin: bytes, request_timeout: float) -> None:
         self.index = 0
-        """An entry that is committed, and not older than any answer so far."""
+        """The index of a committed entry that is at least as new as every answer so far."""
         self.streams = 0
         self.recovered = 0
         """Writes that were answered from the log after their stream was lost."""
@@ -132,16 +134,17 @@ class RelayClient:
         self._leader: Leader | None = None
         """The leader of `_link` or `_opening`."""
         self._leader_known = False
-        """If not, nothing is sent: this node may be cut off, and could not find out what became of a write."""
+        """Whether this node knows a leader. If not, nothing is sent: this node may be cut off, and could not find out
+        the outcome of a write."""
         self._term = 0
         self._opening: asyncio.Task[None] | None = None
         self._answered_to = 0
-        """The receipts of all entries up to this one have come over `_link`."""
+        """The receipts of all entries up to this index have come over `_link`."""
         self._last_id = 0
         self._last_lost = 0
-        """Requests with greater IDs were sent over `_link`."""
+        """The last request ID when a stream was last lost. Requests with greater IDs were sent over `_link`."""
         self._sent: dict[int, Request] = {}
-        """By ID; also those in doubt."""
+        """The unanswered requests by ID, including the writes in doubt."""
         self._doubts: list[_Doubt] = []
         self._waiting: dict[Request, None] = {}
         self._receipts: list[bytes] = []
@@ -190,12 +193,13 @@ class RelayClient:
             self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
 
     def signal(self, request: Request, api: int, head: bytes) -> None:
-        """Send a message that the leader handles after the request. Without a stream it has forgotten the request."""
+        """Send a message that the leader handles after the request. Without a stream nothing is sent, because the
+        leader has forgotten the request."""
         if self._link is not None:
             self._link.send(api + frames.SIGNAL, request.id, head, b"")
 
     def withdraw(self, request: Request) -> bool:
-        """Make no more calls for the request. Return whether it may have been executed."""
+        """Stop notifying the request's caller. Return whether the request may have been executed."""
         self._waiting.pop(request, None)
         request.end()
         if self._link is not None:
@@ -207,7 +211,8 @@ class RelayClient:
         return [] if link is None else [Arriving(link, one, self._drop_answer) for one in link.arrived_bytes]
 
     def _drop_answer(self, request_id: int) -> None:
-        """Callers are not called during the request of another client, so this one fails in the next turn."""
+        """Fail a request whose answer was dropped. This happens in the next turn, because a caller must not be called
+        during the request of another client."""
         reached("the answer to a forwarded request is dropped while it arrives")
         request = self._sent.pop(request_id, None)
         if request is not None:
@@ -249,7 +254,8 @@ class RelayClient:
         self._take(arrived, self._link)
 
     def _applied(self, index: int, receipts: dict[bytes, bytes]) -> None:
-        """Clients must not be served while entries are being applied, so their receipts wait for the next turn."""
+        """Keep this node's receipts from an applied entry for the next turn, because clients must not be served while
+        entries are being applied."""
         if self._sent and self._origin in receipts:
             self.index = max(self.index, index)
             if not self._receipts:
@@ -309,13 +315,13 @@ class RelayClient:
         self._check()
 
     def _watch(self, link: Link) -> None:
-        """Give a silent stream up while there is time left to find out what has become of its requests."""
+        """Close a silent stream while there is still time to find out the outcome of its requests."""
         watched = link.stream.link
         if not self._sent:
             self._silent_ticks = 0
         elif watched is not None:
             self._silent_ticks = self._silent_ticks + 1 if watched.silent_seconds else 0
-        else:  # an older leader; ticks are counted, because a pause of this process is not its silence
+        else:  # an older leader; count ticks, so that a pause of this process does not count as silence
             self._silent_ticks += 1
             if self._silent_ticks % PING_TICKS == PING_TICKS - 1:
                 link.send(frames.PING, 0, b"", b"")
@@ -335,6 +341,7 @@ class RelayClient:
             self._timer = self._loop.call_later(DOUBT_TICK_SECONDS if urgent else TICK_SECONDS, self._tick)
 
     def _lose(self, link: Link) -> None:
+        """Close the stream. Its unanswered reads wait for the next stream, and its unanswered writes are in doubt."""
         if link is not self._link:
             return
         self._link = None
@@ -362,6 +369,7 @@ class RelayClient:
         self.check_soon()
 
     def _resolve(self, doubt: _Doubt, now: float) -> None:
+        """Retry the writes in doubt once the log shows that they were not executed, or fail them if it cannot tell."""
         applied = self._store.applied
         # The terms of a log never decrease, so no entry of the stream's term follows one of a later term.
         known = applied.term > doubt.term or 0 <= doubt.index <= applied.index
@@ -385,7 +393,7 @@ class RelayClient:
 
     def _not_executed(self, request: Request) -> None:
         if self._sent.pop(request.id, None) is None:
-            return  # its client was closed while another one was answered
+            return  # the request's client was closed while another client was answered
         if request.interim is None:
             self._waiting[request] = None
         else:

@@ -15,7 +15,7 @@ from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
-# From the follower. One of the APIs below is added to the first three.
+# From the follower. The number of an API (REDIS, DYNAMODB or GRPC) is added to each of these three kinds.
 READ: Final = 1
 """A request that may be executed twice."""
 WRITE: Final = 2
@@ -34,7 +34,7 @@ FAILURE: Final = 7
 # From both.
 PING: Final = 8
 PIECE: Final = 9
-"""A part of the body of the next other frame with this ID."""
+"""A part of a large body, which belongs to the next frame with this ID that is not a PIECE."""
 
 DROPPED: Final = "the request or its reply was dropped, because clients have used up the memory of a node"
 """The message of a FAILURE. It must not change while nodes of format 3 can be members, because they compare it."""
@@ -46,6 +46,7 @@ GRPC: Final = 48
 
 
 Frame = tuple[int, int, bytes, bytes]
+"""The kind, the request ID, the head and the body."""
 
 
 class Frames:
@@ -121,11 +122,11 @@ class Link:
         self._next = Frames()
         self._scheduled = False
         self._large: dict[int, Iterator[Frame]] = {}
-        """What is left to send, by ID, in the order of their turns."""
+        """The unsent pieces of large frames by request ID, in the order of their turns."""
         self._pieces: dict[int, list[bytes]] = {}
-        """What has arrived of large frames, by ID."""
+        """The received pieces of large frames by request ID."""
         self.arrived_bytes: dict[int, int] = {}
-        """Its size."""
+        """The size of the received pieces by request ID."""
 
     def send(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
         if len(body) > THRESHOLDS.relay_piece_bytes or (self._large and request_id in self._large):

@@ -36,7 +36,7 @@ OPENING_SECONDS: Final = 2.0
 PARKED_SECONDS: Final = 0.002
 _UNORDERED_READS: Final = (frames.DYNAMODB + frames.READ, frames.GRPC + frames.READ)
 SMALL_REPLY_BYTES: Final = 1024
-"""Larger replies are only logged while those of one entry have half the size that a request may write."""
+"""Larger replies are only logged while all replies in the entry take at most half of what a request may write."""
 RECEIPT_BYTES: Final = 16
 """The size of a receipt without its reply, approximately."""
 
@@ -64,23 +64,24 @@ class Follower:
         self.dropped: set[int] = set()
         """Requests that were dropped while they arrived."""
         self.replies: list[_Reply] = []
-        """Large ones. Some may have been sent."""
+        """The large replies, which count against the memory budget. Some may have been sent already."""
         self.parked: deque[Incoming] = deque()
 
     @property
     def late(self) -> bool:
-        """Whether an answer may never arrive."""
+        """Whether the link to the follower is late, so that an answer may never arrive."""
         watched = self.link.stream.link
         return watched is not None and watched.late
 
     def count(self, reply: _Reply) -> None:
+        """Count a large reply against the memory budget."""
         self.replies = [one for one in self.replies if one.held_bytes()]
         self.replies.append(reply)
         self.server.store.budget.note(reply.size)
 
     def park(self, incoming: Incoming) -> bool:
-        """Let a read wait while the replies to earlier ones have not been sent, and return whether it does. Redis needs
-        none of this, because its clients have one request at a time."""
+        """Queue a read while too many earlier replies are unsent, and return whether it was queued. Redis reads are
+        never queued, because each Redis client has one request at a time."""
         if incoming.kind not in _UNORDERED_READS or not (self.parked or self._is_congested()):
             return False
         reached("a forwarded read waits until earlier replies are sent")
@@ -136,7 +137,8 @@ class Incoming:
         self.body = body
         self.rest: Callable[[], None] | None = None
         self._begun = False
-        """A part of it may have taken effect, of which only the log can tell the follower."""
+        """Whether a part of the request may have taken effect. Then the follower must learn the outcome
+        from the log."""
 
     def answer(self, head: bytes, parts: list[bytes]) -> None:
         """Reply to the request that was just executed. Calls `Store.settle`."""
@@ -201,13 +203,14 @@ class Incoming:
         self.follower.server.work_soon()
 
     def continue_first(self, rest: Callable[[], None]) -> None:
-        """Call `rest` before any other request, but in the next turn if this one is over, unless the stream ends
-        before. Only for `Service.execute` and such a `rest`."""
+        """Call `rest` before any other request, unless the stream ends first. If this turn's time is used up, the call
+        comes in the next turn. Only `Service.execute` and such a `rest` may use this method."""
         self.rest = rest
         self.follower.server.queue.appendleft(self)
 
     def refuse(self, fault: Exception) -> None:
-        """Report that the request has failed. If the log knows better, end the stream, so that the follower asks it."""
+        """Report that the request has failed. If the follower must learn the outcome from the log or find another
+        leader, end the stream instead."""
         error = fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL)
         if self._begun or error.fault is Fault.NOT_LEADER:
             self.follower.close()
@@ -228,7 +231,7 @@ class _Reply:
         self._kind = kind
         self._head = head
         self._parts: list[bytes] | None = parts
-        """None once it does not wait for a ticket."""
+        """The body of the reply; None once the reply no longer waits for a ticket."""
         self.size = size_of(parts)
 
     def send(self) -> None:
@@ -262,7 +265,8 @@ class _Reply:
 
 
 class _Receipts:
-    """The receipts of one batch for one follower. They go over the stream, too, because its log may lag."""
+    """The receipts of one batch for one follower. They are also sent over the stream, because the
+    follower's log may lag."""
 
     def __init__(self, follower: Follower) -> None:
         self.origin = follower.origin
@@ -288,7 +292,7 @@ class RelayServer:
         self.store = store
         self.view = store.view
         self.services: dict[int, Service] = {}
-        """By API. Each API adds its own."""
+        """The services by the number of their API. Each API registers its own service."""
         self.followers: dict[str, Follower] = {}
         self.queue: deque[Incoming] = deque()
         self._clock = clock
@@ -309,7 +313,7 @@ class RelayServer:
         return self.store.applied.index
 
     async def serve(self, stream: PacketStream, node_id: str) -> None:
-        """Serve a stream that this member has opened, until it ends. The caller must close it then."""
+        """Serve a stream that this member has opened, until it ends. The caller must then close the stream."""
         store = self.store
         async with asyncio.timeout(OPENING_SECONDS):
             opening = await stream.read()
@@ -358,7 +362,8 @@ class RelayServer:
             self._loop.call_soon(self._work)
 
     def _work(self) -> None:
-        """Execute requests in the order of their arrival. Each client has few of them, so none can delay the others."""
+        """Execute requests in the order of arrival. Each client has only a few requests in the queue, so no client can
+        delay the others for long."""
         self._scheduled = False
         queue = self.queue
         turn_end = self._clock.stopwatch_ns() + THRESHOLDS.slice_ns
@@ -389,5 +394,5 @@ class RelayServer:
             log.exception("a request of node %s failed", incoming.follower.node_id)
             self.view.spoil_all()
             self.store.settle()
-            # Some of its commands may be in an earlier batch.
+            # Some of the request's commands may be in an earlier batch.
             incoming.refuse(KvError(Fault.OUTCOME_UNKNOWN, "internal error at the leader; outcome unknown"))

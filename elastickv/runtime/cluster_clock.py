@@ -40,7 +40,7 @@ _log = logging.getLogger(__name__)
 _CATCH_UP: Final = 1.0005
 _SLOW_DOWN: Final = 0.9
 _NEGLIGIBLE: Final = 0.02
-"""Seconds. Smaller differences are probably only the latency of messages."""
+"""Differences of fewer seconds than this are probably only the latency of messages."""
 _STEADY_SECONDS: Final = 60.0
 _AGREEMENT_SECONDS: Final = 10.0
 """How long the first leader after a restart of the whole cluster waits for a majority of clocks that agree."""
@@ -80,14 +80,15 @@ class ClusterClock:
         self._start = clock.wall_ms() - clock.monotonic() * 1000
         """The steady time at zero of the monotonic clock, extrapolated with the current rate."""
         self.wall_ms: Callable[[], int]
-        """Replaced when the rate or the start changes. It is called for every batch of commands, so it must be fast."""
+        """Returns the cluster time. The function is replaced when the rate or the start changes, because it is called
+        for every batch of commands and must be fast."""
         self._set(self._rate, self._start)
         self._known = False
         """Since its start, this node has been the leader or received the cluster time from one."""
         self._term = 0
         """The newest term from whose leader this node knows the time."""
         self._leaders_time: _Offset | None = None
-        """None while this node is the leader."""
+        """The offset of the leader's time; None while this node is the leader."""
         self._peers: dict[NodeId, _Offset] = {}
         self._unsure_since = (0, 0.0)
         """The term in which this leader waits for a majority of clocks that agree, and since when."""
@@ -109,7 +110,7 @@ class ClusterClock:
         """Let the cluster time be this far behind the steady time."""
         change, self._lead_ms = lead_ms - self._lead_ms, lead_ms
         if change:
-            # A node that does not know the time yet keeps that of its machine.
+            # A node that does not know the cluster time yet keeps the time of its machine.
             self._set(self._rate, self._start if self._known else self._start + change)
 
     # clocks of other nodes

@@ -1,8 +1,8 @@
 """Lets the members compare their data regularly (docs/decisions/0116-damaged-states.md).
 
 The leader writes BEGIN_KEY. Each member calculates the digest of its state after that entry, which also tests every
-checksum, and tells it to the leader, which adds it to RESULTS_KEY. So all members see all digests, whoever leads. One
-that finds a majority of the voters with another digest than its own regards its state as damaged.
+checksum, and sends the digest to the leader, which adds it to RESULTS_KEY. So all members see all digests, whoever
+leads. A member that finds a majority of the voters with another digest than its own regards its state as damaged.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from elastickv.runtime.group import Group
 _log = logging.getLogger(__name__)
 
 BEGIN_KEY: Final = META + b"comparison"
-"""The cluster time at which the last comparison began. It is also its name."""
+"""The key of the steady time at which the last comparison began. That time is also the comparison's name."""
 RESULTS_KEY: Final = META + b"comparison-results"
 SERVICE: Final = "digests"
 """A channel with one message: the name of the comparison in 8 bytes, and the digest in 16."""
@@ -39,11 +39,12 @@ _MESSAGE_BYTES: Final = 24
 
 _AFTER_START: Final = 1 / 24
 _AFTER_FAILURE: Final = 1 / 4
-"""Shares of the interval: a leader waits for so long after its start, and after a comparison without agreement."""
+"""The fractions of the interval that a leader waits after its start, and after a comparison without agreement."""
 _PAUSES: Final = 20
-"""See `PastState.pauses`. This is about a tenth of a core."""
+"""The value for `PastState.pauses`, with which a comparison uses about a tenth of a core."""
 _SHORTER_STEPS: Final = 8
-"""A request that arrives during a step waits for it, because the step holds the interpreter lock."""
+"""The factor by which a comparison shortens the steps of `PastState`. A request that arrives during a step must wait,
+because the step holds the interpreter lock."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +132,8 @@ class Comparisons:
     # on every member
 
     def _begun(self, record: bytes | None) -> None:
-        """Called when the entry is applied, but also at the start and after a snapshot."""
+        """Start to calculate the digest when an entry writes BEGIN_KEY. This observer is also called at the start and
+        after a snapshot."""
         replica, machine = self._replica, self._replica.machine
         self._own = b""
         if self._state is not None:
@@ -156,13 +158,15 @@ class Comparisons:
                 self._state, self._own = None, own
 
     def _watch(self, state: PastState) -> None:
-        """While the old state is read, the file grows by all that is written."""
+        """Speed up or stop the comparison if space is short. While the old state is read, the file grows by everything
+        that is written."""
         if self._group.reserve.needs_space(self._size_before):
             state.stop.set()
         elif self._replica.engine.size_bytes() > 1.25 * self._size_before:
             state.pauses = USUAL_PAUSES
 
     def _judge(self) -> None:
+        """Report damage if a majority has another digest. Otherwise send this node's digest until it is recorded."""
         replica, digests = self._replica, self.results.digests
         node_id, voters = replica.settings.node_id, replica.peers.voters
         _, own = decode_digest(self._own)
@@ -179,7 +183,8 @@ class Comparisons:
     # on the leader
 
     def _may_write(self) -> bool:
-        """`results` has only what is committed, so one change must be completed before the next."""
+        """Whether this node may write the results now. `results` has only committed changes, so each change must be
+        committed before the next one is made."""
         executor, view = self._group.executor, self._replica.view
         pending = any(RESULTS_KEY in batch.puts for batch in (view.forming, *view.inflight))
         return executor.serving and executor.refusal is None and not pending and not self._replica.damage
@@ -193,7 +198,7 @@ class Comparisons:
         return over and replica.clock.monotonic() >= self._first_at and self._may_write()
 
     def _received(self, member: str, message: bytes) -> None:
-        """Members repeat their messages until they see their digests in the results."""
+        """Add a member's digest to the results. Members repeat their messages until they see their digests there."""
         results = self.results
         began_ms, digest = decode_digest(message)
         if began_ms == results.began_ms and member not in results.digests and self._may_write():

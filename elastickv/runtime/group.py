@@ -84,7 +84,7 @@ class Group:
     """Owns all objects of a group. Implements `executor.Replicator` and `transport.Inbox`."""
 
     def __init__(self, replica: Replica, transport: PeerTransport, threads: Threads = SYSTEM_THREADS) -> None:
-        """The simulation uses this class, too, so it receives the transport and the threads."""
+        """The transport and the threads are arguments, so that the simulation can replace them."""
         self.replica = replica
         self.transport = transport
         clock, loop = replica.clock, replica.loop
@@ -241,7 +241,7 @@ class Group:
             self.replica.use_corrections(Corrections.decode(record))
 
     def _load_corrections(self) -> None:
-        """A correction may have been dropped with its batch."""
+        """Read the time corrections from the view again, because a correction may have been dropped with its batch."""
         self.replica.use_corrections(Corrections.decode(self.replica.view.get(CORRECTIONS_KEY)))
 
     def _tick(self) -> None:
@@ -266,7 +266,7 @@ class Group:
                 break
         # Ticks come late on a busy machine, so the clock decides. The ticks show that this process was not paused.
         if replica.node.leader_silence > 0.5 and not replica.answers(replica.node.leader):
-            replica.node.report_disconnected(replica.node.leader)  # in turns, which is sooner than at a random time
+            replica.node.report_disconnected(replica.node.leader)  # a staggered election, which starts sooner
         self.leaderless.tick()
         self._healing.tick()
         self._serve_if_leader()
@@ -289,7 +289,8 @@ class Group:
             replica.clock.check()
             for check in self.checks:
                 check()
-        # The executor proposes a batch when most clients have joined it. This is for one that it had to keep.
+        # The executor proposes a batch when most clients have joined it. Seal a batch that has been held back since the
+        # last tick.
         forming = replica.view.forming
         if forming and forming.sequence == self._forming_at_tick:
             self.executor.seal()
@@ -513,7 +514,7 @@ class Group:
         for entry in entries:
             index, term = entry.index, entry.term
             if entry.kind is EntryKind.CONFIG:
-                if not replica.lacks_metadata:  # it does not know the configuration before
+                if not replica.lacks_metadata:  # otherwise the previous configuration is unknown
                     self._apply_config(entry)
                 machine.apply_data(index, term, effects_in(entry))
             else:

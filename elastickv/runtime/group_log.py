@@ -14,8 +14,8 @@ class GroupLog(DiskLog):
     snapshot_wanted = False
 
     def entries(self, low: int, high: int, max_bytes: int) -> list[Entry]:
-        """A record that cannot be read counts as truncated, so a follower gets a snapshot instead, and an archive a
-        new backup. `repair.damaged_log` then removes the record.
+        """Like `DiskLog.entries`, but a record that cannot be read counts as truncated, so a follower gets a snapshot
+        instead, and an archive a new backup. `repair.damaged_log` then removes the record.
 
         The Raft core reads entries in the middle of its steps, and expects no other error."""
         try:

@@ -51,7 +51,8 @@ class Pacing:
         return now - self._proposed_at < BATCH_SECONDS
 
     def hurry(self) -> None:
-        """Delay nothing for a while, because a request waits for a certain follower, or for all: a read there, WAIT."""
+        """Delay no entries for a while, because a request waits for one follower (a follower read) or for
+        all (WAIT)."""
         self._hurry_until = self._replica.clock.monotonic() + HURRY_SECONDS
         if self._timer is not None:
             self._send()

@@ -60,7 +60,8 @@ class ReadRounds:
         return True
 
     def open_soon(self) -> None:
-        """The core has got a read. If the majority is far away, it does not wait for the end of the present round."""
+        """Note that the core has received a read. If the majority is far away, the next round begins before the current
+        round has ended."""
         self._spacing.pause()
 
     def _open(self) -> None:
@@ -92,7 +93,7 @@ class ReadRounds:
         if ticket is None:
             return
         if isinstance(ticket, ReadRound) and self._replica.awaits_snapshot:
-            self._executor.read_failed(ticket, KvError(Fault.NOT_LEADER))  # its clients must not wait for the repair
+            self._executor.read_failed(ticket, KvError(Fault.NOT_LEADER))  # clients must not wait for the repair
         elif index <= self._replica.machine.index and not self._replica.awaits_snapshot:
             self._release(ticket, steady_ms)
         else:

@@ -1,6 +1,6 @@
 """This node's copy of a group: its log, its state, its Raft core and its identity.
 
-`Group` and its parts share a `Replica`. It decides nothing and knows none of them.
+`Group` and its parts share a `Replica`. The replica makes no decisions and does not know its users.
 """
 
 from __future__ import annotations
@@ -115,7 +115,7 @@ class Replica:
 
     @property
     def awaits_snapshot(self) -> bool:
-        """Whether nothing may read the data. They are damaged, deleted for a snapshot, or uncertain."""
+        """Whether reads are forbidden, because the data are damaged, deleted for a snapshot, or uncertain."""
         return self.condition is not Condition.SOUND
 
     @property
@@ -134,11 +134,12 @@ class Replica:
         self.phase = Phase.STOPPING_DURING_INSTALLATION if self.paused else Phase.STOPPING
 
     def distrust_memory(self) -> None:
+        """Stop using the data in memory, which an unexpected error may have left inconsistent, and begin to stop."""
         self.condition = Condition.UNCERTAIN
         self.begin_to_stop()
 
     def use_corrections(self, corrections: Corrections) -> None:
-        """Let the cluster time be that which follows from these corrections."""
+        """Set the cluster time according to these corrections."""
         view = self.view
         view.now_ms = max(0, view.steady_ms - corrections.lead_ms)
         view.corrections = corrections
@@ -157,6 +158,7 @@ class Replica:
         self.on_damage(reason)
 
     def _open_sound_engine(self) -> LmdbEngine | None:
+        """Open the state. Return None if it is damaged, or needs log entries that are damaged."""
         file = self.data_dir.state_dir / DATA_FILE
         reason = damage.recorded(file.parent)
         if not reason and self.log.first_index() > 1 and file.exists() and not file.stat().st_size:
@@ -165,7 +167,8 @@ class Replica:
             try:
                 with ExitStack() as stack:
                     engine = stack.enter_context(closing(self.open_engine()))
-                    # The start needs these records. If that of the users had a damaged key, everybody could log in.
+                    # The start needs these records. If the key of the users' record were damaged, everybody
+                    # could log in.
                     deque(engine.scan(META, AFTER_META), maxlen=0)
                     if self._lacks_committed_entries(engine.applied()):
                         return None
@@ -195,7 +198,8 @@ class Replica:
         return True
 
     def _open_stand_in(self) -> LmdbEngine:
-        """Return a state without data that matches the log. The damaged one stays until a snapshot replaces it."""
+        """Return a temporary state that matches the log and has no data of clients. The damaged state stays until a
+        snapshot replaces it."""
         reached("a node starts with a damaged state")
         batch = self._rescue_metadata()
         if batch is None:
@@ -210,13 +214,15 @@ class Replica:
         return engine
 
     def _rescue_metadata(self) -> WriteBatch | None:
-        """With the users and the access keys, this node can refuse strangers, and forward the requests of clients."""
+        """Read the metadata from a damaged state, or return None. With the users and the access keys, this node can
+        still authenticate clients and forward their requests."""
         with suppress(Corruption, OSError), closing(Rescue(self.data_dir.state_dir)) as state:
             if has_entry(self.log, state.applied):
                 return WriteBatch(state.applied, state.whole_range(META, AFTER_META))
         return None
 
     def distrust_state(self, reason: str) -> None:
+        """Take the state out of use because it is damaged, and record the reason on disk."""
         if not self.damage:
             _log.critical("the state of this node is damaged, and is not used until it is repaired: %s", reason)
             self.damage = reason
@@ -286,8 +292,8 @@ class Replica:
             self.data_dir.add_repair(self.clock.wall_ms(), reason)
 
     def use_format(self) -> None:
-        """Write in the format version of the configuration from now on. The data directory records it before, so that
-        releases that do not know it refuse the directory. Raises KvError when this release does not know it."""
+        """Write in the format version of the configuration from now on. The data directory records the version first,
+        so that older releases refuse the directory. Raises KvError when this release does not know the version."""
         settings, version = self.settings, self.conf_state.format_version
         if not self.conf_state.voters:
             return  # this node does not know any cluster yet
@@ -320,7 +326,8 @@ class Replica:
             address=self.settings.address,
             version=self.settings.version,
             fresh=self.fresh,
-            # After a loss of data, the configuration of this node does not count. Nor does that of a copy.
+            # After a loss of data, the configuration of this node does not count. Nor does it if this node is a copy of
+            # a member.
             configuration_index=0 if self.data_dir.lost or self.peers.addresses.displaced else self.conf_index,
             redis_address=self.settings.redis_address,
             dynamo_address=self.settings.dynamo_address,

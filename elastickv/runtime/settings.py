@@ -37,7 +37,7 @@ class GroupSettings:
     redis_address: str = ""
     """The address at which the other members reach this node's Redis listener; empty when they cannot."""
     dynamo_address: str = ""
-    """The same for DynamoDB."""
+    """Like `redis_address`, for the DynamoDB listener."""
     heartbeat_interval: float = 0.1
     election_timeout: float = 1.0
     request_timeout: float = 5.0
@@ -52,7 +52,7 @@ class GroupSettings:
     log_retain: int = 5_000
     """Applied entries that stay in the log, so that a follower that lags a little needs no snapshot."""
     log_retain_bytes: int = 64 << 20
-    """The same in bytes; the lower of the two limits applies."""
+    """Like `log_retain`, in bytes; the lower of the two limits applies."""
     flush_interval: float = FLUSH_SECONDS
     memtable_bytes: int = MEMTABLE_BYTES
     memtable_most_bytes: int = 0
@@ -62,9 +62,10 @@ class GroupSettings:
     buffer_seconds: float = BUFFER_SECONDS
     """For how long a change may stay in the write buffer."""
     buffer_entries: int = 100_000
-    """For how many log entries a change may stay there."""
+    """For how many log entries a change may stay in the write buffer."""
     stop_flush_seconds: float = 10.0
-    """For how long a stopping node writes changes to its state. The next start reads the others from the log."""
+    """For how long a stopping node writes changes to its state. The next start reads the remaining changes
+    from the log."""
     flush_chunk_keys: int = 4096
     """How many keys, approximately, one commit of a flush writes."""
     log_cache_bytes: int = 16 << 20
@@ -78,7 +79,7 @@ class GroupSettings:
     max_clock_offset: float = 0.5
     """How much wall clocks may differ (`cluster_clock`)."""
     lease_reads: bool = True
-    """Without them, this node never has a lease. It still respects the leases of other nodes."""
+    """Whether this node uses a lease as the leader. It respects the leases of other nodes in either case."""
     lease_window: float = 0.3
     """For how long after a message from a leader a voter refuses to vote for others in any case. The leader's lease
     depends on the other members' value, so this is the same for all members and not a flag."""

@@ -11,7 +11,7 @@ from elastickv.storage.losses import AWAITS_SNAPSHOT
 
 
 def status_of(group: Group, own: Facts) -> ClusterStatus:
-    """`own` are the facts that do not belong to the group, such as warnings about the flags."""
+    """Return the status of the node. `own` are the facts from outside the group, such as warnings about the flags."""
     replica = group.replica
     node = replica.node
     status = node.status()
@@ -117,7 +117,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
 
 def _lag(group: Group, member: str, match: int) -> Lag:
     node = group.replica.node
-    index = match or node.acknowledged.get(member, 0)  # it may not have answered this leader yet
+    index = match or node.acknowledged.get(member, 0)  # the member may not have answered this leader yet
     return {"entries": max(node.commit - index, 0), "seconds": round(group.lags.seconds(index), 3)}
 
 

@@ -42,7 +42,7 @@ class _Await:
 
 
 class GroupStore:
-    """May only be used on the loop's thread."""
+    """The store of one group. May only be used on the event loop's thread."""
 
     def __init__(self, group: Group) -> None:
         self._group = group
@@ -109,10 +109,11 @@ class GroupStore:
         else:
             await self._confirm(timeout)
             return result
-        await self._confirm(timeout)  # a refusal is a read, too
+        await self._confirm(timeout)  # the error depends on data that were read, so it waits like a read
         raise refusal
 
     async def _confirm(self, timeout: float | None) -> None:
+        """Wait until the request's batch is committed, or a majority has confirmed its reads."""
         replica = self._replica
         ticket = self.settle()
         if ticket is None:
@@ -193,7 +194,7 @@ class GroupStore:
                 rounds.forget(ticket)
                 read(False)
                 return
-            # The data may be newer than the answer, so it must not be older than the newest write.
+            # The data may be newer than the leader's answer, so use at least the time of the newest write.
             steady_ms = max(ticket.result(), milliseconds(self._view.last_timestamp))
             with self._replica.clock.stopped_at(steady_ms):
                 executor.read_locally(lambda: read(True))

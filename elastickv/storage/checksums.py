@@ -3,8 +3,9 @@
     a record     <value> <checksum:4>
     the mark     3 <length of the bound:2> <bound> <JSON of `Applied`> <checksum:4>
 
-A checksum is the beginning of the value's XXH3, whose seed is the XXH3 of the key. The records before the *bound* have
-one; an empty bound stands for all. If the mark is only JSON, none has.
+A checksum is the beginning of the value's XXH3, whose seed is the XXH3 of the key. The records whose keys sort before
+the *bound* have a checksum; an empty bound means that all records have one. If the mark is only JSON, no record has a
+checksum.
 """
 
 from __future__ import annotations

@@ -32,7 +32,8 @@ VERSION = 1
 """The format version in which these records were last changed."""
 
 _ANY_VERSION = 1 << 31
-"""The runtime checks the version of configuration entries (`Replica.use_format`), and says what to do."""
+"""Accepts configuration entries of any version. `Replica.use_format` checks their version, and tells the
+operator what to do."""
 _MEMBER_FIELDS = tuple(field.name for field in fields(Member))
 
 

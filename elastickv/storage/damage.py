@@ -3,8 +3,9 @@
 The file state/damaged has the reason, until a snapshot replaces the state. While it exists, the node does not open the
 state, because LMDB may end the process when it meets a damaged page.
 
-If the process has ended like that, its last words are in the file LOCK. The next start then lets a child process read
-the state. A crash alone proves nothing: a request that crashes one node after the other must not condemn all copies.
+After such a crash, the report of `faulthandler` is in the file LOCK. The next start then lets a child process read the
+state. A crash alone proves nothing: a request that crashes one node after the other must not mark all copies as
+damaged.
 """
 
 from __future__ import annotations
@@ -44,7 +45,8 @@ def recorded(state_dir: Path) -> str:
 
 
 def record(state_dir: Path, reason: str) -> None:
-    """An empty reason says that the state is sound. If this fails, the damage is found, or repaired, once more."""
+    """Record why the state is damaged, or remove the record if `reason` is empty. A failure is only logged: the damage
+    is then found, or repaired, once more."""
     try:
         if reason:
             write_file(state_dir / FILE, f"{reason}\n".encode(errors="replace"))
@@ -80,7 +82,7 @@ def check_after_crash(data_dir: Path, node_id: str) -> None:
 def _flaw_for_writes(state_dir: Path) -> str:
     """Look for damage that no read meets, such as a page that is both free and in use.
 
-    This is slow, and stricter than LMDB. So it only counts after a crash within a write."""
+    This check is slow, and stricter than LMDB, so it is only used after a crash during a write."""
     try:
         flaws = verify(state_dir)  # type: ignore[no-untyped-call]
     except (VerifyError, OSError) as error:
@@ -92,7 +94,7 @@ def examine(state_dir: Path) -> str:
     """Let a child process read a state that is not in use. Return why it is damaged; empty when it seems sound."""
     file = state_dir / DATA_FILE
     if not file.exists() or not file.stat().st_size:
-        return ""  # LMDB would make a new database of it, and the start could not see what has happened
+        return ""  # LMDB would create a new database, which would hide the loss from the start of the node
     child = subprocess.run(
         [sys.executable, "-P", "-m", __name__, state_dir],
         env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},

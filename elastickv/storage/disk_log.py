@@ -52,13 +52,13 @@ ENTRY_OVERHEAD_BYTES = 160
 SEGMENT_BYTES = 16 << 20
 """A file gets new records until it has this size. So a record is never split, however large it is."""
 STEPS = 16
-"""In how many steps a new file grows to this size."""
+"""In how many steps a new file grows to SEGMENT_BYTES."""
 
 _first = itemgetter(0)
 
 
 class _Place(NamedTuple):
-    """Where entries are stored."""
+    """The location of a record with entries."""
 
     first: int
     """Index of the first entry in the record."""
@@ -179,8 +179,8 @@ class DiskLog:
             return _size_of(self._segments[self._unneeded() :]) - self._newest.size + self._end
 
     def limit_files(self, size: int | None) -> None:
-        """Keep further files small while there is little disk space, because only whole files are freed. None ends
-        that."""
+        """Keep further files small while there is little disk space, because only whole files are freed. None restores
+        the usual size."""
         self._segment_bytes = self._usual_segment_bytes if size is None else min(size, self._usual_segment_bytes)
 
     # -- settings for the Raft core, on the event loop's thread -------------------------------------------------------
@@ -283,7 +283,7 @@ class DiskLog:
         return self._number > 0
 
     def begin(self) -> None:
-        """Write the first record. So an empty log that replaces this one can be detected."""
+        """Write the first record, so that a later replacement of this log by an empty log can be detected."""
         if not self.begun:
             self.persist(self._hard_state)
 
@@ -481,7 +481,7 @@ class DiskLog:
         return found
 
     def _read_record(self, place: _Place, index: int) -> Record:
-        """Raises Corruption. `index` is the entry that the caller needs."""
+        """Read the record that contains the entry `index`. Raises Corruption, and notes the record in `unreadable`."""
         where = f"the record at byte {place.offset} of {place.segment.path}"
         try:
             record = place.segment.read(place.offset, place.size)

@@ -24,8 +24,8 @@ class Applied:
     conf_index: int = 0
     """Log index of the last membership change in `conf_state`."""
     writer: str = ""
-    """Instance ID of the node that wrote this record. After installing a snapshot, it is that of another node until the
-    first flush. The instance ID of this node proves that its log contained the entry `index`."""
+    """Instance ID of the node that wrote this record. After installing a snapshot, this is the ID of another node until
+    the first flush. The instance ID of this node proves that its log contained the entry `index`."""
 
 
 @dataclass(slots=True)
@@ -38,7 +38,7 @@ class WriteBatch:
     ranges: list[tuple[bytes, bytes]] = field(default_factory=list)
     """Ranges [start, end) to delete. An empty end is the end of the keyspace."""
     format_version: int = 1
-    """That of the cluster, if it is newer than the one in `applied`."""
+    """The format version of the cluster, which is used if it is newer than the version in `applied`."""
     adds_checksums: bool = False
     """Whether some of the records from before format version 3 get their checksums."""
 

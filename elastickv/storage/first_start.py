@@ -14,7 +14,8 @@ from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
 _log = logging.getLogger(__name__)
 
 _MAX_EMPTY_BYTES: Final = 256 << 10
-"""A larger file has had data, even with the largest pages. Then an operator must decide."""
+"""The largest size of an empty database, even with the largest pages. A larger file has had data, so only an operator
+may remove it."""
 
 
 def discard_unfinished_state(state_dir: Path) -> None:

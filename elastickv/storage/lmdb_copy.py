@@ -49,7 +49,7 @@ class _Pass:
         self._thread.start()
 
     def read(self, size: int) -> bytes:
-        """Raises lmdb.Error."""
+        """Return the next `size` bytes of the copy, or fewer at its end. Raises lmdb.Error."""
         while self._requests and self._requested < self.position + WINDOW_BYTES and (more := next(self._requests, 0)):
             self._requested += more
         data = self._pipe.read(size)
@@ -66,7 +66,7 @@ class _Pass:
 
 
 class LmdbCopy:
-    """Its methods wait for the disk. They may be called on any thread."""
+    """The compact copy of one read transaction. The methods wait for the disk, and may be called on any thread."""
 
     def __init__(
         self,
@@ -85,8 +85,8 @@ class LmdbCopy:
         self._why_closed = ""
 
     def read(self, offset: int, size: int, stop: threading.Event) -> bytes:
-        """Return `size` bytes, or fewer at the end. Any other offset than the next one costs as much as reading all
-        that comes before it. Raises KvError when the copy is closed, or `stop` is set."""
+        """Return `size` bytes, or fewer at the end. A read that is not sequential may have to read everything before
+        `offset`. Raises KvError when the copy is closed, or `stop` is set."""
         try:
             return self._read(offset, size, stop)
         except lmdb.Error as error:

@@ -113,7 +113,8 @@ class LmdbEngine:
                 start, end = (start, last) if reverse else (last + b"\0", end)
 
     def _without_memory(self, error: MemoryError) -> NotServing:
-        """Most callers cannot undo what they have changed before a read. As after damage, the node stops serving."""
+        """Report a MemoryError during a read, and return the error to raise. Most callers cannot undo what they have
+        changed before the read, so the node stops serving, as it does after damage."""
         self.on_error(error)
         return NotServing("this node has no memory left")
 
@@ -139,6 +140,7 @@ class LmdbEngine:
                     raise self._environment.translated(error, "a read") from error
 
     def _mark(self, transaction: ReadTransaction) -> tuple[bytes, bytes]:
+        """Return the checksum bound and the JSON of `Applied` (see `checksums`). Raises Corruption."""
         # If the name of a database is damaged, opening it has created an empty one. A running node tests this, too, or
         # it would send snapshots that no node can open.
         if transaction.stat(self._environment.handle(b""))["entries"] != 2:
@@ -149,7 +151,8 @@ class LmdbEngine:
         return (NO_KEYS, b"") if mark is None else split_mark(mark)
 
     def snapshot(self) -> LmdbSnapshot:
-        """Raises KvError(OVERLOAD) unless some readers remain, because `refresh` must not fail."""
+        """Return a snapshot of the latest state. Raises KvError(OVERLOAD) unless some of LMDB's reader slots remain
+        free, because `refresh` must not fail."""
         reserved = [self._environment.begin(DATA) for _ in range(1 + _RESERVED_READERS)]
         reserved.clear()
         return LmdbSnapshot(self._begin(), self._environment, DATA)
@@ -232,12 +235,12 @@ def delete_range(
         return
     records = Records(transaction, bound, database)
     with records.cursor as cursor:
-        records.get(end)  # the edges are tested, because a damaged key may be on the wrong side of one
+        records.get(end)  # check both ends of the range, because a damaged key may be on the wrong side of an end
         records.get(start)
         found = seek(cursor, start)
         while found and (not end or cursor.key() < end):
             found = cursor.delete() and bool(cursor.key())
-        records.find(start)  # and one within the range ends the loop too early
+        records.find(start)  # a damaged key within the range would have ended the loop too early
 
 
 def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, bound: bytes) -> bytes:
@@ -259,8 +262,8 @@ def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, boun
 def put_sorted(
     transaction: WriteTransaction, database: lmdb._Database, puts: dict[bytes, bytes | None], bound: bytes = NO_KEYS
 ) -> None:
-    """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree. Those before `bound`
-    get checksums."""
+    """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree. Records with keys
+    before `bound` get checksums."""
     records = Records(transaction, bound, database)
     with records.cursor as cursor:
         rest = iter(puts)

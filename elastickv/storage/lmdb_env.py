@@ -59,7 +59,8 @@ READER_TABLE_BYTES = 64 << 10
 _UNSYNCED_BYTES = 16 << 20
 """A copy is synced in steps, because syncs of the log may have to wait for all that the disk has not written yet."""
 _MOST_UNWRITTEN_BYTES = 16 << 30
-"""A sound file may lack its last pages, if one transaction has taken and freed them."""
+"""How far the last page may lie beyond the end of the file. An intact file may lack its last pages, if one transaction
+has allocated and freed them."""
 
 DATA_FILE = "data.mdb"
 LOCK_FILE = "lock.mdb"
@@ -79,7 +80,8 @@ _DAMAGE = (
     lmdb.PageNotFoundError,
     lmdb.VersionMismatchError,
 )
-"""No other process uses the file, and the binding returns None for a missing key. So only damage explains these."""
+"""The errors that only damage can explain, because no other process uses the file and the binding returns
+None for a missing key."""
 
 
 class LmdbEnvironment:
@@ -169,7 +171,7 @@ class LmdbEnvironment:
     # -- copy, size and close -----------------------------------------------------------------------------------------
 
     def read_ahead(self, transaction: ReadTransaction, database: bytes) -> ReadAhead:
-        """Raises lmdb.Error."""
+        """Return the read-ahead for a scan of this database. Raises lmdb.Error."""
         record = transaction.get(database, db=self.handle(b"")) if database else None
         return ReadAhead(self.directory / DATA_FILE, record or b"", transaction.stat(self.handle(database))["psize"])
 
@@ -207,7 +209,7 @@ class LmdbEnvironment:
         draft = self.directory / "compact.draft"  # after a crash, the next start removes it
         file = self.directory / DATA_FILE
         with disk_faults("to compact the database"):
-            # Freeing a large file takes long. This way it happens when the readers no longer wait.
+            # Freeing a large file takes long. Keeping the old file open delays that until readers no longer wait.
             with file.open("rb"):
                 try:
                     remove_tree(draft)

@@ -1,7 +1,7 @@
 """The layout of LMDB's file, for the code that reads it without LMDB.
 
-These are MDB_meta, MDB_db, MDB_page and MDB_node in mdb.c of LMDB 0.9, on processors with 64 bits. The size of a page
-is that of the machine that has created the file, and a snapshot or a copy takes it to other machines.
+These are MDB_meta, MDB_db, MDB_page and MDB_node in mdb.c of LMDB 0.9, on processors with 64 bits. A file keeps the
+page size of the machine that has created it, also when a snapshot or a copy moves it to another machine.
 """
 
 from __future__ import annotations
@@ -16,12 +16,13 @@ LEAF: Final = 2
 _MAGIC: Final = 0xBEEFC0DE
 _PAGE_SIZES: Final = tuple(1 << bits for bits in range(12, 17))
 _META: Final = Struct("=Q8xI20xI84xQ8xQ")
-"""The number of its page, the magic number, the page size, the root of the list of databases, and the transaction."""
+"""MDB_meta: the page number, the magic number, the page size, the root of the main database, and the transaction ID."""
 _DATABASE: Final = Struct("=6xH8xQQQQ")
 _PAGE: Final = Struct("=Q2xHH2x")
-"""Its number, its kind, and the end of the offsets of its nodes, which follow."""
+"""MDB_page: the page number, the kind of page, and the end of the node offsets, which follow the header."""
 _NODE: Final = Struct("=IHH")
-"""The child in a branch, or the size of the value and flags in a leaf; then the size of the key, which follows."""
+"""MDB_node: the child page in a branch, or the size of the value and flags in a leaf; then the size of the
+key, which follows."""
 _PAGE_NUMBER: Final = Struct("=Q")
 _IN_OVERFLOW_PAGES: Final = 1
 
@@ -33,13 +34,14 @@ class Meta(NamedTuple):
     transaction: int
     page_bytes: int
     root: int
-    """Of the list of databases."""
+    """The root page of the main database, which lists the named databases."""
 
 
 def newest_meta(read: Callable[[int, int], bytes]) -> Meta:
     """Return the newer of the two meta pages. `read` gets an offset and a size. Raises ValueError.
 
-    The second one lies at the page size and also names it, so it is found even if the first one is damaged.
+    The second meta page is at the offset of the page size and also contains that size, so it is found even if the first
+    meta page is damaged.
     """
 
     def at(offset: int, page: int) -> list[Meta]:
@@ -67,7 +69,7 @@ class Database(NamedTuple):
 
     @classmethod
     def of(cls, record: bytes) -> Database:
-        """Decode a record in the list of databases. Raises struct.error, also for the longer one of LMDB 1.0."""
+        """Decode a record in the list of databases. Raises struct.error, also for the longer record of LMDB 1.0."""
         return cls(*_DATABASE.unpack(record))
 
 
@@ -76,16 +78,16 @@ class Node(NamedTuple):
     low: int
     high: int
     end: int
-    """Where its key ends in the page."""
+    """The offset in the page at which the node's key ends."""
 
     @property
     def child(self) -> int:
-        """Only in a branch."""
+        """The number of the child page. Only valid in a branch page."""
         return self.high << 32 | self.low
 
     @property
     def value_bytes(self) -> int:
-        """Only in a leaf."""
+        """The size of the value. Only valid in a leaf page."""
         return self.low
 
     def overflow_page(self, page: bytes) -> int | None:

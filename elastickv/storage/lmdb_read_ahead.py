@@ -2,7 +2,8 @@
 
 The pages are not in the order of their keys, so a scan of a cold file would wait for the disk for each of them. The
 branch pages of the tree say which pages come next. Only a few of these are requested at a time, so this also works for
-a file that is larger than the memory. It is only advice: a page that is not as expected ends it, and the scan goes on.
+a file that is larger than the memory. The requests are only advice: an unexpected page ends the read-ahead, and the
+scan goes on.
 """
 
 from __future__ import annotations
@@ -19,15 +20,15 @@ from elastickv.storage.lmdb_pages import PAGE_HEADER_BYTES, Database, nodes_of
 
 WINDOW_BYTES: Final = 16 << 20
 _GAP_PAGES: Final = 4
-"""One request that includes so many unneeded pages is faster than two."""
+"""One request that includes up to this many unneeded pages is faster than two requests."""
 
 Run = tuple[int, int]
-"""The first page, and the one after the last."""
+"""A range of pages: the first page, and the page after the last."""
 
 
 class ReadAhead:
     def __init__(self, file: Path, database: bytes, page_bytes: int) -> None:
-        """`database` is the record that describes it, from a transaction that stays open during the scan.
+        """`database` is the record that describes the database, from a transaction that stays open during the scan.
         `page_bytes` is the page size of the file."""
         self._file = file
         self._page_bytes = page_bytes
@@ -41,7 +42,7 @@ class ReadAhead:
         self._large_values = tree.overflow_pages * 10 > tree.leaf_pages
 
     def beside(self, pairs: Iterator[tuple[bytes, bytes]]) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the pairs of a scan of the whole database, and keep WINDOW_BYTES ahead of it."""
+        """Yield the pairs of a scan of the whole database, and request the pages WINDOW_BYTES ahead of the scan."""
         with self._file.open("rb", buffering=0) as file:
             descriptor = file.fileno()
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
@@ -72,7 +73,7 @@ class ReadAhead:
                 yield size
 
     def _requests(self, descriptor: int) -> Iterator[tuple[bytes, int]]:
-        """Request some pages in each step. Yield the key from which on they are no longer needed, and their size."""
+        """Request some pages in each step. Yield the key at which the scan has passed these pages, and their size."""
         try:
             for key, runs in self._walk(descriptor, self._root, self._depth):
                 for first, end in runs:

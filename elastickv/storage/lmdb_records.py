@@ -25,19 +25,20 @@ _GAP_OVERHEAD: Final = 120
 
 
 class Records:
-    """Its methods raise lmdb.Error and Corruption."""
+    """The records of one database in one transaction. The methods raise lmdb.Error and Corruption."""
 
     def __init__(self, transaction: ReadTransaction, bound: bytes, database: lmdb._Database | None = None) -> None:
-        """The records before `bound` have checksums. Without `database`, that of the transaction is read."""
+        """The records before `bound` have checksums. Without `database`, the transaction's database is read."""
         self.transaction = transaction
         self.bound = bound
         self.cursor = transaction.cursor(database)
         self._get = transaction.get if database is None else partial(transaction.get, db=database)
         self._last_found = False
         self._large_neighbours: set[bytes] = set()
-        """Their checksums were right. Without this, each of many misses could copy the same large value."""
+        """The keys of large records whose checksums were verified. Without this set, many misses beside one record
+        would each copy its large value."""
         self._gaps: dict[bytes, bytes] = {}
-        """For some sound keys, the sound key directly before them."""
+        """The verified gaps: for the key after each gap, the key before the gap."""
         self._gap_room = 0
 
     def remember_gaps(self) -> None:
@@ -45,7 +46,7 @@ class Records:
         self._gap_room = THRESHOLDS.known_gap_bytes
 
     def get(self, key: bytes) -> bytes | None:
-        # This call is faster for a hit, but after a miss the cursor must search again.
+        # `Transaction.get` is faster than the cursor for a hit, but after a miss the cursor must search again.
         stored = self._get(key) if self._last_found and key else None
         if stored is None:
             self._last_found = self.find(key)
@@ -55,7 +56,7 @@ class Records:
         return checked(key, stored) if self.bound is ALL_KEYS or key < self.bound else stored
 
     def find(self, key: bytes) -> bool:
-        """Move `cursor` to a record, or make sure that there is none."""
+        """Move `cursor` to the record with this key and return True, or verify that there is none and return False."""
         cursor = self.cursor
         if not (cursor.set_range(key) if 0 < len(key) <= MAX_KEY_BYTES else seek(cursor, key)):
             if self.bound:
@@ -90,7 +91,7 @@ class Records:
             raise _misled()
         last = b""
         for key, stored in cursor.iternext():
-            value = self._value(key, stored)  # also of the first key beyond the range, which damage may have put there
+            value = self._value(key, stored)  # also checks the first key beyond the range, which may be damaged
             if key <= last:
                 raise _misled()
             if end and key >= end:

@@ -20,10 +20,10 @@ Pair = tuple[bytes, bytes]
 
 
 class Rescue:
-    """Must be closed. It never changes the file."""
+    """A reader of a damaged state, which never changes the file. Must be closed."""
 
     def __init__(self, state_dir: Path) -> None:
-        """Raises OSError, and Corruption if it is unknown to which entry of the log the state belongs."""
+        """Open the state. Raises OSError, and Corruption if the applied index of the state cannot be read."""
         self._file = (state_dir / DATA_FILE).open("rb", buffering=0)
         try:
             self._size = os.fstat(self._file.fileno()).st_size
@@ -91,7 +91,7 @@ class Rescue:
         elif kind == LEAF:
             yield from (self._record(page, node) for node in nodes)
         else:
-            branches.add(number)  # damage may have made a circle
+            branches.add(number)  # damage may have created a cycle
             for place, node in enumerate(nodes):
                 if start and place + 2 < len(nodes) and nodes[place + 2].key <= start:
                     yield None

@@ -17,8 +17,8 @@ file is used again when its entries are not needed any more. So most writes chan
 allocated and written, and `fdatasync` does not have to write metadata of the file system.
 
 **Finding the records.** A file that is used again gets a new name, and so a new marker. Its old records do not have
-this marker, so they are never taken for new ones. Neither are the data of clients, because they do not know it. When a
-record is damaged, the following ones are still found by their marker.
+this marker, so they are never taken for new ones. Neither are the data of clients, because clients do not know the
+marker. When a record is damaged, the following ones are still found by their marker.
 """
 
 from __future__ import annotations
@@ -174,7 +174,7 @@ class Segment:
         return None if found is None else found[0]
 
     def records(self) -> Iterator[tuple[Record, int, int]]:
-        """Read all intact records, with the offsets of their begins and ends."""
+        """Yield each intact record with its start offset and its end offset."""
         data = self.path.read_bytes()
         offset = data.find(self._marker)
         while offset >= 0:

@@ -28,8 +28,9 @@ logger = logging.getLogger(__name__)
 FIRST_PAUSE_SECONDS = 0.05
 LONGEST_PAUSE_SECONDS = 2.0
 WAIT_SECONDS = 0.005
+"""How long `append_and_wait` blocks the event loop at most."""
 SLOW_PAUSE_SECONDS = 1.0
-"""For `append_and_wait`."""
+"""For how long `append_and_wait` stops waiting after a slow write."""
 
 
 @dataclass(slots=True)
@@ -121,13 +122,14 @@ class LogWriter:
         self._slow_until = 0.0
         """Until then (monotonic) `append_and_wait` does not wait, because the disk was slow."""
         self._done: Queue[tuple[int, int]] = threads.queue()
-        """What the thread has completed: the number of items, and that of the last append or 0 after a compaction."""
+        """For each batch that the thread has completed: the count of items, and the Ready number of the last append, or
+        0 after a compaction."""
         self._awaited = False
         """The event loop's thread waits for `_done`, so it need not be woken."""
         self.writing_since: float | None = None
         """When (monotonic) the thread began the write that is in progress."""
         self.writing_bytes = 0
-        """The size of that write."""
+        """The size of the write that is in progress."""
         self._stopping = threads.event()
         self._failed: Exception | None = None
         self.durations = Durations()
@@ -153,9 +155,9 @@ class LogWriter:
         """Like `append`, but block the event loop for a moment if the write is probably fast. Return True when it is on
         disk; then `on_persisted` is not called for it.
 
-        It is fast when the thread is idle, the entries are small, and the last writes were fast. Waiting is cheaper
-        than waking the event loop, which would also compete with the thread for the interpreter lock. The caller never
-        writes itself, because any sync may take seconds.
+        A write is probably fast when the thread is idle, the entries are small, and the last writes were fast. Waiting
+        is cheaper than waking the event loop, which would also compete with the thread for the interpreter lock. The
+        caller never writes itself, because any sync may take seconds.
         """
         item = _Append(number, hard_state, entries, None)
         if (

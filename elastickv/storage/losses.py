@@ -26,7 +26,8 @@ from elastickv.raft.storage import LogStorage
 from elastickv.storage.engine import Applied
 
 AWAITS_SNAPSHOT: Final = "this node has deleted its old state to make room for a snapshot, which it does not have yet"
-"""This is no loss, because the node has its log (`runtime.repair.making_room`). But its state is of no use."""
+"""The problem of a node that has deleted its state (`runtime.repair.making_room`). This is no loss of data, because the
+node still has its log, but the state cannot be used."""
 
 
 class Log(LogStorage, Protocol):

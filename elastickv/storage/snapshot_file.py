@@ -3,8 +3,8 @@
 A snapshot is a directory. It contains the file of `LmdbEngine.copy` and a `manifest.json` with the index, the
 configuration, the cluster ID, and the size and checksum of the file.
 
-Installing it replaces the file of the state with one rename. The directory of the state stays, because
-it may be a mount point or a symbolic link.
+Installing a snapshot replaces the file of the state with one rename. The directory of the state stays, because it may
+be a mount point or a symbolic link.
 """
 
 from __future__ import annotations

@@ -37,13 +37,13 @@ class Hello:
     redis_address: str = ""
     """The address at which the other members reach the node's Redis listener; empty when they cannot."""
     dynamo_address: str = ""
-    """The same for DynamoDB."""
+    """Like `redis_address`, for the DynamoDB listener."""
     formats: FormatRange = SUPPORTED
     """The format versions that the node can read and write."""
     format_version: int = 1
     """The format version of the cluster, in the newest configuration that the node has applied."""
     promised_to: NodeId = ""
-    """Only of a fresh node: who has its promise for creating the cluster (`runtime.members.bootstrap`)."""
+    """On a fresh node: the founder to which the node has promised its consent (`runtime.members.bootstrap`)."""
     zone: str = ""
     leader_zones: tuple[str, ...] = ()
 
@@ -62,11 +62,11 @@ WRONG_CLUSTER = "wrong_cluster"
 WRONG_NODE = "wrong_node"
 """Another node than the expected one answered at this address."""
 AMNESIAC = "amnesiac"
-"""The node is a voter, but its instance ID is another one: its disk was lost or replaced."""
+"""The node is a voter, but its instance ID has changed: its disk was lost or replaced."""
 LOST_LOG = "lost_log"
 """The leader has noticed that the member has lost log entries which it had acknowledged."""
 DIVERGED = "diverged"
-"""The node has committed entries that its leader lacks. It only says this of itself."""
+"""The node has committed entries that its leader lacks. A node only reports this about itself."""
 MOVED = "moved"
 """The node is not at the address of the member with its ID: it is a copy of the member, or has moved."""
 REMOVED = "removed"
@@ -87,11 +87,12 @@ class Inbox(Protocol):
         ...
 
     def peer_answered(self, peer: Hello) -> None:
-        """Note who has answered at the address of a member. Nothing is proven yet, and it may refuse this node."""
+        """Note which node has answered at a member's address. The peer is not authenticated yet, and may
+        still refuse this node."""
         ...
 
     def stranger_called(self, peer: Hello) -> None:
-        """Note that a node of another cluster has connected. It is refused, and nothing is proven."""
+        """Note that a node of another cluster has connected. That node is refused, and is not authenticated."""
         ...
 
     def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
@@ -104,7 +105,7 @@ class Inbox(Protocol):
         ...
 
     def promise(self, founder: NodeId) -> None:
-        """Handle that a node wants to create the cluster. `hello` shows whether it has got the promise."""
+        """Handle a founder's request to create the cluster. `hello` then shows whether the founder has the promise."""
         ...
 
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
@@ -132,7 +133,7 @@ class Inbox(Protocol):
         ...
 
     async def make_room(self, message: Message, lacking_bytes: int) -> str:
-        """Try to free this much space for the snapshot of the message. Return why that is not possible, or nothing."""
+        """Try to free this much space for the message's snapshot. Return why that failed; empty on success."""
         ...
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
@@ -186,13 +187,14 @@ class PeerTransport(Protocol):
         ...
 
     def round_trip(self, node_id: NodeId) -> float:
-        """Return the seconds that were last measured on the links with the node; infinite if it is not connected."""
+        """Return the shortest recent round trip to the node in seconds; infinite if the node is not connected."""
         ...
 
     async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
         """Return the identity of the node at `address`, or None when it does not answer in `timeout` seconds.
 
-        With `founder`, which is this node, first ask for its promise. Only nodes that know format 3 answer that."""
+        With `founder`, which is the identity of this node, first ask the other node for its promise. Only nodes that
+        know format 3 answer such a request."""
         ...
 
     async def stop(self) -> None: ...

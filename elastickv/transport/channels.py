@@ -5,8 +5,8 @@
     CLOSE   nothing
 
 The node that has dialled the link gives its channels odd numbers, the other one even numbers. Channels take turns, so a
-large message of one does not delay the others. A node prefers the link that it has dialled. So the requests of a
-follower and the messages of its leader usually have a connection each.
+large message on one channel does not delay the others. A node prefers the link that it has dialled. So the requests of
+a follower and the messages of its leader usually have a connection each.
 """
 
 from __future__ import annotations

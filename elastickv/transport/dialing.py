@@ -35,7 +35,7 @@ PROMISE: Final = b"promise"
 
 LARGE_PACKETS: Final = "small packets arrive, but large ones vanish (check the MTU)"
 LOOKUP_SECONDS: Final = 0.1
-"""If a name server needs longer, its last answer is used."""
+"""How long a connection waits for DNS before it uses the last known addresses of the host name."""
 
 
 class Unreachable(ConnectionError):
@@ -74,7 +74,7 @@ class _Name:
         self._host = host
         self._addresses: list[str] = []
         self._lookup: asyncio.Task[None] | None = None
-        """A lookup without an answer cannot be cancelled, so there is only one."""
+        """The latest lookup. A lookup that hangs cannot be cancelled, so only one runs at a time."""
         self.error = ""
 
     async def resolve(self, timeout: float) -> list[str]:
@@ -142,7 +142,8 @@ class Dialer:
         raise failure
 
     async def _connect_patiently(self, ip: str, port: int) -> PacketStream:
-        """The certificates of TLS need large packets. So tell a network that loses them from a node that is silent."""
+        """Connect, and find out why a TLS handshake times out. Certificates need large packets, so a connection without
+        TLS tells a network that loses such packets from a node that does not answer."""
         if not options_for_nodes(self._settings.tls):
             return await self._connect(ip, port)
         for _ in range(2):
@@ -195,7 +196,7 @@ class Dialer:
 
 async def try_large_packets(stream: PacketStream, inbox: Inbox, peer: Hello, timeout: float, *, calling: bool) -> None:
     """After the handshake, send a large packet in each direction, one after the other. Without this, heartbeats could
-    pass a link that no write does. Raises one of STREAM_ERRORS."""
+    pass a link that loses every large write. Raises one of STREAM_ERRORS."""
     for step, packet in enumerate((PADDING, b"ok", b"next", PADDING, b"ok")):
         if (step % 2 == 0) == calling:
             stream.send(packet)

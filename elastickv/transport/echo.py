@@ -1,6 +1,7 @@
-"""Measures the round trip of a link with its pings, which need no answers of their own for that.
+"""Measures the round trip of a link from its regular pings, without extra replies.
 
-Each ping has the time of its sender. The next ping of the other end returns it, plus how long it has waited there.
+Each ping carries the time of its sender. The next ping from the other end echoes that time, increased by how long the
+other end has held it.
 """
 
 from __future__ import annotations
@@ -12,16 +13,17 @@ from typing import Final
 from elastickv.pb.peer_pb2 import Ping
 
 SAMPLES: Final = 32
-"""For each member. The shortest one shows the distance; the others also show how busy the two nodes were."""
+"""How many round trips are kept for each member. The shortest shows the distance; the others also show how
+busy the two nodes were."""
 
 
 class Echo:
     def __init__(self, clock: Callable[[], float], round_trips: deque[float]) -> None:
-        """Appends seconds to `round_trips`."""
+        """Each measured round trip is appended to `round_trips`, in seconds."""
         self._clock = clock
         self._round_trips = round_trips
         self._ahead_us: int | None = None
-        """The time in the last ping minus that of its arrival; None when it was returned."""
+        """The send time of the last ping minus its arrival time; None once that ping has been echoed."""
 
     def received(self, ping: Ping) -> None:
         now_us = int(self._clock() * 1e6)

@@ -65,7 +65,7 @@ async def shake_hands(stream: PacketStream, steps: Steps) -> Hello | None:
 
 
 IsNode = Callable[[NodeId], bool]
-"""Whether the certificate of the other side is that of a node. Without TLS, this is always the case."""
+"""Returns whether the peer's certificate belongs to the node with this ID. Always true without TLS."""
 
 
 def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True) -> Steps:

@@ -18,9 +18,10 @@ from elastickv.transport.echo import Echo
 from elastickv.transport.packets import PacketStream
 
 FORMAT_VERSION: Final = 3
-"""Two nodes that know this version have pings and channels. Neither is stored, so they do not wait for `finalize`."""
+"""Two nodes that know this version use pings and channels. Neither is stored, so the nodes need not wait
+for `finalize`."""
 TICKS: Final = 4
-"""In an election timeout."""
+"""The number of ticks in an election timeout."""
 LATE_TICKS: Final = 2
 SILENT_TICKS: Final = 3
 
@@ -39,13 +40,13 @@ class Link:
         """The identity of the other node."""
         self.opened_by_us = opened_by_us
         self.quiet_ticks = 0
-        """In which nothing has arrived."""
+        """Consecutive ticks in which nothing has arrived."""
         self.unheard_ticks = 0
-        """In which the other end has said that nothing arrives."""
+        """Ticks in which the other end has reported that it receives nothing."""
         self.outlived_ticks = 0
-        """In which it was silent while another link with the same node was not."""
+        """Consecutive ticks in which this link was silent while another link with the same node worked."""
         self.ping = Ping()
-        """The last one that has arrived."""
+        """The last ping that has arrived."""
         self.on_recovered: Callable[[], None] = _nothing
         self.echo: Echo | None = None
         self._pinged = False
@@ -74,7 +75,7 @@ class Link:
         self.stream.receive(self._received, on_writable)
 
     def ignore(self) -> None:
-        """Pass on nothing more."""
+        """Drop all further packets instead of passing them to `on_packet`."""
         self._on_packet = None
 
     def _received(self, packet: bytes) -> None:
@@ -102,7 +103,7 @@ class Link:
         if self.ping.deaf and self._pinged:
             self.unheard_ticks = max(self.unheard_ticks + 1, LATE_TICKS)
         elif self.unheard_ticks and stream.heard:
-            self.unheard_ticks -= 1  # the ping that takes it back may wait behind a large packet
+            self.unheard_ticks -= 1  # the next ping, without `deaf`, may wait behind a large packet
         stream.heard = self._pinged = False
         if stream.is_writable:  # otherwise bytes are on their way
             times = b"" if self.echo is None else self.echo.ping()

@@ -34,7 +34,7 @@ from elastickv.transport.wire import PADDING
 logger = logging.getLogger(__name__)
 
 PADDED_TICKS: Final = 5 * TICKS
-"""So often one ping to each member is large, so that an idle cluster notices that such packets vanish."""
+"""The ticks between two large pings to a member, with which an idle cluster notices that large packets vanish."""
 LOG_TICKS: Final = 3 * TICKS
 """A fault is logged when it has lasted this long, so that an ordinary restart causes no warning."""
 
@@ -47,7 +47,7 @@ class Carrier(Protocol):
     def closed(self, link: Link) -> None: ...
 
     def choose(self, node_id: NodeId, links: list[Link]) -> None:
-        """These are the links with the node now. Also called when one has fallen silent or recovered."""
+        """Choose among the current links with the node. Also called when a link has fallen silent or recovered."""
 
 
 class _Pair:
@@ -85,7 +85,7 @@ class Links:
         random: Random,
         changed: Callable[[], None],
     ) -> None:
-        """`carriers` are by purpose. See `Network.watch` for `changed`."""
+        """`carriers` has the carrier for each purpose. See `Network.watch` for `changed`."""
         self._own = inbox.hello()
         self._inbox = inbox
         self._dialer = dialer
@@ -109,7 +109,8 @@ class Links:
         """How many links were ended for their silence."""
 
     def set_peers(self, members: Mapping[NodeId, Member]) -> None:
-        """See `PeerTransport`. Links with nodes that were never members stay open, because a new node knows none."""
+        """See `PeerTransport`. Links with nodes that were never members stay open, because a new node knows
+        no members."""
         before = self._members
         self._members = {key: member for key, member in members.items() if key != self._own.node_id}
         for node_id in sorted(before.keys() | self._members.keys()):
@@ -122,7 +123,7 @@ class Links:
                 for link in pair.links:
                     if new is None or new.instance not in ("", link.hello.instance) or (moved and link.opened_by_us):
                         link.ignore()
-                        self._loop.call_soon(self._close, pair, link)  # the caller may have a last message for it
+                        self._loop.call_soon(self._close, pair, link)  # the caller may still send a last message
                 self._dial_if_needed(pair)
 
     async def stop(self) -> None:
@@ -162,7 +163,7 @@ class Links:
             pair.dialing.add_done_callback(self._tasks.pop)
 
     async def _dial(self, pair: _Pair, address: str, pause: bool) -> None:
-        """Try until there is a link."""
+        """Dial the member again and again, until there is a link."""
         while True:
             if pause:
                 pair.pausing = True
@@ -190,6 +191,7 @@ class Links:
         await asyncio.wait((stream.closed,))
 
     async def _try(self, stream: PacketStream, peer: Hello, *, calling: bool) -> None:
+        """Test a new connection with large packets, unless the peer is older, and abort it if the test fails."""
         try:
             self.met(peer)
             if not self.is_older(peer.node_id):
@@ -201,7 +203,7 @@ class Links:
             raise
 
     def met(self, peer: Hello) -> None:
-        """Note the release of a node."""
+        """Note whether the peer's release is too old for pings and channels."""
         if peer.formats.newest < FORMAT_VERSION:
             self._older.add(peer.node_id)
         else:
@@ -258,7 +260,7 @@ class Links:
         for pair in self._all():
             before = [link.silent for link in pair.links]
             for link in pair.links:
-                if not self._ticks % max(1, link.ping.tick_ms // self._tick_ms):  # its timeout may be longer
+                if not self._ticks % max(1, link.ping.tick_ms // self._tick_ms):  # the peer's ticks may be longer
                     link.tick(self._ping + (report if pair.purpose == CHANNELS else b"") + self._padding(pair, link))
             if before != [link.silent for link in pair.links]:
                 self._review(pair)
@@ -270,8 +272,9 @@ class Links:
             self._dial_if_needed(pair)
 
     def _padding(self, pair: _Pair, link: Link) -> bytes:
-        """While the link for the large pings does not work, all others get them. Otherwise heartbeats would keep a
-        leader in office that has lost its channels, and so gets no more writes."""
+        """Return the padding for the next ping on this link. Usually only the channel link that this node has dialled
+        carries large pings. While that link does not work, all other links carry them. Otherwise heartbeats would keep
+        a leader in office that has lost its channels, and so gets no more writes."""
         if self._ticks % TICKS or link.silent:
             return b""
         for usual in self._pairs[pair.node_id][CHANNELS].links:
@@ -280,7 +283,8 @@ class Links:
         return PADDING
 
     def _report(self, faults: list[LinkFault]) -> bytes:
-        """Return a ping with the members that this node misses, and that those miss which it hears."""
+        """Return a ping that lists the members which this node cannot hear, and passes on the same list from each
+        member that it hears."""
         ping = Ping()
         for node_id in self._members:
             if missed := self._reported_by(node_id).get(node_id):

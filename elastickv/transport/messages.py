@@ -83,7 +83,7 @@ class Messages:
         self._settings = settings
         self._peers: dict[NodeId, _Peer] = {}
         self._unused: set[Link] = set()
-        """No message has arrived on them."""
+        """The links on which no message has arrived yet."""
         self._lost: set[NodeId] = set()
         self._loop = asyncio.get_running_loop()
         self._is_closed = False

@@ -1,7 +1,7 @@
 """Follows the HTTP/2 frames of a gRPC client, to know how much memory its unfinished calls take inside of grpcio.
 
-grpcio receives a whole message before it calls a handler, and keeps a response until the client has read it. It has no
-limit for either. The frames are described in RFC 9113, section 4.1.
+grpcio receives a whole message before it calls a handler, and keeps a response until the client has read it. grpcio has
+no limit for either. The frames are described in RFC 9113, section 4.1.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 CALL_BYTES: Final = 32 << 10
-"""The objects of a call, with a small response."""
+"""The memory for the objects of one call, including a small response."""
 _PREFACE_BYTES: Final = 24
 _HEADER_BYTES: Final = 9
 _DATA: Final = 0

@@ -60,7 +60,7 @@ class PacketStream(asyncio.Protocol):
         self._large: Builder | None = None
         """The large packet that is arriving. Then `_pieces` is empty."""
         self._lacking = 0
-        """How many of its bytes have not arrived."""
+        """How many bytes of the large packet have not arrived yet."""
         self._unsent: deque[bytes | memoryview] = deque()
         """The rest of a large packet, and the packets after it."""
         self._paused = False
@@ -73,7 +73,7 @@ class PacketStream(asyncio.Protocol):
         self.link = transport.get_extra_info("link")
         if self.link is not None:
             return
-        if transport.get_extra_info("ssl_object") is None:  # with TLS, uvloop would often consider it not writable
+        if transport.get_extra_info("ssl_object") is None:  # with TLS, uvloop would often pause writing
             # uvloop then sends packets at once, and not after it has read from all clients.
             self._transport.set_write_buffer_limits(high=0)
         timeout = self._settings.keepalive_seconds + self._settings.keepalive_timeout_seconds
@@ -286,7 +286,7 @@ class PacketStream(asyncio.Protocol):
         self._deliver(large.finish())
 
     def _begin_large(self) -> None:
-        """The first piece begins a large packet, and its other bytes will be copied when they arrive."""
+        """Move the beginning of a large packet to a `Builder`, to which the other bytes are copied as they arrive."""
         large = self._large = Builder(self._needed - HEADER_BYTES)
         large.add(memoryview(b"".join(self._pieces))[self._start + HEADER_BYTES :])
         self._lacking = self._needed - self._size
@@ -300,7 +300,7 @@ class PacketStream(asyncio.Protocol):
                 self._on_packet(packet)
             if self._needed > THRESHOLDS.packet_step_bytes + self._size:
                 self._begin_large()
-        except Exception as error:  # the function of another module; `closed` reports the error
+        except Exception as error:  # `on_packet` may raise anything; `closed` reports the error
             self._error = error
             self._on_packet = _ignore
             if self._transport is not None:

@@ -16,8 +16,8 @@ class TransportSettings:
     max_queued_messages: int = 4096
     """Limit for each of the two queues of a peer. Messages that do not fit are dropped; the core sends them again."""
     max_queued_bytes: int = 128 << 20
-    """The same in bytes. An empty queue accepts a message of any size. The limit must be higher than the core's
-    `max_inflight_bytes`, so that everything that the core sends fits."""
+    """The limit for each queue in bytes. An empty queue accepts a message of any size. The limit must be higher than
+    the core's `max_inflight_bytes`, so that everything that the core sends fits."""
     max_packet_bytes: int = 4 << 20
     """Queued messages are sent together in packets of at most this size. A single larger message is sent alone."""
     silence_seconds: float = 1.0

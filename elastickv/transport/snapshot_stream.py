@@ -147,7 +147,8 @@ class SnapshotSender:
 
 
 def _fault_of_sender(message: Message, error: BaseException) -> str:
-    """`status` shows this beside the receiver, so it must say which node has the fault."""
+    """Return the reason for a failure of the sender. `status` shows the reason beside the receiver, so it must name the
+    node that has the fault."""
     return f"the leader {message.sender} cannot send the snapshot: {str(error) or type(error).__name__}"
 
 

@@ -55,7 +55,7 @@ class WireError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Opening:
-    """A Hello, and the node ID that the caller expects. It is empty in the answer of the callee."""
+    """A Hello, and the node ID that the caller expects. `callee` is empty in the answer of the callee."""
 
     hello: Hello
     callee: NodeId = ""
@@ -208,7 +208,7 @@ def _message_to_pb(message: Message, target: peer_pb2.Message, pieces: list[byte
         target.context = message.context
     if message.unix_ms:
         target.unix_ms = message.unix_ms
-        target.standing = message.standing  # only messages with a time have one
+        target.standing = message.standing  # only messages with `unix_ms` have a standing
     if message.snapshot is not None:
         _snapshot_meta_to_pb(message.snapshot, target.snapshot)
     entries = message.entries

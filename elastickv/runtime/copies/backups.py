@@ -35,7 +35,7 @@ async def backup(replica: Replica, flushing: Flushing, reserve: Reserve) -> Asyn
     state = PastState(replica, flushing, replica.machine.index)
     guard = replica.loop.create_task(_end_when_space_is_needed(replica, reserve, state), name="backup guard")
     try:
-        header = _header(replica)  # before any await, so that it has the index of the state
+        header = _header(replica)  # before any await, so that the header has the index of the state
         await on_disk(replica, header.index)
         parts = _parts(header, state)
         while part := await on_thread(state.stop, next, parts, b""):
@@ -68,7 +68,8 @@ def _header(replica: Replica) -> Header:
 
 
 async def _end_when_space_is_needed(replica: Replica, reserve: Reserve, state: PastState) -> str:
-    """This also watches while the receiver takes nothing. Return why the backup was ended."""
+    """End the backup when the node needs its disk space, and return the reason. This is a separate task, so that it
+    also runs while the receiver is stalled."""
     size = replica.engine.size_bytes()
     while True:
         await asyncio.sleep(_GUARD_SECONDS)

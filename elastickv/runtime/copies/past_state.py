@@ -62,7 +62,8 @@ class PastState:
             )
         self.index = index
         self.pauses = USUAL_PAUSES
-        """A pause is so many times as long as reading a step. The caller needs about as long for it as the reading."""
+        """The length of a pause, as a multiple of the time for reading a step. The caller needs about as long to
+        process a step as it took to read."""
         self.step_pairs = THRESHOLDS.past_step_pairs
         self.stop = threading.Event()
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""

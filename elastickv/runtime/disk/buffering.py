@@ -23,11 +23,14 @@ from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.thresholds import THRESHOLDS
 
 _STATE_SHARE: Final = 2
-"""With half as many bytes in memory as the state has, a small change costs the state about twice its size."""
+"""The buffer may grow to half of the state's size. Then writing a small change to the state costs about
+twice the change's size."""
 _DISK_SHARE: Final = 4
-"""The changes need space in the log, and then in the state."""
+"""The buffer may take a quarter of the spare disk space, because its changes need space in the log and then
+in the state."""
 _OVERDUE_SHARE: Final = 8
-"""When the log is too long, one flush writes this part of the blocks for it, so that new changes need not pile up."""
+"""When the log is too long, one flush writes only an eighth of the blocks to shorten it, so that new
+changes do not pile up."""
 _SAMPLES: Final = 64
 """How many keys of a sorted piece are examined to find the boundaries of the chunks."""
 
@@ -38,7 +41,7 @@ class Point:
 
     mark: Applied
     logged_bytes: int
-    """The size of all entries up to it."""
+    """The size of all log entries up to `mark`."""
 
 
 class Buffering:
@@ -49,7 +52,7 @@ class Buffering:
         self.end = Point(replica.engine.applied(), 0)
         """The state and the buffer together have all changes up to here."""
         self._layers: deque[tuple[Point, float]] = deque()
-        """Where and when each layer began of which the buffer may have changes, oldest first."""
+        """The starting point and time of each layer whose changes may still be in the buffer, oldest first."""
 
     def adapt(self, space: DiskSpace) -> None:
         """Set the limit according to the size of the state, and to what the disk and the APIs allow."""
@@ -62,8 +65,8 @@ class Buffering:
 
     @property
     def layer_bytes(self) -> int:
-        """The size at which the applied layer is frozen. With a buffer it costs nothing to keep it so small that a
-        scan sorts it in a few milliseconds."""
+        """The size at which the applied layer is frozen. With a buffer it costs nothing to keep the layer so small that
+        a scan sorts it in a few milliseconds."""
         settings = self._replica.settings
         return settings.unbuffered_bytes // 8 if self.limit else min(settings.memtable_bytes, settings.unbuffered_bytes)
 
@@ -78,8 +81,8 @@ class Buffering:
         return self.end.mark.index
 
     def take_replayed(self, end: Point) -> None:
-        """Move the applied layer to the buffer at once, while the node starts and applies its log again. Otherwise it
-        would become one huge layer, for which writes would wait."""
+        """Move the applied layer to the buffer at once, while the node starts and applies its log again. Otherwise the
+        layer would become huge, and writes would wait for its flush."""
         replica = self._replica
         view, engine = replica.view, replica.engine
         layer, buffer = view.applied, view.buffer
@@ -159,7 +162,7 @@ def commits_of(blocks: list[Block], keys: int) -> Iterator[list[Block]]:
 
 
 def sorted_pieces(puts: Puts, size: int) -> Iterator[list[bytes]]:
-    """Sort the keys of a layer, so many at a time. Sorting all at once would block the event loop."""
+    """Sort the keys of a layer, `size` keys at a time. Sorting all at once would block the event loop."""
     rest = iter(puts)
     while piece := sorted(islice(rest, size)):
         yield piece

@@ -30,7 +30,7 @@ _GUARD_SECONDS: Final = 0.05
 
 async def defragment(replica: Replica, flushing: Flushing, min_percent: int, *, dry_run: bool) -> Defragmented:
     """See `ClusterControl.defragment`."""
-    with suppress(KvError):  # on a full disk, this is needed all the more
+    with suppress(KvError):  # a full disk fails the flush, but needs the defragmentation all the more
         await flushing.flush()
     async with flushing.held():
         expected = _expected(replica, min_percent)
@@ -54,14 +54,14 @@ async def defragment(replica: Replica, flushing: Flushing, min_percent: int, *, 
 
 
 def _expected(replica: Replica, min_percent: int) -> Defragmented:
-    """Return the present size and that of the copy, or raise why there can be none."""
+    """Return the current size of the state and the expected size of its copy. Raises KvError if no copy can be made."""
     if obstacle := _obstacle(replica):
         raise obstacle
     with disk_faults("to tell its free space"):
         space, room = measure(replica), unallocated(replica)
     if space.reclaimable_bytes < max(space.state_bytes * min_percent // 100, _LEAST_BYTES):
         return Defragmented(space.state_bytes, space.state_bytes)
-    # This is often needed because the disk is full, so most of the reserve may be used.
+    # Defragmentation is often needed because the disk is full, so most of the reserve may be used.
     needed = replica.engine.used_bytes() + room.reserve // 4
     if needed > room.free:
         raise KvError(

@@ -50,7 +50,8 @@ class DiskFaults:
         self._log_stalled = False
         self._ticked_at = 0.0
         self._running_since = 0.0
-        """The time in which the whole process was paused does not count as that of a write."""
+        """When the last pause of the whole process ended. Such a pause does not count towards the duration
+        of a write."""
         self._may_yield_at = 0.0
 
     @property
@@ -89,11 +90,11 @@ class DiskFaults:
         """Transfer the leadership to another voter.
 
         If all disks are broken, the new leader transfers the leadership again. So each node waits for a while before it
-        does this once more. If all are only full, a transfer would gain nothing, and would interrupt the deletes.
+        does this once more. If all disks are only full, a transfer would gain nothing, and would interrupt the deletes.
         """
         node = self._replica.node
-        # Without its log this node cannot vote. If the others commit nothing without it, they cannot elect a leader
-        # either, and the transfer would only end the reads.
+        # Without its log this node cannot vote. If the other voters commit nothing without this node, they cannot elect
+        # a leader either, and the transfer would only end the reads.
         if self._log_stalled and node.commit <= node.durable_index:
             return
         if not self.stalled and self._reserve.accepts_deletes and not self._has_fit_successor():

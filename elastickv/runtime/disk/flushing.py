@@ -46,7 +46,8 @@ _log = logging.getLogger(__name__)
 
 _SPACE_CHECK_SECONDS = 0.5
 _SPACE_CHECK_BYTES = 2 << 20
-"""The free space is also checked after so much new data or less: fast writes can fill the reserve in half a second."""
+"""The free space is also checked after at most this much new data, because fast writes can fill the reserve
+in half a second."""
 _SPARE_SHARE = 16
 """Near the limit, the free space is checked each time new data have taken 1/16 of the room above twice the reserve."""
 _INTERVAL_WHEN_SCARCE = 0.5
@@ -73,13 +74,14 @@ class Flushing:
         self._thread = Worker("flusher", replica.loop, threads)
         self.flushed_index = replica.engine.applied().index
         self.written_index = replica.log.last_index()
-        """The state on disk may contain changes up to this index. After a crash, this is only known from the log."""
+        """The state on disk may contain changes up to this index. After a crash, the end of the log is the
+        only known bound."""
         self.buffering = Buffering(replica)
         self.durations = Durations()
         """How long the flushes took."""
         self.busy = False
         self.writing_since: float | None = None
-        """When (monotonic) the commit began that is in progress."""
+        """When the commit in progress began, in monotonic time; None between commits."""
         self._began_at = 0.0
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
@@ -235,7 +237,7 @@ class Flushing:
                 replica.view.buffer.remove(block)
 
     async def commit(self, batch: WriteBatch, *, pause: bool = True) -> None:
-        """Write one batch to the state. Other classes must have the state for themselves (`held`)."""
+        """Write one batch to the state. Callers in other classes need exclusive access (`held`)."""
         replica = self._replica
         engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
         began = replica.clock.monotonic()
@@ -268,7 +270,7 @@ class Flushing:
         """Write the whole buffer and the frozen layer."""
         replica = self._replica
         buffer = replica.view.buffer
-        # The oldest first, so that the next start reads less of the log if a stop ends this.
+        # The oldest blocks first, so that the next start reads less of the log if a stop interrupts the flush.
         await self._write_blocks(sorted(buffer.overlapping([(b"", b"")]), key=attrgetter("since")))
         buffer.join_empty()
         chunks = await self._write_frozen(mark)
@@ -284,7 +286,7 @@ class Flushing:
             await asyncio.sleep(0)
 
     async def _write_frozen(self, mark: Applied) -> list[Puts]:
-        """Return the chunks that were written.
+        """Write the frozen layer to the state, and return the chunks that were written.
 
         The keys are sorted in short steps on the event loop. A thread that sorts keeps the interpreter lock, for which
         the event loop would wait 5 ms after each of its system calls."""
@@ -333,7 +335,7 @@ class Flushing:
         if error is None:
             self._reserve.state_written()
             replica.view.frozen = None
-            replica.view.applied.gaps.clear()  # they cost every write a little, and most deleted keys are gone now
+            replica.view.applied.gaps.clear()  # known gaps slow each write a little, and most deleted keys are gone now
             # While space is scarce, flushes are so frequent that a follower may still lack the entries of the last one.
             allowance, logged_bytes = self._reserve.allowance or 0, end.logged_bytes - self.buffering.end.logged_bytes
             keeps_entries, flushed_before = logged_bytes < _KEPT_ALLOWANCES * allowance, self.flushed_index
@@ -348,7 +350,7 @@ class Flushing:
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
             self._retry_at = replica.clock.monotonic() + _RETRY_SECONDS
             self._reserve.state_refused(error)
-        elif not isinstance(error, DamagedState):  # a snapshot replaces that
+        elif not isinstance(error, DamagedState):  # a snapshot replaces a damaged state
             _log.critical("the state cannot be written", exc_info=error)
             replica.fatal(f"the state cannot be written: {error}")
 
@@ -379,7 +381,7 @@ class Flushing:
 
     @asynccontextmanager
     async def held(self) -> AsyncIterator[None]:
-        """Have the state on disk for oneself: wait for the flush in progress, and begin no other one."""
+        """Get exclusive access to the state on disk: wait for the flush in progress, and begin no other flush."""
         async with self._holding:
             while self.busy:
                 await self._when_idle()
@@ -413,7 +415,8 @@ class Flushing:
             self.buffering.take_replayed(Point(replica.applied_mark(), self._truncation.logged_bytes))
 
     def _truncate_log_if_idle(self) -> None:
-        """Without writes no flush follows, but a transfer may have ended since the last one, or the disk filled up.
+        """Truncate the log of an idle node. Without writes no flush follows, but since the last flush a snapshot
+        transfer may have ended, or the disk may have filled up.
 
         Before the first flush, it is not certain that the state on disk is synced."""
         replica = self._replica

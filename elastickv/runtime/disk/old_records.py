@@ -42,7 +42,7 @@ class OldRecords:
         return self._flushing.has_time and replica.engine.applied().conf_state.format_version >= Since.CHECKSUMS
 
     async def _add_checksums(self) -> None:
-        """Give some older records their checksums. This takes a quarter of the time, until all have them."""
+        """Add checksums to some older records. These steps take a quarter of the time until all records have one."""
         replica, pause = self._replica, _RETRY_SECONDS
         async with self._flushing.held():
             began = replica.clock.monotonic()

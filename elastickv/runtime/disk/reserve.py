@@ -32,19 +32,19 @@ from elastickv.storage.durable import shows_broken_disk
 _log = logging.getLogger(__name__)
 
 _GROWTH_BYTES: Final = 1 << 20
-"""A reader of an old state does no harm while the file of the state has grown by less."""
+"""A reader of an old state does no harm while the file of the state has grown by less than this."""
 _LAST_BYTES: Final = 8 << 20
-"""A file system may refuse writes while it still reports so much as free."""
+"""A file system may refuse writes while it still reports this many bytes as free."""
 _MAX_HALVINGS: Final = 8
 
 
 class Reader(Enum):
-    """What reads an old state, and how many times the reserve must stay free meanwhile."""
+    """A kind of reader of an old state. The value is the multiple of the reserve that must stay free while it reads."""
 
     COPY = 2.0
     """A backup, an RDB file or a comparison. It can be repeated later, or at another node."""
     SNAPSHOT = 1.25
-    """A member cannot catch up without it, and only the leader can send it."""
+    """A snapshot, without which a member cannot catch up, and which only the leader can send."""
 
 
 class Reserve:
@@ -58,17 +58,18 @@ class Reserve:
         self.scarce = False
         """Whether less than twice the reserve is free."""
         self.allowance: int | None = None
+        """`DiskSpace.allowance` while the space is scarce; otherwise None."""
         self.commit_keys = replica.settings.flush_chunk_keys
-        """See `DiskSpace`. They only apply while the space is scarce."""
+        """How many keys one commit may change. Limited by `DiskSpace.commit_keys` while the space is scarce."""
         self._free_when_full = 0
-        """The most of the reserve that the state had since the disk is full."""
+        """The largest part of the reserve that has been free for the state since the disk became full."""
         self._failed_flushes = 0
-        """In a row. Each halves the next commits, which then need fewer new pages."""
+        """Consecutive failed flushes. Each failure halves the next commits, which then need fewer new pages."""
         self.free_and_total: tuple[int, int] | None = None
         """The free space and the size of the fullest file system in bytes, when they were checked last."""
         self.state_bytes = replica.engine.size_bytes()
         self.reclaimable_bytes = 0
-        """The size of the state and of its free pages at the same time."""
+        """The size of the free pages in the state, measured together with `state_bytes`."""
         self._log_problem = ""
         """Why the log writer waits; empty while it can write."""
 
@@ -78,7 +79,7 @@ class Reserve:
         return not (self.broken or self._log_problem or self._failed_flushes)
 
     def check(self) -> DiskSpace | None:
-        """Measure the space, and begin or end to refuse data. Return None if the space cannot be measured now."""
+        """Measure the space, and start or stop refusing new data. Return None if the space cannot be measured now."""
         replica = self._replica
         if replica.paused or replica.damage:
             return None  # the engine is closed for a snapshot, or must not be read
@@ -110,7 +111,8 @@ class Reserve:
     def _is_low(self, space: DiskSpace) -> bool:
         """Whether the writes that a full disk permits have taken their quarter of what was left of the reserve.
 
-        They get no second quarter after a few deletes, because the file of the state stays as large as it is."""
+        These writes get no second quarter after a few deletes, because the file of the state stays as large
+        as it is."""
         of_state = space.rooms[0]
         if not self.problem:
             self._free_when_full = 0
@@ -149,10 +151,11 @@ class Reserve:
             return True
 
     def why_reader_must_end(self, reader: Reader, size_before: int) -> str:
-        """Return what the disk lacks for a reader that began when the state had this size; empty if it may go on.
+        """Return a description of the lacking space if a reader must end; empty if it may go on. `size_before` is the
+        size of the state when the reader began.
 
         The pages that a reader holds cannot be used again, so the file grows by all that is written meanwhile.
-        `measure` counts these pages as free, so only the space outside of the file tells."""
+        `measure` counts these pages as free, so only the space outside of the file shows the shortage."""
         if not self.has_grown(size_before):
             return ""
         try:
@@ -177,8 +180,8 @@ class Reserve:
                     hook()
 
     def why_snapshot_must_not_be_repeated(self) -> str:
-        """Each transfer that is ended for lack of space leaves a larger file, and the log needs half of the reserve.
-        Raises OSError."""
+        """Return a description of the lacking space; empty if another transfer may begin. Each transfer that is ended
+        for lack of space leaves a larger file, and the log needs half of the reserve. Raises OSError."""
         room = unallocated(self._replica)
         return str(room) if room.free < room.reserve * 3 // 4 else ""
 
@@ -208,7 +211,7 @@ class Reserve:
         self.check()
 
     def _state_cannot_grow(self) -> bool:
-        """Then an EIO of LMDB stands for a short write."""
+        """Whether the disk of the state is almost full. If so, an EIO from LMDB probably means a short write."""
         try:
             room = unallocated(self._replica)
         except OSError:

@@ -18,7 +18,7 @@ _SMALL_FILES_BYTES = 1 << 20
 """The reserve of a file system that contains neither the state nor the log, but files such as identity.json."""
 _LOG_SHARE = 4
 _ALLOWANCE_SHARE = 16
-"""Fractions of the reserve."""
+"""The divisors of the reserve that give the log's minimum space and `DiskSpace.allowance`."""
 _PAGE_BYTES = 4096
 
 
@@ -38,14 +38,15 @@ class Room:
 @dataclass(frozen=True, slots=True)
 class DiskSpace:
     rooms: tuple[Room, ...]
-    """The first is that of the state."""
+    """The space for the parts of the data directory. The first item is the space for the state."""
     scarce: bool
     """Less than twice the reserve is free, or less than the reserve for the log."""
     state_bytes: int
     reclaimable_bytes: int
     """The free pages in the file of the state."""
     worth_compacting: bool
-    """The free pages of the state are of no use or the log needs them, and a compact copy fits beside the state."""
+    """Whether the state cannot reuse its free pages or the log needs their space, and a compact copy fits
+    beside the state."""
     only_deletions_fit: bool
     """The state or the log has less than a quarter of the reserve."""
     allowance: int

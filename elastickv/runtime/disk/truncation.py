@@ -34,7 +34,7 @@ class Truncation:
         self._marks: deque[tuple[int, int]] = deque()
         """(applied index, size of all entries up to it), about one per megabyte, to truncate the log by size."""
         self._too_old = 0
-        """The entries after this one have the size that is kept for slow followers."""
+        """The index up to which the entries exceed `log_retain_bytes`, and so are not kept for slow followers."""
 
     def note_applied(self, index: int, size_bytes: int) -> None:
         """Note that entries of this size were applied, up to `index`."""
@@ -47,7 +47,7 @@ class Truncation:
         self._truncated_to = index + 1
 
     def truncate_if_due(self, flushed_index: int) -> bool:
-        """Truncate the log if it has enough entries that nobody needs. Return whether it has."""
+        """Truncate the log if it has enough entries that nobody needs. Return whether a truncation has begun."""
         replica, scarce, marks = self._replica, self._reserve.scarce, self._marks
         if replica.stopping:
             return False  # the log writer may have ended already; the log is truncated after the next start
@@ -67,7 +67,8 @@ class Truncation:
         return True
 
     def truncate_now(self, flushed_index: int) -> None:
-        """Keep no entries for slow followers, because an administrator has asked for a snapshot."""
+        """Truncate the log, and keep no entries for slow followers, because an administrator has asked for
+        a snapshot."""
         index = self._spare_for_archives(min(flushed_index, self._replica.log.needed_from()))
         if index >= self._truncated_to:
             self._truncated_to = index

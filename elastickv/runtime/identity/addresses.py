@@ -57,13 +57,13 @@ class Addresses:
         self._called, self.displaced = True, None
 
     def answered(self, peer: Hello) -> None:
-        """Note who has answered at the address of the member with its ID."""
+        """Note the address that a peer has announced when it answered at its configured address."""
         member = self._members.get(peer.node_id)
         if member is not None:
             self._announced[member.address] = peer.address
 
     def check(self, member: Member, peer: Hello) -> Refusal | None:
-        """Return None if the peer is at the address of the member with its ID."""
+        """Return None if the peer is at the member's address; otherwise a refusal."""
         if same_address(member.address, peer.address) or self._announced.get(member.address) == peer.address:
             return None
         return self._moved(member, peer)
@@ -84,7 +84,8 @@ class Addresses:
         return [refusal.reason for refusal in refusals if refusal is not None]
 
     def _moved(self, member: Member, node: Hello) -> Refusal:
-        """The command names the other members, because the default port may belong to another cluster."""
+        """Return the refusal for a displaced node. The suggested command names the other members, because the default
+        port may belong to another cluster."""
         others = ",".join(other.address for other in self._members.values() if other.id != member.id)
         role = ["--learner"] if member.id in self._learners else []
         command = shlex.join(["elastickv", "member", "add", member.id, node.address, *role, "--address", others])

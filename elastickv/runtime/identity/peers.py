@@ -45,7 +45,7 @@ ACCEPT = (
     'stop the node, set "lost" in identity.json to "" and start it'
 )
 LOST_LOG_SECONDS = 10.0
-"""How long a member is refused for lost log entries. By then it has chosen a new instance ID, if it has lost them."""
+"""How long a member is refused for lost log entries. By then it has chosen a new instance ID, if the loss is real."""
 
 
 class Peers:
@@ -146,8 +146,9 @@ class Peers:
             for node_id, refusal in self.refused.items()
             if refusal.code in (WRONG_CLUSTER, WRONG_VERSION) and node_id in self.voters
         ]
-        # A single node of another cluster or release at a member's address has the problem itself. When it is a
-        # majority of the other voters, this node does. The data directory of another cluster is displaced, too.
+        # A single node of another cluster or release at a member's address has the problem itself. When a majority of
+        # the other voters are such nodes, this node has the problem. The data directory of another cluster is
+        # displaced, too.
         displaced = self.addresses.displaced
         misplaced = foreign[0] if foreign and (displaced or len(foreign) > (len(self.voters) - 1) // 2) else None
         found = self.diverged or self._exclusion or misplaced or displaced
@@ -236,7 +237,8 @@ class Peers:
             index = refusal.configuration_index if self._hello().cluster_id else 0
             self._set_exclusion(index, refusal, by_peer=True)
         elif refusal.code == MOVED:
-            # With the same configuration, this node knows it itself. Or the peer has not reached it at its address yet.
+            # Only a newer configuration counts. With the same one, this node knows itself whether it is displaced, or
+            # the peer has not reached it at its address yet.
             if refusal.configuration_index > self._hello().configuration_index > 0:
                 self._set_exclusion(refusal.configuration_index, refusal)
         elif refusal.code in (WRONG_CLUSTER, WRONG_VERSION, UNPROVEN) and node_id not in self.refused:

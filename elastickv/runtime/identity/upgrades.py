@@ -35,13 +35,14 @@ class Upgrade:
     """The next format version of a cluster."""
 
     version: int
-    """The newest version that a member knows. The present one when there is nothing to finalize."""
+    """The newest version that a member knows. The current version when there is nothing to finalize."""
     obstacle: str = ""
-    """Why the cluster cannot use it yet; empty when it can."""
+    """Why the cluster cannot use that version yet; empty when it can."""
 
 
 def next_upgrade(present: int, members: Iterable[NodeId], connected: Mapping[NodeId, Hello]) -> Upgrade:
-    """`connected` has the identities of this node and of all members that answer now."""
+    """Return the format version to which the cluster can be upgraded. `connected` has the identities of this node and
+    of all members that answer now."""
     version = max([present, *(hello.formats.newest for hello in connected.values())])
     if version == present:
         return Upgrade(version)

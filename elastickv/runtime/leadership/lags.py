@@ -13,7 +13,7 @@ from elastickv.runtime.replica import Replica
 from elastickv.thresholds import THRESHOLDS
 
 _PRECISION: Final = 16
-"""Marks are joined when they are closer to each other than this fraction of their age."""
+"""Marks are merged when the time between them is less than their age divided by this number."""
 
 
 class Lags:
@@ -35,7 +35,7 @@ class Lags:
             self._marks = _joined(self._marks, now)
 
     def seconds(self, index: int) -> float:
-        """Return how long ago the entry after this one was committed, but at most for how long this node has led."""
+        """Return how long ago the entry after `index` was committed, but at most for how long this node has led."""
         place = bisect_right(self._marks, index, key=lambda mark: mark[0])
         return self._replica.clock.monotonic() - self._marks[place][1] if place < len(self._marks) else 0.0
 

@@ -16,7 +16,8 @@ class Leaderless:
         self._replica = replica
         self._transport = transport
         self._ticks = 0
-        """Ticks are counted instead of time, because a process that was paused does not know anything yet."""
+        """The ticks without a leader. Ticks are counted instead of time, because a process that was paused has not read
+        its messages yet."""
         self._reached_majority = False
 
     @property

@@ -21,11 +21,13 @@ _HOLD: Final = 6
 @dataclass(frozen=True, slots=True)
 class Standing:
     fit: bool
-    """Whether it could lead now."""
+    """Whether the follower could lead now."""
     holds: bool
-    """It has transferred the leadership to the present leader on request, so that should keep it for now."""
+    """Whether the follower has transferred the leadership to the current leader on request, so that this leader should
+    keep it for now."""
     majority_seconds: float
-    """Its round trip to the nearest majority of the voters, which each write would take; infinite if unknown."""
+    """The follower's round trip to the nearest majority of the voters, which each write would take;
+    infinite if unknown."""
 
     def encode(self) -> bytes:
         return _ENCODED.pack(self.fit, self.holds, self.majority_seconds)
@@ -49,20 +51,20 @@ class OwnStanding:
         replica.watchers.append(self.update)
 
     def set_ready(self, ready: bool) -> None:
-        """Note whether clients can use this node. One that stops is not ready."""
+        """Note whether clients can use this node. A stopping node is not ready."""
         if ready != self._ready:
             self._ready = ready
             self.update()
 
     def hold(self) -> None:
         """Note that this leader transfers the leadership on request. A restart of this node ends the hold, because the
-        transfer was probably made for it."""
+        transfer was probably made for that restart."""
         replica = self._replica
         self._hold = replica.node.term + 1, replica.clock.monotonic() + _HOLD * replica.settings.stable_seconds
 
     @contextmanager
     def occupied(self) -> Iterator[None]:
-        """Meanwhile, the preferred zones move the leadership neither to this node nor away from it."""
+        """Within this block, the preferred zones move the leadership neither to this node nor away from it."""
         self.tasks += 1
         self.update()
         try:

@@ -1,8 +1,8 @@
 """Chooses the next leader, and returns the leadership to the preferred zones (docs/decisions/0120-zones.md).
 
 Elections know nothing of zones. Afterwards, the leader transfers the leadership to a voter in a better zone, when that
-has been fit for a while. It does so only if both have the same `--leaderZones`. So each such transfer leads further up
-in one list, and nodes that disagree cannot pass the leadership around.
+voter has been fit for a while. The leader does so only if both nodes have the same `--leaderZones`. So each such
+transfer leads further up in one list, and nodes that disagree cannot pass the leadership around.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ _SHORT: Final = 30
 _MOST_DOUBLINGS: Final = 6
 _NEAR_FACTOR: Final = 1.25
 _NEAR_SECONDS: Final = 0.002
-"""Round trips that differ by less are equally good."""
+"""A round trip is as good as the shortest if it is at most `_NEAR_FACTOR` times as long, plus these seconds."""
 
 
 def rank(zone: str, leader_zones: Sequence[str]) -> int:
-    """Return 0 for the most preferred zone. All that are not listed have the same rank."""
+    """Return the rank of a zone, which is 0 for the most preferred zone. All unlisted zones share the last rank."""
     return leader_zones.index(zone) if zone in leader_zones else len(leader_zones)
 
 
@@ -43,14 +43,14 @@ class Succession:
         self.obstacle = ""
         """Why this leader does not transfer the leadership to a voter in a better zone; empty if there is none."""
         self._standings: dict[NodeId, Standing] = {}
-        """Those of this term. Earlier releases send none."""
+        """The standings that members have sent in this term. Earlier releases send none."""
         self._fit_since: dict[NodeId, float] = {}
         self._configuration = 0
         self._setbacks: Counter[NodeId] = Counter()
         """How often in a row each member has not taken the leadership from this node, or soon lost it to this node."""
         self._leader, self._leader_since = "", 0.0
         self._target = ""
-        """Of the transfer whose result is not known yet."""
+        """The target of the transfer whose result is not known yet; empty when there is none."""
 
     # what the members say
 
@@ -59,10 +59,10 @@ class Succession:
         if not standing.fit:
             self._fit_since.pop(member, None)
         if standing.holds:
-            del self._setbacks[member]  # it was asked to give up the leadership
+            del self._setbacks[member]  # the member gave up the leadership on request
 
     def lost(self, member: NodeId) -> None:
-        """Note that a connection with the member has broken. It may have been restarted."""
+        """Note that a connection with the member has broken. The member may have been restarted."""
         self._standings.pop(member, None)
         self._fit_since.pop(member, None)
 
@@ -101,7 +101,8 @@ class Succession:
         return standing is None or standing.fit
 
     def best(self, voters: Collection[NodeId]) -> NodeId:
-        """Choose one that has caught up and is fit: in the best zone, and there the nearest to a majority."""
+        """Return the best leader among `voters`; empty if there is none. In this order, prefer voters that have caught
+        up, are fit, are in the best zone, are nearest to a majority, and have the longest log."""
         progress, standings = self._replica.node.status().progress, self._standings
         left = [one for one in voters if one in progress]
         if recent := [one for one in left if self._lags.is_recent(progress[one].match)]:
@@ -120,7 +121,7 @@ class Succession:
     # returning to the preferred zones
 
     def check(self, now: float, *, may_transfer: bool) -> None:
-        """Called about twice a second."""
+        """Begin a transfer to a voter in a better zone, if one is ready. Called about twice a second."""
         replica, node, settings = self._replica, self._replica.node, self._replica.settings
         if self._target and node.leader not in ("", self._target) and not node.transferring:
             self._note_failure()

@@ -5,7 +5,8 @@ leader that received the acknowledgements notices such a node (`raft.leader`). B
 lacks committed entries could win an election with the vote of a node that has lost them.
 
 So the leader regularly writes the last acknowledged index of each member to the replicated state. A candidate compares
-it with the logs of its voters (`raft.tracker`). It does not know what was acknowledged while it was down itself.
+that record with the logs of its voters (`raft.tracker`). The candidate does not know what was acknowledged while it was
+down itself.
 """
 
 from __future__ import annotations

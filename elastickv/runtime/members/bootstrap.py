@@ -40,7 +40,7 @@ _log = logging.getLogger(__name__)
 
 INITIAL_TERM = 1
 FORMAT_VERSION = 3
-"""Nodes that do not know it give no promises."""
+"""Nodes that do not know this format version give no promises."""
 _INTERVAL_SECONDS = 0.3
 _PROBE_TIMEOUT_SECONDS = 0.5
 
@@ -52,7 +52,7 @@ def initial_log(
 
     There is only one entry for all members. With one entry for each, a node that had received only the first ones could
     be elected by a majority of too few voters. For a similar reason, the entry also has the first `records`: a second
-    one could be lost, and a node could be ready before it has applied that.
+    entry could be lost, and a node could be ready before it has applied that entry.
     """
     steps = tuple(
         ConfChangeStep(ConfChangeKind.ADD_VOTER, member.id, member.address, member.instance) for member in members
@@ -164,7 +164,7 @@ class Bootstrap:
         self.report(NO_PROBLEM)
 
     async def _try(self, voters: Sequence[Member]) -> Problem:
-        """Create the cluster, or return why not. Nobody is asked for a promise before a majority is there."""
+        """Create the cluster, or return why not. No member is asked for a promise before a majority answers."""
         replica, own_id = self._replica, self._replica.settings.node_id
         others = [member for member in voters if member.id != own_id]
         answers = await asyncio.gather(*(self._transport.probe(one.address, _PROBE_TIMEOUT_SECONDS) for one in others))
@@ -191,7 +191,8 @@ class Bootstrap:
         return await self._transport.probe(member.address, _PROBE_TIMEOUT_SECONDS, self._replica.hello()) or hello
 
     def _lacking_promises(self, known: Sequence[Hello], voters: int) -> Problem:
-        """Return what this node waits for; empty when a majority counts for it. An older node counts for everybody."""
+        """Return which promises this node waits for; empty when it has those of a majority. A node of an older release
+        counts for every founder."""
         own_id = self._replica.settings.node_id
         promises = {one.node_id: one.promised_to for one in known}
         promises |= {one.node_id: own_id for one in known if one.formats.newest < FORMAT_VERSION}

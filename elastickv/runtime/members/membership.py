@@ -39,7 +39,8 @@ class Membership:
         self._wrongly_blamed = ""
         """The last peer that has claimed that this intact node has lost log entries."""
         self._excluded: tuple[bool, bool] | None = (False, False)
-        """What `_follow_exclusion` has handled: whether the peers's `exclusion` and `refused_by_peers` were set."""
+        """Whether `Peers.exclusion` and `Peers.refused_by_peers` were set when `_follow_exclusion` last ran. None makes
+        the next tick call it again."""
         self._set_abstaining()
         self._adopt_configuration()
         replica.node.dismissed = replica.peers.exclusion is not None
@@ -61,7 +62,7 @@ class Membership:
         for node_id in replica.node.lost_peers if replica.node.role is Role.LEADER else ():
             if node_id not in self._refusing and node_id in peers.identities and self._transport.connected(node_id):
                 self._refusing.add(node_id)
-                # First it needs a heartbeat that shows it what it has lost.
+                # The member first needs a heartbeat that names the entry which it has lost.
                 replica.loop.call_later(
                     2 * replica.settings.heartbeat_interval, self._refuse, peers.identities[node_id]
                 )
@@ -89,7 +90,8 @@ class Membership:
         replica.notify()
 
     def _check_loss(self, node_id: NodeId, refusal: Refusal) -> None:
-        """Record a loss only if this node's own log shows it. The peer may have mistaken another machine for it."""
+        """Record a loss only if this node's own log shows it. The peer may have mistaken another machine
+        for this node."""
         replica = self._replica
         if replica.node.lacks_acknowledged_entry:
             replica.node.abstaining = True  # set first, because a full disk may prevent recording the loss

@@ -1,4 +1,4 @@
-"""Replicates the zones of the members, so that those of members that are down stay known.
+"""Replicates the zones of the members, so that a member's zone stays known while the member is down.
 
 Each node announces its `--zone` and `--leaderZones` when it connects, and the leader writes them to the state. A
 cluster without zones has no such record, and earlier releases ignore it.
@@ -31,7 +31,7 @@ class Zones:
         self.recorded = orjson.loads(record or b"{}")
 
     def check(self) -> None:
-        """On the leader, record what has changed."""
+        """On the leader, record the zones that have changed."""
         replica, executor = self._replica, self._executor
         if not executor.serving or executor.refusal is not None or replica.damage:
             return

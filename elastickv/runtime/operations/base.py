@@ -16,7 +16,7 @@ POLL_SECONDS = 0.02
 
 
 class Operations:
-    """May only be used on the loop's thread."""
+    """The base class of the operations. May only be used on the event loop's thread."""
 
     def __init__(self, group: Group) -> None:
         self._group = group

@@ -95,7 +95,7 @@ class Leadership(Operations):
             group.transfers.begin(target, "an operator has asked for it, or this node stops")
         except ValueError as error:
             raise KvError(Fault.BAD_REQUEST, str(error)) from error
-        if not replica.failure:  # otherwise nobody has asked for it
+        if not replica.failure:  # otherwise the transfer is not an operator's request
             group.standing.hold()
         group.process_ready()
         changed = asyncio.Event()

@@ -73,7 +73,7 @@ class TimeCorrections(Operations):
         if error > 0:
             return self._set_back(view, result)
         replica.clock.jump_ahead(-error)
-        view.timestamp()  # later leaders begin after it
+        view.timestamp()  # later leaders begin after this timestamp
         return _Step(result)
 
     def _set_back(self, view: View, correction: TimeCorrection) -> _Step:
@@ -85,7 +85,7 @@ class TimeCorrections(Operations):
         corrections = Corrections((*view.corrections.steps, (view.steady_ms, correction.after_ms)))
         view.put(CORRECTIONS_KEY, corrections.encode())
         if read_u64(view.get(BACKUP_KEY) or u64(0)) > correction.after_ms:
-            view.put(BACKUP_KEY, u64(correction.after_ms))  # or it would hide all newer backups
+            view.put(BACKUP_KEY, u64(correction.after_ms))  # otherwise the old time would hide all newer backups
         view.pin()
         view.check_size()  # nothing may fail after the time has changed
         self._replica.use_corrections(corrections)

@@ -5,7 +5,7 @@ applied the record, but may have its changes only in memory. So it flushes its s
 the end of the record's file, which it deletes. After that, a restart does not need the record any more.
 
 If the node restarts before that, its state may lack the record. `Replica` then takes the state out of use, as it does
-with a damaged one.
+with a damaged state.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class DamagedLog:
             self._writer.discard_unreadable(last)
 
     def _follows_a_snapshot(self, index: int) -> bool:
-        """Whether a member may still need this entry after its snapshot. Without the entry it would need another."""
+        """Whether a member may still need this entry after its snapshot, and would need another snapshot without it."""
         replica = self._replica
         lacking = any(progress.match < index for progress in replica.node.status().progress.values())
         return lacking and index > replica.log.needed_from()

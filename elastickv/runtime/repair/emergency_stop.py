@@ -25,7 +25,8 @@ class EmergencyStop:
         replica.on_error = self._begin
 
     def _begin(self, error: BaseException) -> None:
-        """A request may be running, so the executor ends in a turn of its own."""
+        """Begin to stop the node. A request may be running, so the executor is ended in a later turn of the
+        event loop."""
         replica = self._replica
         if replica.condition is Condition.UNCERTAIN:
             return

@@ -31,6 +31,7 @@ class Healing:
         replica.on_damage = self._found
 
     def _found(self, reason: str) -> None:
+        """Take the state out of use when damage is found. May be called on any thread."""
         replica = self._replica
         if threading.get_ident() != self._thread:
             replica.loop.call_soon_threadsafe(self._found, reason)
@@ -48,7 +49,7 @@ class Healing:
         self._replica.notify()
 
     def tick(self) -> None:
-        """Give up the leadership. A node that was a candidate may also get it after the damage."""
+        """Give up the leadership if the state is damaged. A candidate may still win its election after the damage."""
         replica, node = self._replica, self._replica.node
         if not replica.damage or node.role is not Role.LEADER or node.transferring:
             return

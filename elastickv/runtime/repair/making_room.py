@@ -28,7 +28,7 @@ async def make_room(replica: Replica, flushing: Flushing, offer: Message, lackin
     try:
         if reason := _obstacle(replica, offer, meta, lacking_bytes):
             return reason
-        # Nothing is awaited before this, or the log could get the entry.
+        # There must be no await before this call, or the log could receive the entry meanwhile.
         replica.await_snapshot(meta)
         replica.data_dir.set_format(meta.conf_state.format_version)
         replica.data_dir.set_awaited(*replica.node.awaited)

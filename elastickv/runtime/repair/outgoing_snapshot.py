@@ -1,7 +1,7 @@
 """A snapshot on its way to a member. Its files exist on no disk of the sender: they are read from the state.
 
-Its records are checked first. Then it is copied twice, because a transfer begins with the size and the checksum of
-each file.
+The records are checked first. Then the state is copied twice, because a transfer begins with the size and the checksum
+of each file.
 """
 
 from __future__ import annotations

@@ -41,7 +41,7 @@ _LONGEST_SEND_PAUSE_SECONDS = 8.0
 _LONGEST_COPY_PAUSE_SECONDS = 60.0
 _SPACE_PAUSE_SECONDS = 1.0
 _USUAL_ATTEMPTS = 2
-"""A member that restarts during a transfer needs a second one."""
+"""How many transfers are normal: a member that restarts during a transfer needs a second transfer."""
 _NOT_DELIVERED = Problem(Code.SNAPSHOT_NOT_DELIVERED, "the transfer of the snapshot failed")
 
 
@@ -55,7 +55,7 @@ class _Attempts:
 
     count: int = 0
     failure: Problem = NO_PROBLEM
-    """Why the last one has failed; empty when it has succeeded."""
+    """Why the last transfer has failed; empty when it has succeeded."""
     ended_at: float = 0.0
     index: int = 0
     """The index of the last snapshot."""
@@ -86,7 +86,8 @@ class Snapshots:
         process: Callable[[], None],
         installed: Callable[[Ready], None],
     ) -> None:
-        """`process` does the work of the Raft core; `installed` is called when the snapshot of a Ready is the state."""
+        """`process` does the work of the Raft core; `installed` is called when the snapshot of a Ready has
+        replaced the state."""
         self._replica = replica
         self._flushing = flushing
         self._reserve = reserve
@@ -190,7 +191,7 @@ class Snapshots:
         return self._attempts.get(peer, _Attempts()).index if taken is None else taken.snapshot.meta.index
 
     def needed_by(self, peers: Collection[NodeId]) -> None:
-        """Forget the failures of all members but these, which do not follow the log yet."""
+        """Note which members still need a snapshot, and forget the failed transfers to all other members."""
         self._attempts = {peer: attempts for peer, attempts in self._attempts.items() if peer in peers}
         if not peers:
             self._copy_failure, self._outgrown = NO_PROBLEM, False
@@ -289,7 +290,8 @@ class Snapshots:
         if ok:
             self._report(peer, True)
         else:
-            # Each transfer begins by reading the whole state. The core asks for no other one before it has the result.
+            # Each transfer begins by reading the whole state. The core asks for no other snapshot before it
+            # has the result.
             reached("the transfer of a snapshot fails")
             self._pausing.add(peer)
             self._replica.loop.call_later(
