@@ -56,7 +56,7 @@ class Violation:
 
     def __str__(self) -> str:
         lines = [f"key {self.key!r} ({self.model}) is not linearizable:"]
-        lines += [f"  {'>>' if each is self.culprit else '  '} {each}" for each in self.evidence]
+        lines += [f"  {'>>' if operation is self.culprit else '  '} {operation}" for operation in self.evidence]
         if self.left_out:
             lines.append(
                 f"  {self.left_out} earlier operations are not shown because the violation does not depend on them"
@@ -171,14 +171,14 @@ class _Frame:
 def _is_linearizable(operations: Sequence[Operation], model: Model, budget: _Budget) -> bool | None:  # noqa: C901
     """Search for an order of the operations that fits the model. Return None when the budget is spent before."""
     ordered = sorted(model.simplify(operations), key=lambda operation: operation.invoked_at)
-    known = [each for each in ordered if each.outcome is Outcome.OK]
-    unknown = [each for each in ordered if each.outcome is Outcome.UNKNOWN and each.kind not in model.readers]
-    invoked = [each.invoked_at for each in known]
-    returned = [each.returned_at for each in known]
-    unknown_invoked = [each.invoked_at for each in unknown]
+    known = [op for op in ordered if op.outcome is Outcome.OK]
+    unknown = [op for op in ordered if op.outcome is Outcome.UNKNOWN and op.kind not in model.readers]
+    invoked = [op.invoked_at for op in known]
+    returned = [op.returned_at for op in known]
+    unknown_invoked = [op.invoked_at for op in unknown]
     # Equal operations of unknown outcome are interchangeable, so only the earliest unused one is tried.
     twins: dict[tuple[str, Value], int] = {}
-    twin_of = [twins.setdefault((each.kind, each.argument), number) for number, each in enumerate(unknown)]
+    twin_of = [twins.setdefault((op.kind, op.argument), number) for number, op in enumerate(unknown)]
     tried: list[int] = [0] * len(unknown)
     scan = 0
     total = len(known)
@@ -260,11 +260,11 @@ def _explain(key: str, operations: Sequence[Operation], model: Model, budget: _B
     # The explanation has a budget of its own, because the search may have spent the other one.
     budget = budget.fresh(_SHRINK_SECONDS)
 
-    def fails(some: Sequence[Operation]) -> bool:
-        return _is_linearizable(some, model, budget.part(_TRY_SECONDS)) is False
+    def fails(subset: Sequence[Operation]) -> bool:
+        return _is_linearizable(subset, model, budget.part(_TRY_SECONDS)) is False
 
-    relevant = [each for each in operations if each.outcome is not Outcome.FAIL]
-    ends = sorted({each.returned_at for each in relevant if each.outcome is Outcome.OK})
+    relevant = [op for op in operations if op.outcome is not Outcome.FAIL]
+    ends = sorted({op.returned_at for op in relevant if op.outcome is Outcome.OK})
     # If a prefix of the history is not linearizable, no longer prefix is, so a binary search finds the shortest.
     low, high = 0, len(ends) - 1
     while low < high:
@@ -273,31 +273,27 @@ def _explain(key: str, operations: Sequence[Operation], model: Model, budget: _B
             high = middle
         else:
             low = middle + 1
-    beginning = _until(relevant, ends[high])
+    prefix = _until(relevant, ends[high])
     # Several operations may have ended at that instant; then the one that began last is shown as the culprit.
     culprit = max(
-        (each for each in beginning if each.outcome is Outcome.OK and each.returned_at == ends[high]),
+        (op for op in prefix if op.outcome is Outcome.OK and op.returned_at == ends[high]),
         key=lambda operation: operation.invoked_at,
     )
 
     # A read can be left out when the rest is still a violation. Leaving out a write could create a violation that did
     # not exist, so its outcome is changed to unknown instead. When the rest is still a violation, it does not depend on
     # this write.
-    reads = [each for each in beginning if each.kind in model.readers and each is not culprit]
-    kept = _shrink(reads, lambda some: fails(_without(beginning, reads, some)))
-    beginning = _without(beginning, reads, kept)
-    writes = [each for each in beginning if each.outcome is Outcome.OK and each is not culprit and each not in kept]
-    needed = _shrink(writes, lambda some: fails(_weakened(beginning, writes, some)))
-    maybe = _weakened(beginning, writes, needed)
+    reads = [op for op in prefix if op.kind in model.readers and op is not culprit]
+    kept = _shrink(reads, lambda subset: fails(_without(prefix, reads, subset)))
+    prefix = _without(prefix, reads, kept)
+    writes = [op for op in prefix if op.outcome is Outcome.OK and op is not culprit and op not in kept]
+    needed = _shrink(writes, lambda subset: fails(_weakened(prefix, writes, subset)))
+    weakened = _weakened(prefix, writes, needed)
 
-    possible = _alternatives(culprit, maybe, model, budget) if culprit.kind in model.readers else None
+    possible = _alternatives(culprit, weakened, model, budget) if culprit.kind in model.readers else None
     # A write of unknown outcome is only shown when it wrote a value that the culprit or another shown read returned.
-    results = {culprit.result, *(each.result for each in kept)}
-    shown = [
-        each
-        for each in beginning
-        if each is culprit or each in kept or each in needed or bool(results & _values(each.argument))
-    ]
+    results = {culprit.result, *(op.result for op in kept)}
+    shown = [op for op in prefix if op is culprit or op in kept or op in needed or bool(results & _values(op.argument))]
     return Violation(
         key=key,
         model=model.name,
@@ -310,9 +306,7 @@ def _explain(key: str, operations: Sequence[Operation], model: Model, budget: _B
 
 def _until(operations: Iterable[Operation], at: float) -> list[Operation]:
     """Return the history as of that time. Operations without a reply at that time have an unknown outcome."""
-    return [
-        each if each.returned_at <= at else _with_unknown_outcome(each) for each in operations if each.invoked_at <= at
-    ]
+    return [op if op.returned_at <= at else _with_unknown_outcome(op) for op in operations if op.invoked_at <= at]
 
 
 def _with_unknown_outcome(operation: Operation) -> Operation:
@@ -321,16 +315,14 @@ def _with_unknown_outcome(operation: Operation) -> Operation:
     return replace(operation, outcome=Outcome.UNKNOWN, result=None, returned_at=math.inf)
 
 
-def _without(beginning: Sequence[Operation], reads: Sequence[Operation], kept: Sequence[Operation]) -> list[Operation]:
-    gone = {id(each) for each in reads} - {id(each) for each in kept}
-    return [each for each in beginning if id(each) not in gone]
+def _without(prefix: Sequence[Operation], reads: Sequence[Operation], kept: Sequence[Operation]) -> list[Operation]:
+    gone = {id(op) for op in reads} - {id(op) for op in kept}
+    return [op for op in prefix if id(op) not in gone]
 
 
-def _weakened(
-    beginning: Sequence[Operation], writes: Sequence[Operation], kept: Sequence[Operation]
-) -> list[Operation]:
-    weak = {id(each) for each in writes} - {id(each) for each in kept}
-    return [_with_unknown_outcome(each) if id(each) in weak else each for each in beginning]
+def _weakened(prefix: Sequence[Operation], writes: Sequence[Operation], kept: Sequence[Operation]) -> list[Operation]:
+    weak = {id(op) for op in writes} - {id(op) for op in kept}
+    return [_with_unknown_outcome(op) if id(op) in weak else op for op in prefix]
 
 
 def _shrink(items: list[Operation], fails: Callable[[list[Operation]], bool]) -> list[Operation]:
@@ -353,22 +345,22 @@ def _values(argument: Value) -> set[Value]:
 
 
 def _alternatives(
-    culprit: Operation, beginning: Sequence[Operation], model: Model, budget: _Budget
+    culprit: Operation, prefix: Sequence[Operation], model: Model, budget: _Budget
 ) -> tuple[Value, ...] | None:
     """Return the results that would have been correct for the culprit, or None when that is not known."""
     candidates: dict[Value, None] = {model.initial: None}
-    for each in beginning:
-        if each.kind in model.readers:
-            if each is not culprit:
-                candidates[each.result] = None
+    for op in prefix:
+        if op.kind in model.readers:
+            if op is not culprit:
+                candidates[op.result] = None
         else:
-            for value in sorted(_values(each.argument), key=repr):
+            for value in sorted(_values(op.argument), key=repr):
                 candidates[value] = None
     if model.name != "register" or len(candidates) > _MAX_ALTERNATIVES:
         return None
     possible = []
     for value in candidates:
-        changed = [replace(each, result=value) if each is culprit else each for each in beginning]
+        changed = [replace(op, result=value) if op is culprit else op for op in prefix]
         match _is_linearizable(changed, model, budget.part(_TRY_SECONDS)):
             case True:
                 possible.append(value)

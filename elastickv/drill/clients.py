@@ -129,8 +129,8 @@ class Client:
     async def run(self) -> None:
         try:
             while not self._shared.stopping.is_set() and await self._choose_node():
-                untroubled = await self._send_random_request()
-                pause = self._shared.pause if untroubled else PAUSE_AFTER_FAILURE
+                succeeded = await self._send_random_request()
+                pause = self._shared.pause if succeeded else PAUSE_AFTER_FAILURE
                 await asyncio.sleep(self._rng.uniform(0.5, 1.5) * pause)
         finally:
             await self.close()
@@ -216,7 +216,7 @@ class Client:
             raise OutcomeUnknown(f"no answer within {self._shared.timeout:g} s") from None
         except (OSError, RedisError) as error:
             reply = error
-        if isinstance(reply, list) and (errors := [each for each in reply if isinstance(each, RedisError)]):
+        if isinstance(reply, list) and (errors := [item for item in reply if isinstance(item, RedisError)]):
             if len(reply) > 1:
                 raise OutcomeUnknown(_error_text(errors[0]))  # the other commands may have been executed
             reply = errors[0]

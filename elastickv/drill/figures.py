@@ -49,9 +49,9 @@ class Limit:
 def figures(recording: Recording, report: Report, limits: Sequence[Limit] = ()) -> dict[str, Any]:
     """Return all figures of the report as values that JSON can represent."""
     seconds = recording.seconds
-    worked = [each for each in recording.operations if each.client != FINAL and each.invoked_at < seconds]
-    reads = [each for each in worked if each.kind in READS]
-    writes = [each for each in worked if each.kind not in READS]
+    requests = [op for op in recording.operations if op.client != FINAL and op.invoked_at < seconds]
+    reads = [op for op in requests if op.kind in READS]
+    writes = [op for op in requests if op.kind not in READS]
     marks = [mark for mark in recording.marks if mark.kind != END]
     summary: dict[str, Any] = {
         "format": FORMAT,
@@ -63,17 +63,17 @@ def figures(recording: Recording, report: Report, limits: Sequence[Limit] = ()) 
         "verdict": _verdict(report),
         "transactions": transaction_figures(recording),
         "requests": {
-            "first_attempt": sum(each.outcome is Outcome.OK and not each.failed_nodes for each in worked),
-            "second_attempt": sum(each.outcome is Outcome.OK and bool(each.failed_nodes) for each in worked),
-            "failed": sum(each.outcome is Outcome.FAIL for each in worked),
-            "unknown": sum(each.outcome is Outcome.UNKNOWN for each in worked),
+            "first_attempt": sum(op.outcome is Outcome.OK and not op.failed_nodes for op in requests),
+            "second_attempt": sum(op.outcome is Outcome.OK and bool(op.failed_nodes) for op in requests),
+            "failed": sum(op.outcome is Outcome.FAIL for op in requests),
+            "unknown": sum(op.outcome is Outcome.UNKNOWN for op in requests),
         },
         "reads": _traffic(reads, 0.0, seconds),
         "writes": _traffic(writes, 0.0, seconds),
         "marks": [{"at": _round(mark.at), "kind": mark.kind, "text": mark.text} for mark in marks],
         "phases": list(_phases(reads, writes, marks, seconds)),
         "leaders": list(_leaders(recording.samples, seconds)),
-        "nodes": list(_nodes(recording, worked, seconds)),
+        "nodes": list(_nodes(recording, requests, seconds)),
         "endpoint_errors": [
             {"text": text, "count": count} for id, text, count in recording.run.errors if id == ENDPOINT
         ],
@@ -138,25 +138,23 @@ def _amount(value: float | None, limit: Limit) -> str:
 def _traffic(operations: Sequence[Operation], begin: float, end: float) -> dict[str, Any]:
     """Figures of the requests that were answered in this interval, or sent if they were not answered."""
     counted = [
-        each
-        for each in operations
-        if begin <= (each.invoked_at if each.outcome is Outcome.UNKNOWN else each.returned_at) < end
+        op for op in operations if begin <= (op.invoked_at if op.outcome is Outcome.UNKNOWN else op.returned_at) < end
     ]
-    done = [each for each in counted if each.outcome is Outcome.OK]
-    took = sorted(each.returned_at - each.invoked_at for each in done)
-    answered = sorted(each.returned_at for each in operations if each.outcome is Outcome.OK)
-    failed = sum(each.outcome is Outcome.FAIL for each in counted)
+    done = [op for op in counted if op.outcome is Outcome.OK]
+    latencies = sorted(op.returned_at - op.invoked_at for op in done)
+    answered = sorted(op.returned_at for op in operations if op.outcome is Outcome.OK)
+    failed = sum(op.outcome is Outcome.FAIL for op in counted)
     return {
         "acknowledged": len(done),
         "failed": failed,
         # Old names (docs/compatibility.md). A conditional write that another client prevents is not in the history.
         "refused": failed,
         "not_applied": 0,
-        "unknown": sum(each.outcome is Outcome.UNKNOWN for each in counted),
+        "unknown": sum(op.outcome is Outcome.UNKNOWN for op in counted),
         "per_second": round(len(done) / (end - begin), 1) if end > begin else 0.0,
-        "p50": _quantile(took, 0.5),
-        "p99": _quantile(took, 0.99),
-        "max": _quantile(took, 1.0),
+        "p50": _quantile(latencies, 0.5),
+        "p99": _quantile(latencies, 0.99),
+        "max": _quantile(latencies, 1.0),
         "interruptions": interruptions(answered, begin, end)[:SHOWN_INTERRUPTIONS],
     }
 
@@ -203,26 +201,26 @@ def _timeline(reads: Sequence[Operation], writes: Sequence[Operation], seconds: 
         return min(columns - 1, max(0, int(at / width)))
 
     def rows(operations: Sequence[Operation]) -> dict[str, Any]:
-        took: list[list[float]] = [[] for _ in range(columns)]
+        latencies: list[list[float]] = [[] for _ in range(columns)]
         failed, unknown = [0] * columns, [0] * columns
-        for each in operations:
-            match each.outcome:
+        for op in operations:
+            match op.outcome:
                 case Outcome.OK:
                     # A request counts at the time of its reply, so one that waited for an election counts at its end.
-                    took[column(each.returned_at)].append(each.returned_at - each.invoked_at)
+                    latencies[column(op.returned_at)].append(op.returned_at - op.invoked_at)
                 case Outcome.FAIL:
-                    failed[column(each.returned_at)] += 1
+                    failed[column(op.returned_at)] += 1
                 case Outcome.UNKNOWN:
-                    unknown[column(each.invoked_at)] += 1
-        for times in took:
+                    unknown[column(op.invoked_at)] += 1
+        for times in latencies:
             times.sort()
         return {
-            "acknowledged": [len(times) for times in took],
+            "acknowledged": [len(times) for times in latencies],
             "failed": failed,
             "refused": failed,
             "unknown": unknown,
-            "p50": [_quantile(times, 0.5) for times in took],
-            "p99": [_quantile(times, 0.99) for times in took],
+            "p50": [_quantile(times, 0.5) for times in latencies],
+            "p99": [_quantile(times, 0.99) for times in latencies],
         }
 
     return {"width": width if width < math.inf else seconds, "reads": rows(reads), "writes": rows(writes)}
@@ -232,10 +230,10 @@ def _timeline(reads: Sequence[Operation], writes: Sequence[Operation], seconds: 
 
 
 def _nodes(recording: Recording, operations: Sequence[Operation], seconds: float) -> Iterator[dict[str, Any]]:
-    acknowledged = Counter(_node(each) for each in operations if each.outcome is Outcome.OK)
+    acknowledged = Counter(_node(op) for op in operations if op.outcome is Outcome.OK)
     # When the outcome is FAIL, `failed_nodes` contains the last node, too.
-    attempts = acknowledged + Counter(_node(each) for each in operations if each.outcome is Outcome.UNKNOWN)
-    attempts.update(id for each in operations for id in each.failed_nodes)
+    attempts = acknowledged + Counter(_node(op) for op in operations if op.outcome is Outcome.UNKNOWN)
+    attempts.update(id for op in operations for id in op.failed_nodes)
     for node in recording.run.nodes:
         samples = [sample for sample in recording.samples if sample.node == node.id and sample.at <= seconds]
         asked = [sample for sample in samples if sample.state != REMOVED]
@@ -260,8 +258,8 @@ def _node(operation: Operation) -> str:
     return operation.client.rpartition("@")[2]
 
 
-def _part(some: int, all_of_them: int) -> float | None:
-    return round(some / all_of_them, 4) if all_of_them else None
+def _part(count: int, total: int) -> float | None:
+    return round(count / total, 4) if total else None
 
 
 def _spans(samples: Sequence[Sample], seconds: float) -> Iterator[dict[str, Any]]:

@@ -142,8 +142,8 @@ class Recorder:
 
     def history(self) -> list[Operation]:
         """Return all operations by time of request. Those without an outcome yet are `UNKNOWN`."""
-        open_ones = [_operation(each, Outcome.UNKNOWN, None, math.inf) for each in self._pending.values()]
-        return sorted(self._done + open_ones, key=lambda operation: operation.invoked_at)
+        unfinished = [_operation(pending, Outcome.UNKNOWN, None, math.inf) for pending in self._pending.values()]
+        return sorted(self._done + unfinished, key=lambda operation: operation.invoked_at)
 
     def _withdrawn(self, pending: Pending) -> None:
         del self._pending[id(pending)]
@@ -224,7 +224,7 @@ def load(lines: Iterable[str]) -> list[Operation]:
 def _freeze(value: object) -> Value:
     match value:
         case list():
-            return tuple(_freeze(each) for each in value)
+            return tuple(_freeze(item) for item in value)
         case None | bool() | int() | float() | str():
             return value
         case _:

@@ -87,25 +87,24 @@ class Register:
         During a network fault most writes have an unknown outcome and their values are never read. With equal values
         they are interchangeable, so the checker tries only one of them.
         """
-        written = {None, *(_written(each) for each in operations if each.kind in ("set", "cas"))}
+        written = {None, *(_written(op) for op in operations if op.kind in ("set", "cas"))}
         seen: set[Value] = set()
         kept = []
-        for each in operations:
-            if each.kind == "get" and each.outcome is Outcome.OK:
-                seen.add(each.result)
-            elif each.kind == "cas":
-                expected, _ = _pair(each)
-                if each.outcome is Outcome.UNKNOWN and expected not in written:
+        for op in operations:
+            if op.kind == "get" and op.outcome is Outcome.OK:
+                seen.add(op.result)
+            elif op.kind == "cas":
+                expected, _ = _pair(op)
+                if op.outcome is Outcome.UNKNOWN and expected not in written:
                     continue  # the expected value was never written, so this cas has no effect
                 seen.add(expected)
-            kept.append(each)
+            kept.append(op)
         other = "unseen"
         while other in seen:
             other += "'"
         seen.add(None)  # the result of a delete depends on whether the value is None
         return [
-            each if each.kind not in ("set", "cas") or _written(each) in seen else _with_written(each, other)
-            for each in kept
+            op if op.kind not in ("set", "cas") or _written(op) in seen else _with_written(op, other) for op in kept
         ]
 
 

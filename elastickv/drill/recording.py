@@ -151,7 +151,7 @@ def load(directory: Path) -> Recording:
     run = Run(
         title=fields["title"],
         began=fields["began"],
-        nodes=[Node(**each) for each in fields["nodes"]],
+        nodes=[Node(**node_fields) for node_fields in fields["nodes"]],
         options=fields["options"],
         ended_at=fields["ended_at"],
         errors=[(node, text, count) for node, text, count in fields["errors"]],

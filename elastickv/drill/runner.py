@@ -191,7 +191,7 @@ class _Drill:
 
     async def run(self) -> Recording:
         self._stop_at_signals()
-        followers = [
+        background_tasks = [
             asyncio.create_task(self._follow_events()),
             asyncio.create_task(self._follow_members()),
             asyncio.create_task(self._renew_keys()),
@@ -208,7 +208,7 @@ class _Drill:
             self._run.ended_at = round(self._now(), 4)
             await self._close()
         finally:
-            await cancel(*followers, *self._watchers.values())
+            await cancel(*background_tasks, *self._watchers.values())
             self._run.errors, self._run.transaction_errors = _errors(self._shared), _errors(self._transactions)
             save_run(self._directory, self._run)
         transactions = self._transactions.recorder.history()
@@ -225,7 +225,7 @@ class _Drill:
         self._run.nodes = list(known.values())
         save_run(self._directory, self._run)
         for node in before:
-            if node.address not in {each.address for each in members}:
+            if node.address not in {member.address for member in members}:
                 self._watchers.pop(node.address).cancel()
                 self._record(Sample(round(self._now(), 4), node.id, state=REMOVED))
         for node in members:

@@ -33,24 +33,24 @@ def transaction_figures(recording: Recording) -> dict[str, Any]:
     run = recording.run
     operations = [] if run.transactions_unchecked else recording.transactions
     counters: dict[str, list[Operation]] = defaultdict(list)
-    for each in operations:
-        counters[each.key].append(each)
+    for op in operations:
+        counters[op.key].append(op)
     found: dict[str, list[str]] = {name: [] for name in FINDINGS}
     for history in counters.values():
-        answered = sorted((each for each in history if each.outcome is Outcome.OK), key=lambda each: each.returned_at)
+        answered = sorted((op for op in history if op.outcome is Outcome.OK), key=lambda op: op.returned_at)
         found["half"] += _halves(answered)
         found["lost_updates"] += _lost(answered)
         if run.ended_at is not None:  # a drill that was killed has not recorded the updates that it waited for
             found["extra_updates"] += _extra(answered, history)
-    updates = [each for each in operations if each.kind != READ]
-    committed = Counter(each.kind for each in updates if each.outcome is Outcome.OK)
+    updates = [op for op in operations if op.kind != READ]
+    committed = Counter(op.kind for op in updates if op.outcome is Outcome.OK)
     return {
         "unchecked": run.transactions_unchecked,
         "committed": committed.total(),
         "long": committed[LONG],
         "watched": committed[WATCHED],
-        "failed": sum(each.outcome is Outcome.FAIL for each in updates),
-        "unknown": sum(each.outcome is Outcome.UNKNOWN for each in updates),
+        "failed": sum(op.outcome is Outcome.FAIL for op in updates),
+        "unknown": sum(op.outcome is Outcome.UNKNOWN for op in updates),
         **{name: len(texts) for name, texts in found.items()},
         "violations": [text for texts in found.values() for text in texts[:SHOWN_OF_EACH]],
         "errors": [{"node": node, "text": text, "count": count} for node, text, count in run.transaction_errors],
@@ -73,40 +73,42 @@ def _number(operation: Operation) -> int:
     return _numbers(operation)[0]
 
 
-def _higher(one: Operation, other: Operation) -> Operation:
-    return max(one, other, key=_number)
+def _higher(first: Operation, second: Operation) -> Operation:
+    return max(first, second, key=_number)
 
 
 def _halves(answered: Sequence[Operation]) -> list[str]:
     first: dict[int, Operation] = {}
-    for each in answered:
-        if difference := _numbers(each)[-1] - _number(each):
-            first.setdefault(difference, each)
-    return [f"half transaction: two keys that only change together differ\n  {each}" for each in first.values()]
+    for op in answered:
+        if difference := _numbers(op)[-1] - _number(op):
+            first.setdefault(difference, op)
+    return [f"half transaction: two keys that only change together differ\n  {op}" for op in first.values()]
 
 
 def _lost(answered: Sequence[Operation]) -> list[str]:
-    times = [each.returned_at for each in answered]
+    times = [op.returned_at for op in answered]
     highest = list(accumulate(answered, _higher))
     writers: dict[int, Operation] = {}
     lost: dict[int, tuple[Operation, Operation]] = {}
-    for each in answered:
-        number = _number(each)
-        if each.kind != READ and writers.setdefault(number, each) is not each:
-            lost.setdefault(number, (writers[number], each))
-        seen = number if each.kind == READ else number - 1
-        earlier = bisect_left(times, each.invoked_at)
+    for op in answered:
+        number = _number(op)
+        if op.kind != READ and writers.setdefault(number, op) is not op:
+            lost.setdefault(number, (writers[number], op))
+        seen = number if op.kind == READ else number - 1
+        earlier = bisect_left(times, op.invoked_at)
         if earlier and seen < _number(highest[earlier - 1]):
-            lost.setdefault(seen + 1, (highest[earlier - 1], each))
-    return [f"lost update: one transaction has missed the other\n  {one}\n  {other}" for one, other in lost.values()]
+            lost.setdefault(seen + 1, (highest[earlier - 1], op))
+    return [
+        f"lost update: one transaction has missed the other\n  {first}\n  {second}" for first, second in lost.values()
+    ]
 
 
 def _extra(answered: Sequence[Operation], history: Sequence[Operation]) -> list[str]:
-    sent = sorted(each.invoked_at for each in history if each.kind != READ and each.outcome is not Outcome.FAIL)
+    sent = sorted(op.invoked_at for op in history if op.kind != READ and op.outcome is not Outcome.FAIL)
     texts, excess = [], 0
-    for each in answered:
-        possible = bisect_right(sent, each.returned_at)
-        if _number(each) - possible > excess:
-            excess = _number(each) - possible
-            texts.append(f"extra update: at most {possible} transactions may have taken effect\n  {each}")
+    for op in answered:
+        possible = bisect_right(sent, op.returned_at)
+        if _number(op) - possible > excess:
+            excess = _number(op) - possible
+            texts.append(f"extra update: at most {possible} transactions may have taken effect\n  {op}")
     return texts

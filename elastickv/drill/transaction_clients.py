@@ -75,7 +75,7 @@ class Transactions(Client):
     """A client whose transactions return the numbers that they have left in the keys of their counter."""
 
     async def read(self, kind: str, key: str) -> Value:
-        replies = await self._transact([_get(each) for each in _keys(key)])
+        replies = await self._transact([_get(stored_key) for stored_key in _keys(key)])
         return tuple(int(reply or 0) for reply in replies)
 
     async def _transact(self, commands: Sequence[Sequence[str]]) -> Reply:

@@ -48,12 +48,12 @@ _RAFT_ADMIN: Final = (
     "CorrectTime", "RecordBackupResult",
 )  # fmt: skip
 ADMINISTRATION: Final = frozenset(f"/RaftAdmin/{name}" for name in _RAFT_ADMIN)
-_OF_ACCESS_KEYS: Final = frozenset(
+_ACCESS_KEY_METHODS: Final = frozenset(
     f"/RaftAdmin/{name}" for name in ("SetAccessKey", "DeleteAccessKey", "ListAccessKeys")
 )
 OBSERVE: Final = "/elastickv.console.v1.Console/Observe"
 RECORD_REPORT: Final = "/elastickv.console.v1.Console/RecordReport"
-ALL_DATA: Final = _OF_ACCESS_KEYS | {"/RaftAdmin/Backup", "/RaftAdmin/Entries", OBSERVE}
+ALL_DATA: Final = _ACCESS_KEY_METHODS | {"/RaftAdmin/Backup", "/RaftAdmin/Entries", OBSERVE}
 """These methods return all data or some keys, or give access to them, so every caller needs the secret. Otherwise each
 user of a member's machine could read what is protected by passwords."""
 PROTECTED: Final = ADMINISTRATION | ALL_DATA | {RECORD_REPORT, "/elastickv.dynamodb.v1.DynamoDb/Carry"}
@@ -177,7 +177,7 @@ class Access:
         if not secret:
             return False
         accepted = secret, token(secret, path).encode()
-        return any(hmac.compare_digest(given.encode(), one) for given in _given(context) for one in accepted)
+        return any(hmac.compare_digest(given.encode(), expected) for given in _given(context) for expected in accepted)
 
     def _has_role(self, role: str, context: Context) -> bool:
         """Whether the caller has this role or one with more rights."""

@@ -167,12 +167,12 @@ class RaftAdmin:
     def _forward_only_once(self, context: Context) -> None:
         """Raise NOT_LEADER for a call that another node has forwarded to this node, unless this node serves."""
         if is_forwarded(context) and not self._store.serving:
-            now = self._control.status()
+            status = self._control.status()
             raise KvError(
                 Fault.NOT_LEADER,
                 "node is not the leader",
-                leader_id=now.leader_id,
-                leader_address=now.leader_address,
+                leader_id=status.leader_id,
+                leader_address=status.leader_address,
             )
 
     async def _await_at(self, leader: Leader, future: pb.Future, timeout: float) -> int:
@@ -246,22 +246,22 @@ class RaftAdmin:
         return self.status_now()
 
     def status_now(self) -> pb.RaftAdminStatusResponse:
-        now = self._control.status()
-        contact = 0.0 if now.role == "leader" else now.last_contact_seconds
+        status = self._control.status()
+        contact = 0.0 if status.role == "leader" else status.last_contact_seconds
         return pb.RaftAdminStatusResponse(
-            state=_ADMIN_STATES.get(now.role, pb.RAFT_ADMIN_STATE_UNKNOWN),
-            leader_id=now.leader_id,
-            leader_address=now.leader_address,
-            term=now.term,
-            commit_index=now.commit_index,
-            applied_index=now.applied_index,
-            last_log_index=now.last_log_index,
-            last_snapshot_index=now.snapshot_index,
-            fsm_pending=now.pending_entries,
-            num_peers=peers(now),
+            state=_ADMIN_STATES.get(status.role, pb.RAFT_ADMIN_STATE_UNKNOWN),
+            leader_id=status.leader_id,
+            leader_address=status.leader_address,
+            term=status.term,
+            commit_index=status.commit_index,
+            applied_index=status.applied_index,
+            last_log_index=status.last_log_index,
+            last_snapshot_index=status.snapshot_index,
+            fsm_pending=status.pending_entries,
+            num_peers=peers(status),
             last_contact_nanos=-1 if contact is None else round(contact * 1e9),
-            configuration_index=now.configuration_index,
-            pending_conf_change=now.pending_configuration_change,
+            configuration_index=status.configuration_index,
+            pending_conf_change=status.pending_configuration_change,
         )
 
     # ---- first generation: operations ---------------------------------------------------------------------------

@@ -177,10 +177,10 @@ def _check_fields(data: bytes) -> None:
 def _varint(data: bytes, at: int) -> tuple[int, int]:
     """Return a varint and the position after it. A malformed varint is left for the protobuf parser to report."""
     number = 0
-    for place, byte in enumerate(data[at : at + 10]):
-        number |= (byte & 0x7F) << 7 * place
+    for byte_index, byte in enumerate(data[at : at + 10]):
+        number |= (byte & 0x7F) << 7 * byte_index
         if byte < 0x80:
-            return number, at + place + 1
+            return number, at + byte_index + 1
     return 0, len(data)
 
 

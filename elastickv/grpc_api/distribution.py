@@ -42,14 +42,18 @@ class Distribution:
 
     async def get_route(self, request: pb.GetRouteRequest, _: Context) -> pb.GetRouteResponse:
         key = request.key
-        found = next(one for one in reversed(self._ranges) if one.start <= key)
+        found = next(route for route in reversed(self._ranges) if route.start <= key)
         return pb.GetRouteResponse(start=found.start, end=found.end, raft_group_id=found.group_id)
 
     async def list_routes(self, request: pb.ListRoutesRequest, _: Context) -> pb.ListRoutesResponse:
         routes = [
             pb.RouteDescriptor(
-                route_id=number, start=one.start, end=one.end, raft_group_id=one.group_id, state=pb.ROUTE_STATE_ACTIVE
+                route_id=number,
+                start=route.start,
+                end=route.end,
+                raft_group_id=route.group_id,
+                state=pb.ROUTE_STATE_ACTIVE,
             )
-            for number, one in enumerate(self._ranges, 1)
+            for number, route in enumerate(self._ranges, 1)
         ]
         return pb.ListRoutesResponse(catalog_version=CATALOG_VERSION, routes=routes)

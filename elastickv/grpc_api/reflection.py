@@ -116,10 +116,10 @@ class Reflection:
         files: dict[str, FileDescriptor] = {}
         pending = [file]
         while pending:
-            one = pending.pop()
-            if one.name not in files:
-                files[one.name] = one
-                pending.extend(one.dependencies)
+            descriptor = pending.pop()
+            if descriptor.name not in files:
+                files[descriptor.name] = descriptor
+                pending.extend(descriptor.dependencies)
         response.file_descriptor_response.file_descriptor_proto.extend(map(_file_bytes, files.values()))
 
 

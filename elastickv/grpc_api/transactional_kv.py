@@ -32,9 +32,9 @@ _ROLLBACK = Method("/TransactionalKV/Rollback", pb.RollbackResponse, write=True)
 class TransactionalKv:
     def __init__(self, raw_kv: RawKv, calls: LeaderCalls) -> None:
         self._raw = raw_kv
-        self._prewrite = _of_format_2(calls.add(_PREWRITE, self._execute_prewrite))
-        self._commit = _of_format_2(calls.add(_COMMIT, self._execute_commit))
-        self._rollback = _of_format_2(calls.add(_ROLLBACK, self._execute_rollback))
+        self._prewrite = _needing_format_2(calls.add(_PREWRITE, self._execute_prewrite))
+        self._commit = _needing_format_2(calls.add(_COMMIT, self._execute_commit))
+        self._rollback = _needing_format_2(calls.add(_ROLLBACK, self._execute_rollback))
 
     def methods(self) -> Methods:
         return {
@@ -84,7 +84,7 @@ class TransactionalKv:
         return await self._prewrite(request, context)
 
     def _execute_prewrite(self, view: View, request: pb.PreWriteRequest) -> pb.PreCommitResponse:
-        mutations = {one.key: None if one.delete else one.value for one in request.mutations}
+        mutations = {mutation.key: None if mutation.delete else mutation.value for mutation in request.mutations}
         ttl_ms = request.lock_ttl or DEFAULT_TTL_MS
         failures = transactions.prewrite(view, request.start_ts, mutations, ttl_ms, self._raw.retention_ms)
         return pb.PreCommitResponse(errors=map(_key_error, failures))
@@ -114,7 +114,7 @@ def _key_error(failure: Failure) -> pb.KeyError:
     )
 
 
-def _of_format_2(call: Call) -> Call:
+def _needing_format_2(call: Call) -> Call:
     """Wrap a call that needs format 2, so that it fails with the same error whether or not the leader's
     release knows the method."""
 

@@ -78,7 +78,7 @@ Keys = Mapping[str, AccessKey]
 
 def decode(record: bytes | None) -> Keys:
     """Return the access keys in the record by their IDs; an empty mapping if there is no record."""
-    return {key_id: _from_json(key_id, one) for key_id, one in _load(record).items()}
+    return {key_id: _from_json(key_id, fields) for key_id, fields in _load(record).items()}
 
 
 def _load(record: bytes | None) -> dict[str, dict[str, Any]]:
@@ -90,11 +90,11 @@ def _dump(keys: Mapping[str, Mapping[str, Any]]) -> bytes:
     return orjson.dumps({"keys": keys})
 
 
-def _from_json(key_id: str, one: Mapping[str, Any]) -> AccessKey:
-    permission = Permission.__members__.get(one["permission"].upper())
+def _from_json(key_id: str, fields: Mapping[str, Any]) -> AccessKey:
+    permission = Permission.__members__.get(fields["permission"].upper())
     # A key with a permission from a later release cannot be used here.
-    enabled = one["enabled"] and permission is not None
-    return AccessKey(key_id, one["secret"], permission or Permission.READ, tuple(one["tables"]), enabled)
+    enabled = fields["enabled"] and permission is not None
+    return AccessKey(key_id, fields["secret"], permission or Permission.READ, tuple(fields["tables"]), enabled)
 
 
 def _to_json(key: AccessKey) -> dict[str, Any]:

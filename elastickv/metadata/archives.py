@@ -53,26 +53,30 @@ class Archives:
 
         If only the former cluster has reports, this is 0: an archive is expected, and has nothing yet.
         """
-        times = [one.restorable_ms if one.cluster_id == cluster_id else 0 for one in self._reports.values()]
+        times = [report.restorable_ms if report.cluster_id == cluster_id else 0 for report in self._reports.values()]
         return max(times, default=None)
 
     def archivers(self, cluster_id: str, steady_ms: int) -> dict[str, ArchiverReport]:
         """Return the last report of each archive of this cluster, by the archive's ID."""
         return {
             name: {
-                "machine": one.machine,
-                "process": one.process,
-                "problem": one.problem,
-                "unprotected": one.unprotected,
-                "age_seconds": (steady_ms - one.reported_ms) / 1000,
+                "machine": report.machine,
+                "process": report.process,
+                "problem": report.problem,
+                "unprotected": report.unprotected,
+                "age_seconds": (steady_ms - report.reported_ms) / 1000,
             }
-            for name, one in self._reports.items()
-            if one.cluster_id == cluster_id
+            for name, report in self._reports.items()
+            if report.cluster_id == cluster_id
         }
 
     def needed(self, cluster_id: str) -> list[int]:
         """Return the first log entry that each archive needs."""
-        return [one.needs_from for one in self._reports.values() if one.needs_from and one.cluster_id == cluster_id]
+        return [
+            report.needs_from
+            for report in self._reports.values()
+            if report.needs_from and report.cluster_id == cluster_id
+        ]
 
 
 def note(view: View, archive_id: str, report: Report) -> None:
@@ -80,7 +84,9 @@ def note(view: View, archive_id: str, report: Report) -> None:
     known = _reports_in(view.get(ARCHIVES_KEY))
     if report.problem and (before := known.get(archive_id)) is not None and before.cluster_id == report.cluster_id:
         report = replace(report, restorable_ms=before.restorable_ms, needs_from=before.needs_from)
-    recent = {name: one for name, one in known.items() if one.reported_ms > report.reported_ms - _SILENT_MS}
+    recent = {
+        name: previous for name, previous in known.items() if previous.reported_ms > report.reported_ms - _SILENT_MS
+    }
     records = {name: asdict(last) for name, last in (recent | {archive_id: report}).items()}
     if view.format_version < Since.UNPROTECTED_ARCHIVES:
         for record in records.values():
@@ -95,4 +101,4 @@ def forget(view: View) -> None:
 def _reports_in(record: bytes | None) -> dict[str, Report]:
     found = orjson.loads(record) if record else {}
     known = {field.name for field in fields(Report)}
-    return {name: Report(**{key: one[key] for key in known & one.keys()}) for name, one in found.items()}
+    return {name: Report(**{key: stored[key] for key in known & stored.keys()}) for name, stored in found.items()}

@@ -31,7 +31,7 @@ def note(view: View, cluster_id: str, task: str, reason: str) -> None:
 
 def short_line(text: str) -> str:
     """Return the beginning of a text that another program has reported, as one printable line."""
-    return " ".join("".join(each if each.isprintable() else " " for each in text[:MOST_CHARACTERS]).split())
+    return " ".join("".join(char if char.isprintable() else " " for char in text[:MOST_CHARACTERS]).split())
 
 
 def failures_in(record: bytes | None, cluster_id: str) -> dict[str, BackupFailure]:

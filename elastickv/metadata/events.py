@@ -32,11 +32,13 @@ class Event(NamedTuple):
 def note(view: View, what: str, client: str, user: str) -> None:
     before = events_in(view.forming.puts.get(EVENTS_KEY))
     if len(before) < _MOST_IN_AN_ENTRY:
-        view.put(EVENTS_KEY, orjson.dumps([one._asdict() for one in (*before, Event(view.now_ms, what, client, user))]))
+        view.put(
+            EVENTS_KEY, orjson.dumps([event._asdict() for event in (*before, Event(view.now_ms, what, client, user))])
+        )
 
 
 def events_in(record: bytes | None) -> list[Event]:
-    return [Event(*(one[name] for name in Event._fields)) for one in orjson.loads(record)] if record else []
+    return [Event(*(fields[name] for name in Event._fields)) for fields in orjson.loads(record)] if record else []
 
 
 class EventLog:

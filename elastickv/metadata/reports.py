@@ -36,10 +36,10 @@ def add_report(view: View, report: bytes) -> None:
     if report in before:
         return
     record = b""
-    for one in [report, *before][:MOST_REPORTS]:
-        if len(record) + 4 + len(one) > MOST_BYTES:
+    for compressed in [report, *before][:MOST_REPORTS]:
+        if len(record) + 4 + len(compressed) > MOST_BYTES:
             break
-        record += u32(len(one)) + one
+        record += u32(len(compressed)) + compressed
     view.put(REPORTS_KEY, record)
 
 

@@ -32,7 +32,7 @@ def memory(root: Path = ROOT) -> Memory:
             stat = _numbers(usage.with_name("memory.stat"))
             used = int(usage.read_text()) - stat[f"{prefix}active_file"] - stat[f"{prefix}inactive_file"]
             found.append(Memory(limit, max(0, limit - used), limited=True))
-    return min(found)._replace(available=min(one.available for one in found))
+    return min(found)._replace(available=min(figures.available for figures in found))
 
 
 def own_memory() -> Callable[[], int]:
@@ -45,8 +45,8 @@ def own_memory() -> Callable[[], int]:
     page = os.sysconf("SC_PAGE_SIZE")
 
     def resident() -> int:
-        _, pages, of_files, _ = os.pread(statm, 128, 0).split(b" ", 3)
-        return (int(pages) - int(of_files)) * page
+        _, pages, file_pages, _ = os.pread(statm, 128, 0).split(b" ", 3)
+        return (int(pages) - int(file_pages)) * page
 
     return resident
 

@@ -48,7 +48,7 @@ class ClusterPoints:
         if status.leader_id:
             yield m.RAFT_LEADER_IDENTITY(1, group, status.leader_id, status.leader_address)
         yield m.RAFT_MEMBERS(len(status.members), group)
-        yield m.RAFT_NUM_PEERS(sum(x.voter and x.id != status.node_id for x in status.members), group)
+        yield m.RAFT_NUM_PEERS(sum(peer.voter and peer.id != status.node_id for peer in status.members), group)
         for member in status.members:
             yield m.RAFT_MEMBER_PRESENT(1, group, member.id, member.address, "voter" if member.voter else "learner")
             yield m.RAFT_MEMBER_IS_LEADER(int(member.leader), group, member.id, member.address)

@@ -130,7 +130,9 @@ def leave_joint(config: Config) -> Config:
     if not config.joint:
         raise ValueError("the configuration is not joint, there is nothing to leave")
     learners = config.learners | config.learners_next
-    return _tidied(replace(config, outgoing=_NONE, learners=learners, learners_next=_NONE, auto_leave=False))
+    return _without_former_members(
+        replace(config, outgoing=_NONE, learners=learners, learners_next=_NONE, auto_leave=False)
+    )
 
 
 def _distance(before: Config, after: Config) -> int:
@@ -143,7 +145,7 @@ def _with_steps(config: Config, steps: Iterable[ConfChangeStep]) -> Config:
         config = _with_step(config, step)
     if not config.voters:
         raise ValueError("the last voter cannot be removed")
-    config = _tidied(config)
+    config = _without_former_members(config)
     config.check()
     return config
 
@@ -152,29 +154,29 @@ def _with_step(config: Config, step: ConfChangeStep) -> Config:
     node = step.node
     if not node:
         raise ValueError("a change needs a node ID")
-    one = frozenset((node,))
+    node_set = frozenset((node,))
     match step.kind:
         case ConfChangeKind.ADD_VOTER:
             config = replace(
                 config,
-                voters=config.voters | one,
-                learners=config.learners - one,
-                learners_next=config.learners_next - one,
+                voters=config.voters | node_set,
+                learners=config.learners - node_set,
+                learners_next=config.learners_next - node_set,
             )
             return _described(config, step)
         case ConfChangeKind.ADD_LEARNER:
-            voters = config.voters - one
+            voters = config.voters - node_set
             if node in config.outgoing:
-                config = replace(config, voters=voters, learners_next=config.learners_next | one)
+                config = replace(config, voters=voters, learners_next=config.learners_next | node_set)
             else:
-                config = replace(config, voters=voters, learners=config.learners | one)
+                config = replace(config, voters=voters, learners=config.learners | node_set)
             return _described(config, step)
         case ConfChangeKind.REMOVE:
             return replace(
                 config,
-                voters=config.voters - one,
-                learners=config.learners - one,
-                learners_next=config.learners_next - one,
+                voters=config.voters - node_set,
+                learners=config.learners - node_set,
+                learners_next=config.learners_next - node_set,
             )
         case ConfChangeKind.UPDATE:
             if node not in config.ids:
@@ -199,7 +201,7 @@ def _described(config: Config, step: ConfChangeStep) -> Config:
     return replace(config, members={**config.members, step.node: member})
 
 
-def _tidied(config: Config) -> Config:
+def _without_former_members(config: Config) -> Config:
     """Remove the details of nodes that are no longer in the configuration."""
     ids = config.ids
     if config.members.keys() == ids:

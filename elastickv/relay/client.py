@@ -208,7 +208,9 @@ class RelayClient:
 
     def _arriving(self) -> list[Arriving]:
         link = self._link
-        return [] if link is None else [Arriving(link, one, self._drop_answer) for one in link.arrived_bytes]
+        return (
+            [] if link is None else [Arriving(link, request_id, self._drop_answer) for request_id in link.arrived_bytes]
+        )
 
     def _drop_answer(self, request_id: int) -> None:
         """Fail a request whose answer was dropped. This happens in the next turn, because a caller must not be called
@@ -269,8 +271,8 @@ class RelayClient:
 
     def _take(self, arrived: frames.Frames, link: Link | None) -> None:
         """Handle the frames of a link, or of the log. Most answers come both ways, and the first one counts."""
-        for place, kind in enumerate(arrived.kinds):
-            request_id, body = arrived.ids[place], arrived.bodies[place]
+        for position, kind in enumerate(arrived.kinds):
+            request_id, body = arrived.ids[position], arrived.bodies[position]
             request = self._sent.get(request_id)
             if link is not None and kind == frames.PIECE and request is not None:
                 link.keep_piece(request_id, body)
@@ -279,7 +281,7 @@ class RelayClient:
             parts = [body] if link is None else link.whole_body(request_id, body)
             if request is None:
                 continue
-            head = arrived.heads[place]
+            head = arrived.heads[position]
             if kind == frames.ANSWER:
                 del self._sent[request_id]
                 if request_id <= self._last_lost:

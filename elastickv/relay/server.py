@@ -75,7 +75,7 @@ class Follower:
 
     def count(self, reply: _Reply) -> None:
         """Count a large reply against the memory budget."""
-        self.replies = [one for one in self.replies if one.held_bytes()]
+        self.replies = [earlier for earlier in self.replies if earlier.held_bytes()]
         self.replies.append(reply)
         self.server.store.budget.note(reply.size)
 
@@ -91,7 +91,7 @@ class Follower:
         return True
 
     def _is_congested(self) -> bool:
-        waiting = [one.held_bytes() for one in self.replies if one.request.kind in _UNORDERED_READS]
+        waiting = [reply.held_bytes() for reply in self.replies if reply.request.kind in _UNORDERED_READS]
         return sum(waiting) > THRESHOLDS.relay_reply_bytes
 
     def _unpark(self) -> None:
@@ -104,8 +104,8 @@ class Follower:
 
     def received(self, packet: bytes) -> None:
         arrived, link, queue = frames.decode(packet), self.link, self.server.queue
-        for place, kind in enumerate(arrived.kinds):
-            request_id, body = arrived.ids[place], arrived.bodies[place]
+        for position, kind in enumerate(arrived.kinds):
+            request_id, body = arrived.ids[position], arrived.bodies[position]
             if kind == frames.PING:
                 link.send(kind, 0, b"", b"")
             elif self.dropped and request_id in self.dropped:
@@ -117,7 +117,7 @@ class Follower:
                 self.server.store.budget.note(len(body))
             else:
                 body = body or b"".join(link.whole_body(request_id, body))
-                queue.append(Incoming(self, kind, request_id, arrived.heads[place], body))
+                queue.append(Incoming(self, kind, request_id, arrived.heads[position], body))
         self.server.work_unless_scheduled()
 
     def close(self) -> None:
@@ -279,8 +279,8 @@ class _Receipts:
 
     def release(self, ticket: Ticket) -> None:
         logged = self.frames
-        for place, kind in enumerate(logged.kinds):
-            self._link.send(kind, logged.ids[place], logged.heads[place], logged.bodies[place])
+        for position, kind in enumerate(logged.kinds):
+            self._link.send(kind, logged.ids[position], logged.heads[position], logged.bodies[position])
 
     def fail(self, ticket: Ticket, fault: Exception) -> None:
         for request in self.requests:
@@ -306,7 +306,9 @@ class RelayServer:
         holders: list[Holder] = []
         for follower in self.followers.values():
             holders += follower.replies
-            holders += [Arriving(follower.link, one, follower.dropped.add) for one in follower.link.arrived_bytes]
+            holders += [
+                Arriving(follower.link, request_id, follower.dropped.add) for request_id in follower.link.arrived_bytes
+            ]
         return holders
 
     def applied_index(self) -> int:

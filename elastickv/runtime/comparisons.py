@@ -203,7 +203,7 @@ class Comparisons:
         began_ms, digest = decode_digest(message)
         if began_ms == results.began_ms and member not in results.digests and self._may_write():
             digests = results.digests | {member: digest}
-            agreed = {digests.get(one) for one in self._replica.peers.members} == {digests[member]}
+            agreed = {digests.get(member_id) for member_id in self._replica.peers.members} == {digests[member]}
             self._write(replace(results, digests=digests, agreed_ms=results.began_ms if agreed else results.agreed_ms))
 
     def _write(self, results: Results) -> None:

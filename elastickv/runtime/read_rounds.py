@@ -84,7 +84,7 @@ class ReadRounds:
 
     def forget(self, ticket: asyncio.Future[int]) -> None:
         """Stop waiting for a round."""
-        for context in [context for context, one in self._started.items() if one is ticket]:
+        for context in [context for context, started in self._started.items() if started is ticket]:
             del self._started[context]
 
     def confirmed(self, context: bytes, index: int, steady_ms: int = 0) -> None:
@@ -103,9 +103,9 @@ class ReadRounds:
         """Release the tickets whose index has been applied."""
         if not self._unapplied or self._replica.awaits_snapshot:
             return
-        reached = self._replica.machine.index
-        ready = [one for one in self._unapplied if one[0] <= reached]
-        self._unapplied = [one for one in self._unapplied if one[0] > reached]
+        applied_index = self._replica.machine.index
+        ready = [read for read in self._unapplied if read[0] <= applied_index]
+        self._unapplied = [read for read in self._unapplied if read[0] > applied_index]
         for _, ticket, steady_ms in ready:
             self._release(ticket, steady_ms)
 

@@ -105,7 +105,9 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "member_zones": group.zones.recorded,
             "leader_zone_obstacle": group.succession.obstacle,
             "successor": group.succession.successor() if is_leader else "",
-            "member_lags": {one: _lag(group, one, progress.match) for one, progress in status.progress.items()},
+            "member_lags": {
+                member_id: _lag(group, member_id, progress.match) for member_id, progress in status.progress.items()
+            },
             "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,
             "disk_bytes": total,

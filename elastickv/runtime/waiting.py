@@ -51,8 +51,8 @@ class Waiting:
                             KvError(Fault.NOT_LEADER, "the change was lost because the leader changed")
                         )
         if self._reached:
-            ready = [one for one in self._reached if one[0] <= index]
-            self._reached = [one for one in self._reached if one[0] > index and not one[1].done()]
+            ready = [waiter for waiter in self._reached if waiter[0] <= index]
+            self._reached = [waiter for waiter in self._reached if waiter[0] > index and not waiter[1].done()]
             for _, future in ready:
                 if not future.done():
                     future.set_result(index)

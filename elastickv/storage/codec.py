@@ -99,7 +99,9 @@ def conf_state_from_dict(record: Mapping[str, Any]) -> ConfState:
             voters_outgoing=_names(record["voters_outgoing"]),
             learners_next=_names(record["learners_next"]),
             auto_leave=bool(record["auto_leave"]),
-            members=tuple(Member(**{name: str(it[name]) for name in _MEMBER_FIELDS}) for it in record["members"]),
+            members=tuple(
+                Member(**{name: str(member[name]) for name in _MEMBER_FIELDS}) for member in record["members"]
+            ),
             format_version=int(record.get("format_version", 1)),
         )
     except (KeyError, TypeError, ValueError) as error:
@@ -189,14 +191,14 @@ def decode_conf_change(data: bytes) -> ConfChange:
         return ConfChange(
             steps=tuple(
                 ConfChangeStep(
-                    ConfChangeKind(it["kind"]),
-                    str(it["node"]),
-                    str(it["address"]),
-                    str(it["instance"]),
-                    _text_or_none(it["redis_address"]),
-                    _text_or_none(it["dynamo_address"]),
+                    ConfChangeKind(step["kind"]),
+                    str(step["node"]),
+                    str(step["address"]),
+                    str(step["instance"]),
+                    _text_or_none(step["redis_address"]),
+                    _text_or_none(step["dynamo_address"]),
                 )
-                for it in record["steps"]
+                for step in record["steps"]
             ),
             transition=Transition(record["transition"]),
             format_version=int(record.get("format_version", 0)),

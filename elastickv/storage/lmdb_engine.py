@@ -246,17 +246,17 @@ def delete_range(
 def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, bound: bytes) -> bytes:
     """Add checksums to some records from `bound` on, and return the new bound."""
     puts: dict[bytes, bytes | None] = {}
-    size, reached = 0, ALL_KEYS
+    size, new_bound = 0, ALL_KEYS
     with transaction.cursor(database) as cursor:
         if seek(cursor, bound):
             for key, value in cursor.iternext():
                 if len(puts) >= THRESHOLDS.checksum_step_records or size >= THRESHOLDS.commit_bytes:
-                    reached = key
+                    new_bound = key
                     break
                 puts[key] = value
                 size += len(value)
-    put_sorted(transaction, database, puts, reached)
-    return reached
+    put_sorted(transaction, database, puts, new_bound)
+    return new_bound
 
 
 def put_sorted(

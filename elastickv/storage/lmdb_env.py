@@ -316,8 +316,8 @@ class LmdbEnvironment:
 
     def _grow(self) -> None:
         size = self.map_bytes()
-        claimed = self._environment.info()["last_pgno"] * self._environment.stat()["psize"]
-        if claimed > (self.directory / DATA_FILE).stat().st_size + _MOST_UNWRITTEN_BYTES:
+        claimed_bytes = self._environment.info()["last_pgno"] * self._environment.stat()["psize"]
+        if claimed_bytes > (self.directory / DATA_FILE).stat().st_size + _MOST_UNWRITTEN_BYTES:
             raise self.translated(Corruption("its last page is far beyond the end of the file"), "a write")
         larger = min(_whole_pages(size * 2), self._map_limit)
         if larger <= size:

@@ -39,11 +39,11 @@ class Records:
         would each copy its large value."""
         self._gaps: dict[bytes, bytes] = {}
         """The verified gaps: for the key after each gap, the key before the gap."""
-        self._gap_room = 0
+        self._gap_bytes_left = 0
 
     def remember_gaps(self) -> None:
         """Test the neighbours of a gap only for the first miss in it. The transaction must not write."""
-        self._gap_room = THRESHOLDS.known_gap_bytes
+        self._gap_bytes_left = THRESHOLDS.known_gap_bytes
 
     def get(self, key: bytes) -> bytes | None:
         # `Transaction.get` is faster than the cursor for a hit, but after a miss the cursor must search again.
@@ -73,9 +73,9 @@ class Records:
             before = cursor.key()
             self._test(cursor, before)
         if after < key or (before and before >= key):
-            raise _misled()
-        if self._gap_room > 0:
-            self._gap_room -= len(before) + len(after) + _GAP_OVERHEAD
+            raise _out_of_order()
+        if self._gap_bytes_left > 0:
+            self._gap_bytes_left -= len(before) + len(after) + _GAP_OVERHEAD
             self._gaps[after] = before
         return False
 
@@ -88,12 +88,12 @@ class Records:
         if not found:
             return
         if cursor.key() < start:
-            raise _misled()
+            raise _out_of_order()
         last = b""
         for key, stored in cursor.iternext():
             value = self._value(key, stored)  # also checks the first key beyond the range, which may be damaged
             if key <= last:
-                raise _misled()
+                raise _out_of_order()
             if end and key >= end:
                 return
             last = key
@@ -105,14 +105,14 @@ class Records:
         if found:
             self._test(cursor, cursor.key())
             if cursor.key() < end:
-                raise _misled()
+                raise _out_of_order()
         if not (cursor.prev() if found else cursor.last()):
             return
         last = end or ALL_KEYS
         for key, stored in cursor.iterprev():
             value = self._value(key, stored)
             if key >= last:
-                raise _misled()
+                raise _out_of_order()
             if key < start:
                 return
             last = key
@@ -128,7 +128,7 @@ class Records:
         before = cursor.key()
         self._test(cursor, before)
         if before >= key:
-            raise _misled()
+            raise _out_of_order()
         return True
 
     def _test(self, cursor: lmdb.Cursor[bytes], key: bytes) -> None:
@@ -143,7 +143,7 @@ class Records:
                 large.add(key)
 
 
-def _misled() -> Corruption:
+def _out_of_order() -> Corruption:
     return Corruption("its keys are not in order")
 
 

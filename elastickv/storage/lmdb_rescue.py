@@ -92,8 +92,8 @@ class Rescue:
             yield from (self._record(page, node) for node in nodes)
         else:
             branches.add(number)  # damage may have created a cycle
-            for place, node in enumerate(nodes):
-                if start and place + 2 < len(nodes) and nodes[place + 2].key <= start:
+            for position, node in enumerate(nodes):
+                if start and position + 2 < len(nodes) and nodes[position + 2].key <= start:
                     yield None
                 else:
                     # The upper bits are 0 below 16 TB, so damage to them need not hide the child.

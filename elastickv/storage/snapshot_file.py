@@ -72,7 +72,7 @@ def encode_manifest(snapshot: Snapshot) -> bytes:
         **snapshot_meta_to_dict(snapshot.meta),
         "conf_index": snapshot.conf_index,
         "cluster_id": snapshot.cluster_id,
-        "files": [{"name": it.name, "size": it.size, "xxh3_128": it.checksum} for it in snapshot.parts],
+        "files": [{"name": part.name, "size": part.size, "xxh3_128": part.checksum} for part in snapshot.parts],
     }
     record["manifest_xxh3_128"] = _sum_of_record(record)
     return orjson.dumps(record, option=orjson.OPT_INDENT_2) + b"\n"
@@ -86,7 +86,7 @@ def decode_manifest(data: bytes, directory: Path) -> Snapshot:
     meta = snapshot_meta_from_dict(record)
     try:
         parts = tuple(
-            SnapshotPart(_file_name(it["name"]), int(it["size"]), str(it["xxh3_128"])) for it in record["files"]
+            SnapshotPart(_file_name(file["name"]), int(file["size"]), str(file["xxh3_128"])) for file in record["files"]
         )
         return Snapshot(directory, meta, int(record["conf_index"]), str(record["cluster_id"]), parts)
     except (KeyError, TypeError, ValueError) as error:

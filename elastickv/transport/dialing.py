@@ -134,14 +134,14 @@ class Dialer:
         name = self._names.setdefault(listener.host, _Name(listener.host))
         for ip in await name.resolve(self._settings.connect_seconds):
             try:
-                return await self._connect_patiently(ip, listener.port)
+                return await self._connect_with_mtu_check(ip, listener.port)
             except OSError as error:
                 failure = explain(address, error)
         if name.error and failure.cause in (Cause.REFUSED, Cause.NO_ANSWER):
             raise Unreachable(Cause.DNS, f"{name.error}; at its last address: {failure}")
         raise failure
 
-    async def _connect_patiently(self, ip: str, port: int) -> PacketStream:
+    async def _connect_with_mtu_check(self, ip: str, port: int) -> PacketStream:
         """Connect, and find out why a TLS handshake times out. Certificates need large packets, so a connection without
         TLS tells a network that loses such packets from a node that does not answer."""
         if not options_for_nodes(self._settings.tls):

@@ -98,7 +98,7 @@ class Links:
         self._pairs: dict[NodeId, dict[bytes, _Pair]] = {}
         self._older: set[NodeId] = set()
         self._tasks: dict[asyncio.Task[None], None] = {}
-        self._lasting: dict[tuple[NodeId, NodeId, Cause], int] = {}
+        self._fault_ticks: dict[tuple[NodeId, NodeId, Cause], int] = {}
         """The ticks for which each fault has lasted."""
         self._ticks = 0
         self._tick_seconds = settings.silence_seconds / TICKS
@@ -297,15 +297,15 @@ class Links:
     def _reported_by(self, node_id: NodeId) -> dict[NodeId, list[NodeId]]:
         for link in self._pairs_with(node_id)[CHANNELS].links:
             if not link.silent:
-                return {one.node_id: list(one.members) for one in link.ping.missed}
+                return {missed.node_id: list(missed.members) for missed in link.ping.missed}
         return {}
 
     def _log(self, faults: list[LinkFault]) -> None:
-        before, self._lasting = self._lasting, {}
+        before, self._fault_ticks = self._fault_ticks, {}
         for fault in faults:
             key = fault.source, fault.target, fault.cause
-            self._lasting[key] = before.get(key, 0) + 1
-            if self._lasting[key] == LOG_TICKS:
+            self._fault_ticks[key] = before.get(key, 0) + 1
+            if self._fault_ticks[key] == LOG_TICKS:
                 logger.warning("%s", fault, extra={"cause": fault.cause.value})
 
     # --- the judgement: see `network.nodes.Network` ---

@@ -60,12 +60,12 @@ class _Peer:
         """Appends and their acknowledgements."""
         self.control = _Queue()
         """Heartbeats, votes and all other messages. They are small and must not be delayed by appends."""
-        self._we_go_first = own_id < node_id
+        self._own_id_sorts_first = own_id < node_id
 
     def choose(self, links: list[Link]) -> None:
         """Assign a link to each queue: the intended one if it works, otherwise any."""
         links = [link for link in links if not link.silent] or links
-        for queue, opened_by_us in ((self.log, self._we_go_first), (self.control, not self._we_go_first)):
+        for queue, opened_by_us in ((self.log, self._own_id_sorts_first), (self.control, not self._own_id_sorts_first)):
             queue.link = next(
                 (link for link in links if link.opened_by_us == opened_by_us), links[0] if links else None
             )

@@ -113,12 +113,12 @@ class Reserve:
 
         These writes get no second quarter after a few deletes, because the file of the state stays as large
         as it is."""
-        of_state = space.rooms[0]
+        state_room = space.rooms[0]
         if not self.problem:
             self._free_when_full = 0
             return False
-        self._free_when_full = min(max(self._free_when_full, of_state.free), of_state.reserve)
-        is_used_up = of_state.free < self._free_when_full * 3 // 4 or space.only_deletions_fit
+        self._free_when_full = min(max(self._free_when_full, state_room.free), state_room.reserve)
+        is_used_up = state_room.free < self._free_when_full * 3 // 4 or space.only_deletions_fit
         return is_used_up or self._failed_flushes > 0 or self._replica.view.reserve_is_low
 
     def _limit_writes(self, space: DiskSpace) -> None:

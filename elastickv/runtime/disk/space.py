@@ -112,21 +112,21 @@ def measure(replica: Replica) -> DiskSpace:
     in_place = overwrites_in_place(state_dir / DATA_FILE)
     # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
     unflushed = replica.view.unflushed_bytes + replica.view.buffer.size_bytes
-    of_state = room(state_disk, (unused if in_place else 0) - unflushed)
-    of_log = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
-    rooms = [of_state]
+    state_room = room(state_disk, (unused if in_place else 0) - unflushed)
+    log_room = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
+    rooms = [state_room]
     # A shared file system has one reserve. A part of it must be outside of the file of the state, for the log.
-    log_lacks_room = of_log.free < of_log.reserve // _LOG_SHARE
+    log_lacks_room = log_room.free < log_room.reserve // _LOG_SHARE
     if log_disk != state_disk or log_lacks_room:
-        rooms.append(of_log)
-    scarce = of_log.free < of_log.reserve or any(one.free < 2 * one.reserve for one in rooms)
+        rooms.append(log_room)
+    scarce = log_room.free < log_room.reserve or any(checked.free < 2 * checked.reserve for checked in rooms)
     if directory.path not in (state_disk, log_disk):
         disk = directory.path
-        rooms.append(Room(disk, free[disk], total[disk], min(of_state.reserve, _SMALL_FILES_BYTES)))
-    pages_are_wasted = not in_place or (log_disk == state_disk and of_log.free < of_log.reserve // 2)
-    worth_compacting = pages_are_wasted and unused > max(used, of_state.reserve // 4) and 2 * used < free[state_disk]
-    only_deletions_fit = log_lacks_room or of_state.free < of_state.reserve // _LOG_SHARE
-    allowance = min(of_state.reserve, of_log.reserve, max(of_log.free, 0)) // _ALLOWANCE_SHARE
+        rooms.append(Room(disk, free[disk], total[disk], min(state_room.reserve, _SMALL_FILES_BYTES)))
+    pages_are_wasted = not in_place or (log_disk == state_disk and log_room.free < log_room.reserve // 2)
+    worth_compacting = pages_are_wasted and unused > max(used, state_room.reserve // 4) and 2 * used < free[state_disk]
+    only_deletions_fit = log_lacks_room or state_room.free < state_room.reserve // _LOG_SHARE
+    allowance = min(state_room.reserve, log_room.reserve, max(log_room.free, 0)) // _ALLOWANCE_SHARE
     return DiskSpace(
         tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, max(allowance, _PAGE_BYTES)
     )

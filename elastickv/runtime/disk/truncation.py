@@ -80,7 +80,9 @@ class Truncation:
         As with a replication slot of PostgreSQL, an archive that lags too far behind loses its entries."""
         replica, log = self._replica, self._replica.log
         needed = [
-            one for one in replica.archives.needed(replica.data_dir.cluster_id) if log.first_index() <= one <= index
+            first_needed
+            for first_needed in replica.archives.needed(replica.data_dir.cluster_id)
+            if log.first_index() <= first_needed <= index
         ]
         if not needed:
             return index

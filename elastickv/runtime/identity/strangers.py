@@ -25,9 +25,11 @@ class Strangers:
 
     def called(self, peer: Hello, now: float) -> None:
         names = peer.node_id, peer.address, peer.cluster_id
-        self._called_at = {each: at for each, at in self._called_at.items() if now - at < REPORT_SECONDS}
+        self._called_at = {caller: at for caller, at in self._called_at.items() if now - at < REPORT_SECONDS}
         if names not in self._called_at:
-            if len(self._called_at) >= MOST or not all(len(n) <= _LONGEST_TEXT and n.isprintable() for n in names):
+            if len(self._called_at) >= MOST or not all(
+                len(name) <= _LONGEST_TEXT and name.isprintable() for name in names
+            ):
                 return
             _log.warning("node %s at %s tries to connect, but belongs to another cluster, %s", *names)
         self._called_at[names] = now

@@ -36,8 +36,8 @@ class Lags:
 
     def seconds(self, index: int) -> float:
         """Return how long ago the entry after `index` was committed, but at most for how long this node has led."""
-        place = bisect_right(self._marks, index, key=lambda mark: mark[0])
-        return self._replica.clock.monotonic() - self._marks[place][1] if place < len(self._marks) else 0.0
+        position = bisect_right(self._marks, index, key=lambda mark: mark[0])
+        return self._replica.clock.monotonic() - self._marks[position][1] if position < len(self._marks) else 0.0
 
     def is_recent(self, index: int) -> bool:
         """Report whether a member that has acknowledged this entry can get the rest well within an election timeout."""

@@ -32,8 +32,10 @@ class Leaderless:
             self._ticks = 0
             return
         lasted, voters = self.lasts, replica.peers.voters
-        near = sum(voter == replica.settings.node_id or self._transport.connected(voter) for voter in voters)
-        majority = near > len(voters) // 2 if voters else bool(replica.data_dir.cluster_id)
+        connected_voters = sum(
+            voter == replica.settings.node_id or self._transport.connected(voter) for voter in voters
+        )
+        majority = connected_voters > len(voters) // 2 if voters else bool(replica.data_dir.cluster_id)
         # When a majority returns, an election follows, for which requests should wait.
         self._ticks = 0 if majority and not self._reached_majority else self._ticks + 1
         self._reached_majority = majority

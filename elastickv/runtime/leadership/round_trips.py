@@ -32,6 +32,10 @@ class RoundTrips:
         """Return the latest round trip to the nearest majority; 0 if none answers."""
         latest = self._latest
         known = sorted(
-            [0.0 if one == own else latest[one] for one in voters if one == own or (one in latest and answers(one))]
+            [
+                0.0 if voter == own else latest[voter]
+                for voter in voters
+                if voter == own or (voter in latest and answers(voter))
+            ]
         )
         return known[len(voters) // 2] if len(known) > len(voters) // 2 else 0.0

@@ -86,7 +86,7 @@ class Succession:
         """On the leader, return the best of the other voters that answer; empty when there is none."""
         replica = self._replica
         voters = replica.peers.voters - {replica.settings.node_id, *replica.node.lost_peers}
-        return self.best([one for one in voters if replica.answers(one)])
+        return self.best([voter for voter in voters if replica.answers(voter)])
 
     def hand_over(self, fault: str) -> bool:
         """Begin a transfer to the successor, because of a fault of this leader. Return False if there is none."""
@@ -104,15 +104,15 @@ class Succession:
         """Return the best leader among `voters`; empty if there is none. In this order, prefer voters that have caught
         up, are fit, are in the best zone, are nearest to a majority, and have the longest log."""
         progress, standings = self._replica.node.status().progress, self._standings
-        left = [one for one in voters if one in progress]
-        if recent := [one for one in left if self._lags.is_recent(progress[one].match)]:
-            left = [one for one in recent if one not in standings or standings[one].fit] or recent
-            best = min(map(self._rank, left))
-            left = [one for one in left if self._rank(one) == best]
-            seconds = {one: standings[one].majority_seconds for one in left if one in standings}
+        candidates = [voter for voter in voters if voter in progress]
+        if recent := [voter for voter in candidates if self._lags.is_recent(progress[voter].match)]:
+            candidates = [voter for voter in recent if voter not in standings or standings[voter].fit] or recent
+            best = min(map(self._rank, candidates))
+            candidates = [voter for voter in candidates if self._rank(voter) == best]
+            seconds = {voter: standings[voter].majority_seconds for voter in candidates if voter in standings}
             near = min(seconds.values(), default=inf) * _NEAR_FACTOR + _NEAR_SECONDS
-            left = [one for one in left if seconds.get(one, 0.0) <= near]
-        return max(left, key=lambda one: (progress[one].match, one), default="")
+            candidates = [voter for voter in candidates if seconds.get(voter, 0.0) <= near]
+        return max(candidates, key=lambda voter: (progress[voter].match, voter), default="")
 
     def _rank(self, member: NodeId) -> int:
         hello = self._replica.peers.identities.get(member)
@@ -133,11 +133,11 @@ class Succession:
             # Further changes of the members are likely, and a transfer would make them fail.
             self._configuration = replica.conf_index
             self._fit_since.clear()
-        better = sorted(one for one in replica.peers.voters - {settings.node_id} if self._rank(one) < own)
-        obstacles = {one: self._obstacle(one, status.progress[one].match, now) for one in better}
-        self.obstacle = "; ".join(f"{one} {obstacle}" for one, obstacle in obstacles.items() if obstacle)
-        target = self.best([one for one in better if not obstacles[one]])
-        if better and any(standing.holds and replica.answers(one) for one, standing in self._standings.items()):
+        better = sorted(voter for voter in replica.peers.voters - {settings.node_id} if self._rank(voter) < own)
+        obstacles = {voter: self._obstacle(voter, status.progress[voter].match, now) for voter in better}
+        self.obstacle = "; ".join(f"{voter} {obstacle}" for voter, obstacle in obstacles.items() if obstacle)
+        target = self.best([voter for voter in better if not obstacles[voter]])
+        if better and any(standing.holds and replica.answers(member) for member, standing in self._standings.items()):
             reached("the leadership stays where an operator has put it")
             self.obstacle = "the leadership was transferred on request, and stays for a while"
             return

@@ -52,16 +52,20 @@ class Acknowledged:
             self._reported.clear()
         known: dict[str, int] = orjson.loads(self._record or b"{}")
         members = replica.peers.members.values()
-        replica.node.acknowledged = {one.id: known[one.instance] for one in members if one.instance in known}
+        replica.node.acknowledged = {
+            member.id: known[member.instance] for member in members if member.instance in known
+        }
         if not executor.serving or executor.refusal is not None or len(members) < 2:
             return
         status = replica.node.status()
         if status.commit > self._recorded_to:
             # Only committed entries count, because a log may lose uncommitted ones when the leader changes.
             reached = {
-                one.instance: max(known.get(one.instance, 0), min(status.progress[one.id].match, status.commit))
-                for one in members
-                if one.instance and one.id in status.progress
+                member.instance: max(
+                    known.get(member.instance, 0), min(status.progress[member.id].match, status.commit)
+                )
+                for member in members
+                if member.instance and member.id in status.progress
             }
             replica.view.put(KEY, orjson.dumps(reached))
             executor.settle()

@@ -92,7 +92,7 @@ class Bootstrap:
         """Create a cluster of these voters, or only of this node when `members` is empty. This node has no data."""
         replica = self._replica
         own = Member(replica.settings.node_id, replica.settings.address, replica.data_dir.instance)
-        voters = tuple(own if one.id == own.id else one for one in members) or (own,)
+        voters = tuple(own if member.id == own.id else member for member in members) or (own,)
         if len(voters) == 1:
             self._found(voters, replica.settings.formats.newest)
         else:
@@ -141,7 +141,7 @@ class Bootstrap:
         self.name_cluster()
         _log.info(
             "created a new cluster",
-            extra={"cluster": replica.data_dir.cluster_id, "members": ",".join(one.id for one in voters)},
+            extra={"cluster": replica.data_dir.cluster_id, "members": ",".join(voter.id for voter in voters)},
         )
         self._created()
 
@@ -167,7 +167,9 @@ class Bootstrap:
         """Create the cluster, or return why not. No member is asked for a promise before a majority answers."""
         replica, own_id = self._replica, self._replica.settings.node_id
         others = [member for member in voters if member.id != own_id]
-        answers = await asyncio.gather(*(self._transport.probe(one.address, _PROBE_TIMEOUT_SECONDS) for one in others))
+        answers = await asyncio.gather(
+            *(self._transport.probe(peer.address, _PROBE_TIMEOUT_SECONDS) for peer in others)
+        )
         if (problem := self._obstacle(others, answers)) or not self._may_found():
             return problem
         if not replica.data_dir.promised_to:
@@ -179,7 +181,7 @@ class Bootstrap:
         if not problem and self._may_found():
             disks = {hello.node_id: hello.instance for hello in known}
             self._found(
-                [replace(one, instance=disks.get(one.id, one.instance)) for one in voters],
+                [replace(voter, instance=disks.get(voter.id, voter.instance)) for voter in voters],
                 min(hello.formats.newest for hello in known),
             )
         return problem
@@ -194,8 +196,8 @@ class Bootstrap:
         """Return which promises this node waits for; empty when it has those of a majority. A node of an older release
         counts for every founder."""
         own_id = self._replica.settings.node_id
-        promises = {one.node_id: one.promised_to for one in known}
-        promises |= {one.node_id: own_id for one in known if one.formats.newest < FORMAT_VERSION}
+        promises = {hello.node_id: hello.promised_to for hello in known}
+        promises |= {hello.node_id: own_id for hello in known if hello.formats.newest < FORMAT_VERSION}
         founders = {node_id: founder_of(node_id, promises) for node_id in promises}
         if promises[own_id] == own_id and list(founders.values()).count(own_id) > voters // 2:
             return NO_PROBLEM

@@ -84,7 +84,7 @@ class Leadership(Operations):
                 else:
                     return target
             raise KvError(Fault.CONFLICT, "no candidate can become the leader: " + "; ".join(reasons))
-        suitable = [one for one in replica.peers.voters if one != own and not self._unsuitable(one, max_lag)]
+        suitable = [voter for voter in replica.peers.voters if voter != own and not self._unsuitable(voter, max_lag)]
         if not suitable:
             raise KvError(Fault.CONFLICT, "no other voter can become the leader")
         return self._group.succession.best(suitable)

@@ -129,7 +129,9 @@ class Snapshots:
                 self._close(taken, reason)
         if self._delivered:
             seconds = 0 if self._reserve.problem else _KEEP_SECONDS  # the kept entries would use up the reserve
-            self._delivered = {peer: one for peer, one in self._delivered.items() if now - one[1] < seconds}
+            self._delivered = {
+                peer: delivery for peer, delivery in self._delivered.items() if now - delivery[1] < seconds
+            }
             self._keep_entries()
 
     def _reason_to_end(self, taken: _Taken, now: float) -> str:
@@ -162,7 +164,7 @@ class Snapshots:
 
     def _keep_entries(self) -> None:
         """Let the log keep the entries that members need after their snapshots."""
-        indexes = [one.snapshot.meta.index for one in (self._offered, *self._sending.values()) if one is not None]
+        indexes = [taken.snapshot.meta.index for taken in (self._offered, *self._sending.values()) if taken is not None]
         indexes += [index for index, _ in self._delivered.values()]
         self._replica.log.kept_after = min(indexes, default=None)
 
