@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_result
@@ -15,12 +15,38 @@ from elastickv.dynamodb_api.http.long_requests import LongRequests
 from elastickv.errors import Fault, KvError
 from elastickv.kv.local_reads import LocalReads
 from elastickv.kv.ports import Store, Ticket
+from elastickv.network.held_input import HeldInput
+from elastickv.process.budget import Holder
 from elastickv.process.descriptors import are_scarce
 from elastickv.process.tasks import cancel
 from elastickv.relay.client import RelayClient
 
-if TYPE_CHECKING:
-    from elastickv.dynamodb_api.http.connection import Connection
+
+class ClientConnection(Holder, Protocol):
+    """What the server and its shared objects need from a connection. `connection.Connection` implements it."""
+
+    @property
+    def is_open(self) -> bool: ...
+
+    @property
+    def busy(self) -> bool: ...
+
+    @property
+    def last_active(self) -> float: ...
+
+    @property
+    def receiving_since(self) -> float: ...
+
+    @property
+    def held(self) -> HeldInput: ...
+
+    def refuse_incomplete(self) -> None: ...
+
+    def long_request_ended(self, exchange: Exchange, result: bytes | Exception | None, on_follower: bool) -> None: ...
+
+    def close_between_requests(self) -> bool: ...
+
+    def abort(self) -> None: ...
 
 
 @dataclass(slots=True)
@@ -41,9 +67,9 @@ class Unfinished:
     def __init__(self, limit: int) -> None:
         self.limit = limit
         self.used = 0
-        self._sizes: dict[Connection, int] = {}
+        self._sizes: dict[ClientConnection, int] = {}
 
-    def update(self, connection: Connection, size: int) -> None:
+    def update(self, connection: ClientConnection, size: int) -> None:
         """Set the number of bytes that a connection uses."""
         self.used += size - self._sizes.pop(connection, 0)
         if size:
@@ -80,14 +106,14 @@ class Context:
         """Forwards requests to the leader until the cluster's format version has the relay."""
         self.local_reads = LocalReads(store, clock)
         self.max_connections = max_connections
-        self.connections: set[Connection] = set()
+        self.connections: set[ClientConnection] = set()
         self.unfinished = Unfinished(max_unfinished_bytes)
         self.budget = store.budget
         self.budget.sources.append(lambda: self.connections)
         self.figures = Figures()
         self._tasks: set[asyncio.Task[None]] = set()
 
-    def admit(self, connection: Connection, transport: asyncio.BaseTransport) -> bool:
+    def admit(self, connection: ClientConnection, transport: asyncio.BaseTransport) -> bool:
         if len(self.connections) >= self.max_connections or are_scarce(transport):
             self.figures.rejected += 1
             return False
@@ -183,7 +209,7 @@ class _Carried:
 class LongRequest:
     """Reports the result of a long request to its connection. Implements `long_requests.Caller`."""
 
-    def __init__(self, connection: Connection, exchange: Exchange, on_follower: bool) -> None:
+    def __init__(self, connection: ClientConnection, exchange: Exchange, on_follower: bool) -> None:
         self._connection = connection
         self._exchange = exchange
         self._on_follower = on_follower
