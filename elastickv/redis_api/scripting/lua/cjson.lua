@@ -117,7 +117,7 @@ local function append(config, value, depth, parts, count, before)
                 before = ","
             end
         else
-            for key, one in next, value do
+            for key, member in next, value do
                 local name = names[key]
                 if not name then
                     kind = type(key)
@@ -126,7 +126,7 @@ local function append(config, value, depth, parts, count, before)
                     end
                     name = kind == "string" and name_of(key) or '"' .. number_text(config, key) .. '":'
                 end
-                count = append(config, one, depth, parts, count, before .. name)
+                count = append(config, member, depth, parts, count, before .. name)
                 before = ","
             end
         end
@@ -293,9 +293,9 @@ local function token(config, text, at)
     if c == QUOTE then
         return string_token(text, at + 1)
     end
-    local one = ONE_CHARACTER[c or 0]
-    if one then
-        return one, nil, at + 1, at
+    local punctuation = ONE_CHARACTER[c or 0]
+    if punctuation then
+        return punctuation, nil, at + 1, at
     end
     if c == MINUS or (c >= ZERO and c <= NINE) then
         if not config.decode_invalid and is_invalid_number(text, at) then

@@ -103,8 +103,8 @@ local function encode(value, level, parts, count)
         else
             local here = count
             parts[here], size = "", 0
-            for key, one in next, value do
-                count = encode(one, level + 1, parts, encode(key, level + 1, parts, count))
+            for key, member in next, value do
+                count = encode(member, level + 1, parts, encode(key, level + 1, parts, count))
                 size = size + 1
             end
             parts[here] = head(size, 128, "\222", "\223")

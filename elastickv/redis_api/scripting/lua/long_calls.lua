@@ -81,8 +81,8 @@ function tables.maxn(...)
     return most
 end
 
-local function is_less(one, other)
-    return one < other
+local function is_less(left, right)
+    return left < right
 end
 
 -- In the worst case, the number of comparisons is the square of the length. A comparison function in Lua calls the
@@ -103,8 +103,8 @@ function tables.sort(...)
         end
         return
     elseif getinfo(less, "S").what == "C" then
-        return sort(t, function(one, other)
-            return (less(one, other))
+        return sort(t, function(left, right)
+            return (less(left, right))
         end)
     end
     return sort(...)

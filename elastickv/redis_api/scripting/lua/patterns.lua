@@ -150,9 +150,9 @@ local function parse(pattern, at)
     return { kinds = kinds, data = data, captures = captures, sound = sound, depth = depth }
 end
 
-local function are_disjoint(one, other)
-    for code in next, one do
-        if other[code] then
+local function are_disjoint(left, right)
+    for code in next, left do
+        if right[code] then
             return false
         end
     end

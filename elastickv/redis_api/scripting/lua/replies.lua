@@ -81,40 +81,40 @@ end
 
 -- Append a table that stands for another type than an array. Returns nil if it does not.
 local function append_special(value, parts, count, depth)
-    local one = rawget(value, "err")
-    if is_text(one) then
-        parts[count] = "-" .. line(cut(one))
+    local field = rawget(value, "err")
+    if is_text(field) then
+        parts[count] = "-" .. line(cut(field))
         return count
     end
-    one = rawget(value, "ok")
-    if is_text(one) then
-        parts[count] = "+" .. line(cut(one))
+    field = rawget(value, "ok")
+    if is_text(field) then
+        parts[count] = "+" .. line(cut(field))
         return count
     end
-    one = rawget(value, "double")
-    if type(one) == "number" then
+    field = rawget(value, "double")
+    if type(field) == "number" then
         support.room()
-        local text = double_text(one)
+        local text = double_text(field)
         parts[count] = resp3 and "," .. text or bulk(text)
         return count
     end
-    one = rawget(value, "map")
-    if type(one) == "table" then
-        return append_map(one, parts, count, depth)
+    field = rawget(value, "map")
+    if type(field) == "table" then
+        return append_map(field, parts, count, depth)
     end
-    one = rawget(value, "set")
-    if type(one) == "table" then
-        return append_set(one, parts, count, depth)
+    field = rawget(value, "set")
+    if type(field) == "table" then
+        return append_set(field, parts, count, depth)
     end
-    one = rawget(value, "big_number")
-    if is_text(one) then
-        one = line(one)
-        parts[count] = resp3 and "(" .. one or bulk(one)
+    field = rawget(value, "big_number")
+    if is_text(field) then
+        field = line(field)
+        parts[count] = resp3 and "(" .. field or bulk(field)
         return count
     end
-    one = rawget(value, "verbatim_string")
-    if type(one) == "table" then
-        local text, kind = rawget(one, "string"), rawget(one, "format")
+    field = rawget(value, "verbatim_string")
+    if type(field) == "table" then
+        local text, kind = rawget(field, "string"), rawget(field, "format")
         if is_text(text) and is_text(kind) then
             kind = sub(kind .. "   ", 1, 3)
             parts[count] = resp3 and "=" .. #text + 4 .. "\r\n" .. kind .. ":" .. text or bulk(text)
@@ -134,18 +134,18 @@ local function append_table(value, parts, count, depth)
     end
     local here, size = count, 0
     while true do
-        local one = plain and value[size + 1] or rawget(value, size + 1)
-        if one == nil then
+        local element = plain and value[size + 1] or rawget(value, size + 1)
+        if element == nil then
             parts[here] = ARRAYS[size]
             return count
         end
         size = size + 1
-        if type(one) == "string" then -- the most frequent case, without a call
-            parts[count + 1] = BULKS[#one]
+        if type(element) == "string" then -- the most frequent case, without a call
+            parts[count + 1] = BULKS[#element]
             count = count + 2
-            parts[count] = one
+            parts[count] = element
         else
-            count = append(one, parts, count, depth)
+            count = append(element, parts, count, depth)
         end
     end
 end
@@ -190,13 +190,13 @@ local function answer(value, client, script)
     elseif kind ~= "table" then
         return nil
     end
-    local one = rawget(value, "err")
-    if one and is_text(one) then
-        return cut(one), ERROR
+    local field = rawget(value, "err")
+    if field and is_text(field) then
+        return cut(field), ERROR
     end
-    one = rawget(value, "ok")
-    if one and is_text(one) then
-        return line(cut(one)), STATUS
+    field = rawget(value, "ok")
+    if field and is_text(field) then
+        return line(cut(field)), STATUS
     end
     resp3 = client == 3
     null = resp3 and "_" or "$-1"
