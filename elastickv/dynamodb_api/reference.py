@@ -16,9 +16,11 @@ def _parameter(name: str, kind: Kind, operation: Operation) -> str:
 def table(operations: Mapping[str, Operation]) -> str:
     """Return the table as Markdown. Required parameters are bold."""
     lines = ["| operation | parameters | what it does here |", "|---|---|---|"]
-    for one in sorted(operations.values(), key=lambda one: (one.service, one.name)):
-        parameters = ", ".join(_parameter(name, kind, one) for name, kind in one.shape.members.items()) or "none"
-        suffix = " (Streams)" if one.service == STREAMS else ""
-        notes = "".join(f" {note[0].upper()}{note[1:]}." for note in one.notes)
-        lines.append(f"| {one.name}{suffix} | {parameters} | {one.summary}{notes} |")
+    for operation in sorted(operations.values(), key=lambda declared: (declared.service, declared.name)):
+        parameters = (
+            ", ".join(_parameter(name, kind, operation) for name, kind in operation.shape.members.items()) or "none"
+        )
+        suffix = " (Streams)" if operation.service == STREAMS else ""
+        notes = "".join(f" {note[0].upper()}{note[1:]}." for note in operation.notes)
+        lines.append(f"| {operation.name}{suffix} | {parameters} | {operation.summary}{notes} |")
     return "\n".join(lines)

@@ -140,7 +140,7 @@ class DynamoServer:
         deadline = loop.time() + grace
         connections = self.context.connections
         self._listener.close()
-        await until(lambda: not [one for one in connections if not one.close_between_requests()], deadline)
+        await until(lambda: not [client for client in connections if not client.close_between_requests()], deadline)
         await until(lambda: not connections, min(deadline, loop.time() + LINGER_SECONDS))
         await self.scheduler.stop()
         if self._checks is not None:

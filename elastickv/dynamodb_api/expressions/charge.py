@@ -54,4 +54,4 @@ def _operand(operand: nodes.Operand, sizes: Mapping[str, int]) -> int:
         return _READ + sum(_READ_STEP + _step(step) for step in operand.steps)
     if isinstance(operand, nodes.Arithmetic):
         return _FUNCTIONS[operand.operator] + _operand(operand.left, sizes) + _operand(operand.right, sizes)
-    return _FUNCTIONS[operand.name] + sum(_operand(one, sizes) for one in operand.arguments)
+    return _FUNCTIONS[operand.name] + sum(_operand(argument, sizes) for argument in operand.arguments)

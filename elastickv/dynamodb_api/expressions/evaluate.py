@@ -36,12 +36,12 @@ def condition_test(condition: nodes.Condition) -> Test:
     if isinstance(condition, nodes.Function):
         return _FUNCTIONS[condition.name](condition)
     if isinstance(condition, nodes.Both):
-        both = [condition_test(one) for one in condition.conditions]
+        both = [condition_test(part) for part in condition.conditions]
         if _comparisons(condition) > _UNLIMITED_COMPARISONS:
             return _with_time_limit(both, until=False)
         return lambda item, values: all(test(item, values) for test in both)
     if isinstance(condition, nodes.Either):
-        either = [condition_test(one) for one in condition.conditions]
+        either = [condition_test(part) for part in condition.conditions]
         if _comparisons(condition) > _UNLIMITED_COMPARISONS:
             return _with_time_limit(either, until=True)
         return lambda item, values: any(test(item, values) for test in either)
@@ -123,16 +123,16 @@ def _comparison(condition: nodes.Comparison) -> Test:
     if operator == "=":
 
         def is_equal(item: Document, values: Values) -> bool:
-            one, other = left(item, values), right(item, values)
-            return one is not None and other is not None and equal(one, other)
+            left_value, right_value = left(item, values), right(item, values)
+            return left_value is not None and right_value is not None and equal(left_value, right_value)
 
         return is_equal
     if operator == "<>":
 
         def is_unequal(item: Document, values: Values) -> bool:
-            one, other = left(item, values), right(item, values)
+            left_value, right_value = left(item, values), right(item, values)
             # A path that does not exist is unequal to everything, also to another such path.
-            return one is None or other is None or not equal(one, other)
+            return left_value is None or right_value is None or not equal(left_value, right_value)
 
         return is_unequal
     compare = _ORDERS[operator]
@@ -145,10 +145,10 @@ def _comparison(condition: nodes.Comparison) -> Test:
 
 
 _ORDERS: Final[Mapping[str, Callable[[Any, Any], bool]]] = {
-    "<": lambda one, other: one < other,
-    "<=": lambda one, other: one <= other,
-    ">": lambda one, other: one > other,
-    ">=": lambda one, other: one >= other,
+    "<": lambda left, right: left < right,
+    "<=": lambda left, right: left <= right,
+    ">": lambda left, right: left > right,
+    ">=": lambda left, right: left >= right,
 }
 
 
@@ -168,7 +168,7 @@ def _between(condition: nodes.Between) -> Test:
 
 def _in(condition: nodes.In) -> Test:
     operand = _getter(condition.operand)
-    options = [_getter(one) for one in condition.options]
+    options = [_getter(candidate) for candidate in condition.options]
 
     def is_one_of(item: Document, values: Values) -> bool:
         value = operand(item, values)
@@ -176,8 +176,8 @@ def _in(condition: nodes.In) -> Test:
             return False
         time_limit = TimeLimit(MAX_SECONDS) if kind_of(value) not in ORDERED else None
         for option in options:
-            other = option(item, values)
-            if other is not None and equal(value, other):
+            option_value = option(item, values)
+            if option_value is not None and equal(value, option_value):
                 return True
             if time_limit is not None and time_limit.is_exceeded():
                 raise ValidationException(TOO_LONG)
@@ -200,8 +200,8 @@ def _attribute_type(condition: nodes.Function) -> Test:
     value, wanted = map(_getter, condition.arguments)
 
     def has_type(item: Document, values: Values) -> bool:
-        one, word = value(item, values), wanted(item, values)
-        return one is not None and word is not None and word.get("S") in one
+        actual, type_name = value(item, values), wanted(item, values)
+        return actual is not None and type_name is not None and type_name.get("S") in actual
 
     return has_type
 
@@ -210,8 +210,8 @@ def _begins_with(condition: nodes.Function) -> Test:
     value, start = map(_getter, condition.arguments)
 
     def begins(item: Document, values: Values) -> bool:
-        one, other = value(item, values), start(item, values)
-        return one is not None and other is not None and begins_with(one, other)
+        actual, prefix = value(item, values), start(item, values)
+        return actual is not None and prefix is not None and begins_with(actual, prefix)
 
     return begins
 
@@ -227,8 +227,8 @@ def _contains(condition: nodes.Function) -> Test:
     value, part = map(_getter, condition.arguments)
 
     def has(item: Document, values: Values) -> bool:
-        one, other = value(item, values), part(item, values)
-        return one is not None and other is not None and contains(one, other)
+        actual, sought = value(item, values), part(item, values)
+        return actual is not None and sought is not None and contains(actual, sought)
 
     return has
 
@@ -238,7 +238,7 @@ def contains(value: Value, part: Value) -> bool:
     kind = kind_of(value)
     data = value[kind]
     if kind == "L":
-        return any(equal(one, part) for one in data)
+        return any(equal(element, part) for element in data)
     if kind == "S":
         return "S" in part and part["S"] in data
     if kind == "B":

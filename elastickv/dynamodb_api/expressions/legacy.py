@@ -141,8 +141,8 @@ def _expected(name: str, condition: Mapping[str, Any]) -> tuple[str, str, list[V
                 f"for Attribute: {name}"
             )
         given = values if values is not None else [value] if value is not None else []
-        for one in given:
-            check(one)
+        for operand in given:
+            check(operand)
         check_operator(operator, given)
         return name, operator, given
     if values is not None:
@@ -170,10 +170,10 @@ def _joined(
     if of_write:  # in a write, NOT_CONTAINS is false when the attribute does not exist
         trees = tuple(
             [
-                nodes.Both((nodes.Function("attribute_exists", (nodes.Path((name,)),)), one))
+                nodes.Both((nodes.Function("attribute_exists", (nodes.Path((name,)),)), condition))
                 if operator == "NOT_CONTAINS"
-                else one
-                for one, (name, operator, _) in zip(trees, parts, strict=True)
+                else condition
+                for condition, (name, operator, _) in zip(trees, parts, strict=True)
             ]
         )
     joined: nodes.Condition = trees[0]

@@ -114,7 +114,7 @@ class Resolver:
         return nodes.Arithmetic(operand.operator, left, right)
 
     def function(self, function: nodes.Function) -> nodes.Function:
-        arguments = tuple(self.operand(one) for one in function.arguments)
+        arguments = tuple(self.operand(argument) for argument in function.arguments)
         if function.name in self.others:
             self.note(
                 "unknown function", f"The function is not allowed in {self.expression}; function: {function.name}"
@@ -179,9 +179,9 @@ class ConditionResolver(Resolver):
 
     def condition(self, condition: nodes.Condition) -> nodes.Condition:
         if isinstance(condition, nodes.Both):
-            return nodes.Both(tuple([self.part(one) for one in condition.conditions]))
+            return nodes.Both(tuple([self.part(part) for part in condition.conditions]))
         if isinstance(condition, nodes.Either):
-            return nodes.Either(tuple([self.part(one) for one in condition.conditions]))
+            return nodes.Either(tuple([self.part(part) for part in condition.conditions]))
         if isinstance(condition, nodes.Not):
             return nodes.Not(self.part(condition.condition))
         resolved = self.leaf(condition)
@@ -217,7 +217,7 @@ class ConditionResolver(Resolver):
                 self.bounds(low.name, high.name)
             return nodes.Between(operand, low, high)
         operand = self.operand(condition.operand)
-        options = tuple([self.operand(one) for one in condition.options])
+        options = tuple([self.operand(option) for option in condition.options])
         self.only_size(operand, *options)
         return nodes.In(operand, options)
 
@@ -269,13 +269,14 @@ class ConditionResolver(Resolver):
 
     def bounds(self, low: str, high: str) -> None:
         def check(values: Values) -> str | None:
-            one, other = values[low], values[high]
+            lower, upper = values[low], values[high]
             quoted = (
-                f"lower bound operand: AttributeValue: {show(one)}, upper bound operand: AttributeValue: {show(other)}"
+                f"lower bound operand: AttributeValue: {show(lower)}, "
+                f"upper bound operand: AttributeValue: {show(upper)}"
             )
-            if kind_of(one) != kind_of(other):
+            if kind_of(lower) != kind_of(upper):
                 return f"The BETWEEN operator requires same data type for lower and upper bounds; {quoted}"
-            if order(one) > order(other):
+            if order(lower) > order(upper):
                 return "The BETWEEN operator requires upper bound to be greater than or equal to lower bound; " + quoted
             return None
 
@@ -306,7 +307,7 @@ class UpdateResolver(Resolver):
             if section in seen:
                 self.note("section", f'The "{section}" section can only be used once in an update expression;')
             seen.add(section)
-        return nodes.Update(tuple([self.action(one) for one in update.actions]), update.sections)
+        return nodes.Update(tuple([self.action(action) for action in update.actions]), update.sections)
 
     def action(self, action: nodes.Action) -> nodes.Action:
         path = self.path(action.path)
@@ -350,15 +351,15 @@ class UpdateResolver(Resolver):
 def overlaps(resolver: Resolver, before: list[nodes.Path], path: nodes.Path) -> None:
     """Note an error when a path contains an earlier one, or when one uses a map where the other uses a list."""
     for other in before:
-        for one, two in zip(other.steps, path.steps, strict=False):
-            if type(one) is not type(two):
+        for other_step, step in zip(other.steps, path.steps, strict=False):
+            if type(other_step) is not type(step):
                 resolver.note(
                     "conflict",
                     "Two document paths conflict with each other; must remove or rewrite one of these paths; "
                     f"path one: {other}, path two: {path}",
                 )
                 break
-            if one != two:
+            if other_step != step:
                 break
         else:
             resolver.note(

@@ -75,10 +75,10 @@ class _Changes:
             assert isinstance(first, nodes.Path)
             found = lookup(self.old, first.steps)
             return found if found is not None else self.operand(second)
-        one, other = self.operand(first), self.operand(second)
-        if "L" not in one or "L" not in other:
+        left, right = self.operand(first), self.operand(second)
+        if "L" not in left or "L" not in right:
             raise ValidationException(self.mismatch)
-        return {"L": [*one["L"], *other["L"]]}
+        return {"L": [*left["L"], *right["L"]]}
 
     # writing
 

@@ -75,7 +75,7 @@ class Unfinished:
         if size:
             self._sizes[connection] = size
         while self.used > self.limit:
-            incomplete = [one for one in self._sizes if one.receiving_since or one.held.size]
+            incomplete = [client for client in self._sizes if client.receiving_since or client.held.size]
             if not incomplete:
                 break  # the other requests are being executed and will free their memory
             largest = max(incomplete, key=self._sizes.__getitem__)

@@ -120,7 +120,7 @@ class Router:
     """The operations of a server, by the value of the header X-Amz-Target."""
 
     def __init__(self, operations: Mapping[str, Operation], verify: Verify | None = None) -> None:
-        self.routes = {target.encode(): Route(one) for target, one in operations.items()}
+        self.routes = {target.encode(): Route(operation) for target, operation in operations.items()}
         self.verify = verify
         """Checks signatures; None if no signature is required. The function is replaced whenever access keys change."""
 

@@ -132,7 +132,7 @@ class Upstreams:
 
     def close_others(self, leader: str) -> None:
         """Close the idle connections to other addresses than that of the leader."""
-        for address in [one for one in self._idle if one != leader]:
+        for address in [known for known in self._idle if known != leader]:
             for upstream in self._idle.pop(address):
                 upstream.close()
 

@@ -29,8 +29,8 @@ def fill_some(view: View, table: Table, index: Index, after: bytes) -> bytes:
 
 def _activate(view: View, table: Table, index: Index) -> None:
     indexes = [
-        {**one, "IndexStatus": "ACTIVE"} if one["Id"] == index.id else one
-        for one in table.raw["GlobalSecondaryIndexes"]
+        {**definition, "IndexStatus": "ACTIVE"} if definition["Id"] == index.id else definition
+        for definition in table.raw["GlobalSecondaryIndexes"]
     ]
     tables.save(view, {**table.raw, "GlobalSecondaryIndexes": indexes})
 

@@ -78,8 +78,10 @@ class Expiry:
         if version != self._version:
             self._version = version
             present = self._tables[self._position].id if self._position else 0
-            self._tables = sorted((one for one in tables.every(view) if one.ttl_attribute), key=lambda one: one.id)
-            self._position = sum(one.id < present for one in self._tables)
+            self._tables = sorted(
+                (table for table in tables.every(view) if table.ttl_attribute), key=lambda table: table.id
+            )
+            self._position = sum(table.id < present for table in self._tables)
 
     def _start(self, prefix: bytes, first: bytes) -> bytes:
         return self._reached + b"\0" if self._reached.startswith(prefix) else first

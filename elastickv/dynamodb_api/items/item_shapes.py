@@ -68,9 +68,11 @@ class WriteShape(Shape):
                 f"{ONE_ERROR}Value at 'TableName' failed to satisfy constraint: "
                 "Member must have length greater than or equal to 1"
             )
-        of_table = [error for error in errors if error.startswith(f"Value '{request['TableName']}' at 'tableName' ")]
-        if of_table:
-            return super().exception(request, of_table)
+        table_errors = [
+            error for error in errors if error.startswith(f"Value '{request['TableName']}' at 'tableName' ")
+        ]
+        if table_errors:
+            return super().exception(request, table_errors)
         for name, message in _NEWER_MESSAGES.items():
             older = f"Value '{request.get(name)}' at '{lower_first(name)}' failed"
             for index, error in enumerate(errors):

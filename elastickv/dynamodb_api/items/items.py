@@ -24,10 +24,10 @@ from elastickv.thresholds import THRESHOLDS
 
 def item_key(table: Table, key: Key) -> bytes:
     """Return the engine key of an item. `key` is its key or the item itself, which must match the schema."""
-    second = table.range
-    if second is None:
+    sort_key = table.range
+    if sort_key is None:
         return table.prefix + partition(key[table.hash.name])
-    return table.prefix + partition(key[table.hash.name]) + sort(key[second.name])
+    return table.prefix + partition(key[table.hash.name]) + sort(key[sort_key.name])
 
 
 def key_of(table: Table, item: Item) -> Key:
@@ -38,19 +38,19 @@ def key_of(table: Table, item: Item) -> Key:
 def entry_key(table: Table, index: Index, item: Item, engine_key: bytes) -> bytes | None:
     """Return the engine key of an item's entry in an index, or None if a key attribute is missing or has another type.
     `engine_key` is that of the item. The values must be valid (`item_checks.fits`)."""
-    first = _values(index.hashes, item)
-    if first is None:
+    partition_values = _values(index.hashes, item)
+    if partition_values is None:
         return None
-    second = _values(index.ranges, item)
-    if second is None:
+    sort_values = _values(index.ranges, item)
+    if sort_values is None:
         return None
-    own = table.range
+    table_sort_key = table.range
     suffix = engine_key[len(table.prefix) :]
     return (
         index.prefix
-        + composite_keys.partition(first)
-        + composite_keys.sort(second)
-        + tie(suffix, item[table.hash.name], item[own.name] if own is not None else None)
+        + composite_keys.partition(partition_values)
+        + composite_keys.sort(sort_values)
+        + tie(suffix, item[table.hash.name], item[table_sort_key.name] if table_sort_key is not None else None)
     )
 
 

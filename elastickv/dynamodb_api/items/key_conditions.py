@@ -50,8 +50,8 @@ def from_expression(condition: nodes.Condition, values: Mapping[str, Value]) -> 
     parts = condition.conditions if isinstance(condition, nodes.Both) else (condition,)
     for part in parts:
         _read(part, values, found)
-    for one in found.values():
-        legacy.check_operator(one.operator, one.values)
+    for key_condition in found.values():
+        legacy.check_operator(key_condition.operator, key_condition.values)
     return found
 
 
@@ -131,22 +131,22 @@ def check_attribute(
             f"The number of query conditions ({len(conditions)}) exceeds the number of key attributes defined in the "
             f"schema ({count})"
         )
-    first = number < len(hashes)
-    attribute = hashes[number] if first else ranges[number - len(hashes)]
+    in_partition_key = number < len(hashes)
+    attribute = hashes[number] if in_partition_key else ranges[number - len(hashes)]
     if number == 0 and len(conditions) > count:
         raise ValidationException(NOT_SUPPORTED)
     if number == len(hashes):
         _check_order(conditions, ranges, len(conditions) - len(hashes))
     condition = conditions.get(attribute.name)
     if condition is None:
-        if first:
+        if in_partition_key:
             raise _missing(attribute)
         return
     if condition.operator in _NOT_INDEXABLE:
         raise ValidationException("Attempted conditional constraint is not an indexable operation")
     if any(attribute.type not in value for value in condition.values):
         raise ValidationException(f"{INVALID}Condition parameter type does not match schema type")
-    if first and condition.operator != "EQ":
+    if in_partition_key and condition.operator != "EQ":
         raise ValidationException(NOT_SUPPORTED)
     for value in condition.values:
         if attribute.type != "N" and not value[attribute.type]:
@@ -228,7 +228,7 @@ def _single(prefix: bytes, name: str, condition: KeyCondition) -> KeyRange:
         end = upper(prefix, value, including=operator == "LE")
     else:
         start = lower(prefix, value, including=operator == "GE")
-    if all(group_start(one) is None for one in values):
+    if all(group_start(bound) is None for bound in values):
         return KeyRange(start, end, None)
     return KeyRange(start, end, sort_test([(name, condition)]))
 

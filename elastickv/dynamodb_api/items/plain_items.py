@@ -32,10 +32,10 @@ def plain_size(item: Any, depth: int = 0) -> int:
     it."""
     if item.__class__ is not dict:
         return -1
-    size, due = 0, THRESHOLDS.large_item_bytes
+    size, next_pause = 0, THRESHOLDS.large_item_bytes
     for name, value in item.items():
-        if size > due:
-            due = pacing.pause_at(size)
+        if size > next_pause:
+            next_pause = pacing.pause_at(size)
         if value.__class__ is not dict or len(value) != 1 or not 0 < len(name) <= _LONGEST_NAME:
             return -1
         size += len(name) if name.isascii() else len(name.encode())
@@ -70,11 +70,11 @@ def _plain_document(value: dict[str, Any], depth: int) -> int:
         size = plain_size(data, depth + 1)
         return 3 + len(data) + size if size >= 0 else -1
     if kind == "L" and data.__class__ is list:
-        total, due = 3 + len(data), THRESHOLDS.large_item_bytes
-        for one in data:
-            if total > due:
-                due = pacing.pause_at(total)
-            size = plain_size({"-": one}, depth + 1)
+        total, next_pause = 3 + len(data), THRESHOLDS.large_item_bytes
+        for element in data:
+            if total > next_pause:
+                next_pause = pacing.pause_at(total)
+            size = plain_size({"-": element}, depth + 1)
             if size < 0:
                 return -1
             total += size - 1
@@ -91,14 +91,14 @@ def plain_table(view: View, name: Any) -> Table | None:
 
 def plain_item_key(table: Table, item: Item) -> bytes | None:
     """Return the engine key of a plain item, or None if its key is missing or invalid."""
-    first = _plain_key(item, table.hash)
-    if first is None:
+    partition_value = _plain_key(item, table.hash)
+    if partition_value is None:
         return None
-    engine_key = table.prefix + partition(first)
+    engine_key = table.prefix + partition(partition_value)
     if table.range is None:
         return engine_key
-    second = _plain_key(item, table.range)
-    return None if second is None else engine_key + sort(second)
+    sort_value = _plain_key(item, table.range)
+    return None if sort_value is None else engine_key + sort(sort_value)
 
 
 def plain_partition(table: Table, request: dict[str, Any]) -> bytes | None:

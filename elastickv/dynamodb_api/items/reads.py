@@ -145,9 +145,9 @@ def check_start_values(request: Mapping[str, Any]) -> None:
 
 def check_start_table_key(source: Source, start: Key) -> None:
     """Check the key of the table in ExclusiveStartKey."""
-    own = {attribute.name: start[attribute.name] for attribute in source.table.keys if attribute.name in start}
+    table_key = {attribute.name: start[attribute.name] for attribute in source.table.keys if attribute.name in start}
     try:
-        check_key(source.table, own)
+        check_key(source.table, table_key)
     except ValidationException as error:
         raise ValidationException(f"{BAD_START}: {error.message}") from None
 

@@ -52,7 +52,7 @@ def without_unused(action: Mapping[str, Any], *expressions: str) -> Mapping[str,
     """Return the parameters of an action. Placeholders without an expression are ignored in transactions."""
     if any(name in action for name in expressions):
         return action
-    return {name: one for name, one in action.items() if not name.startswith("ExpressionAttribute")}
+    return {name: value for name, value in action.items() if not name.startswith("ExpressionAttribute")}
 
 
 def cancelled(position: int, count: int, error: ValidationException) -> TransactionCanceledException:

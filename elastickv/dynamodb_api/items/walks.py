@@ -56,9 +56,9 @@ def _range_after(key: bytes, start: bytes, end: bytes, reverse: bool) -> tuple[b
     return (start, _smaller_end(end, key)) if reverse else (max(start, key + b"\0"), end)
 
 
-def _smaller_end(one: bytes, other: bytes) -> bytes:
+def _smaller_end(end: bytes, other_end: bytes) -> bytes:
     """Return the smaller of two range ends. b"" means no end."""
-    return min(one, other) if one and other else one or other
+    return min(end, other_end) if end and other_end else end or other_end
 
 
 class _Walk:
@@ -108,7 +108,9 @@ class _Walk:
         """Yield the entries of a group between start and end, in the order of their values."""
         reverse = self.reverse
         reached = after[1][level][1] if after is not None and after[0].startswith(group) else None
-        for value, prefix, entries in sorted(self.members(start, end, level), reverse=reverse, key=lambda one: one[0]):
+        for value, prefix, entries in sorted(
+            self.members(start, end, level), reverse=reverse, key=lambda member: member[0]
+        ):
             after_here = None
             if reached is not None:
                 if value == reached:

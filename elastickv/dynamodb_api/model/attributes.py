@@ -102,24 +102,24 @@ def check(value: Value, depth: int = 0) -> int:  # noqa: C901
     if kind == "M":
         if depth >= MAX_DEPTH:
             raise ValidationException(TOO_DEEP)
-        size, due = 3 + len(data), THRESHOLDS.large_item_bytes
-        for name, one in data.items():
-            if size > due:
-                due = pacing.pause_at(size)
+        size, next_pause = 3 + len(data), THRESHOLDS.large_item_bytes
+        for name, child in data.items():
+            if size > next_pause:
+                next_pause = pacing.pause_at(size)
             if not name:
                 raise _EmptyName(EMPTY_NAME)
-            if one is None:
+            if child is None:
                 raise NotOneType(EMPTY)
-            size += check_name(name) + check(one, depth + 1)
+            size += check_name(name) + check(child, depth + 1)
         return size
     if kind == "L":
         if depth >= MAX_DEPTH:
             raise ValidationException(TOO_DEEP)
-        size, due = 3 + len(data), THRESHOLDS.large_item_bytes
-        for one in data:
-            if size > due:
-                due = pacing.pause_at(size)
-            size += check(one, depth + 1)
+        size, next_pause = 3 + len(data), THRESHOLDS.large_item_bytes
+        for child in data:
+            if size > next_pause:
+                next_pause = pacing.pause_at(size)
+            size += check(child, depth + 1)
         return size
     return _check_set(kind, value)
 
@@ -132,7 +132,7 @@ def _check_set(kind: str, value: Value) -> int:
         if not members:
             raise ValidationException(f"{INVALID}An string set  may not be empty")
         if len(set(members)) != len(members):
-            listed = ", ".join([f'"{one}"' for one in _as_listed(members, str)])
+            listed = ", ".join([f'"{member}"' for member in _as_listed(members, str)])
             raise InvalidValue(
                 f"{INVALID}Input collection [{', '.join(members)}] contains duplicates.",
                 f"{INVALID}Input collection [{listed}] contains duplicates.",
@@ -142,7 +142,7 @@ def _check_set(kind: str, value: Value) -> int:
     if kind == "NS":
         if not members:
             raise ValidationException(f"{INVALID}An number set  may not be empty")
-        members = [decimals.canonical(one) for one in members]
+        members = [decimals.canonical(member) for member in members]
         if len(set(members)) != len(members):
             raise InvalidValue(
                 "Input collection contains duplicates", f"{INVALID}Input collection contains duplicates."
@@ -153,7 +153,7 @@ def _check_set(kind: str, value: Value) -> int:
     if not members:
         raise ValidationException(f"{INVALID}Binary sets should not be empty")
     if len(set(members)) != len(members):
-        listed = ",".join([f'"{one}"' for one in _as_listed(members, b64decode)])
+        listed = ",".join([f'"{member}"' for member in _as_listed(members, b64decode)])
         raise InvalidValue(
             f"{INVALID}Input collection [{', '.join(members)}]of type BS contains duplicates.",
             f"{INVALID}Input collection [{listed}]of type BS contains duplicates.",
@@ -171,10 +171,10 @@ def _as_listed(members: list[str], order: Callable[[str], Any]) -> list[str]:
     """The order in which the newer validation lists a set with duplicates: sorted up to the first duplicate, and then
     in the order of the request."""
     seen: set[str] = set()
-    for first, one in enumerate(members):
-        if one in seen:
+    for first, member in enumerate(members):
+        if member in seen:
             return sorted(members[:first], key=order) + members[first:]
-        seen.add(one)
+        seen.add(member)
     raise AssertionError("a set without duplicates")
 
 
@@ -190,10 +190,10 @@ def check_item(item: Item) -> int:
     """Validate an item or key, normalise its values, and return its size in bytes."""
     if "" in item:
         raise ValidationException(EMPTY_NAME)
-    size, due = 0, THRESHOLDS.large_item_bytes
+    size, next_pause = 0, THRESHOLDS.large_item_bytes
     for name, value in item.items():
-        if size > due:
-            due = pacing.pause_at(size)
+        if size > next_pause:
+            next_pause = pacing.pause_at(size)
         size += len(name) if name.isascii() and len(name) < 256 else check_name(name)
         if "S" in value and len(value) == 1:
             text = value["S"]
@@ -202,7 +202,7 @@ def check_item(item: Item) -> int:
             try:
                 size += check(value)
             except _EmptyName:
-                if any(depth_of(one) > MAX_DEPTH for one in item.values()):
+                if any(depth_of(attribute) > MAX_DEPTH for attribute in item.values()):
                     raise ValidationException(TOO_DEEP) from None
                 raise
     if size > THRESHOLDS.large_item_bytes:
@@ -225,11 +225,11 @@ def value_size(value: Value) -> int:
     if kind == "M":
         return 3 + len(data) + item_size(data)
     if kind == "L":
-        size, due = 3 + len(data), THRESHOLDS.large_item_bytes
-        for one in data:
-            if size > due:
-                due = pacing.pause_at(size)
-            size += value_size(one)
+        size, next_pause = 3 + len(data), THRESHOLDS.large_item_bytes
+        for element in data:
+            if size > next_pause:
+                next_pause = pacing.pause_at(size)
+            size += value_size(element)
         return size
     if kind == "SS":
         return sum(map(text_bytes, data))
@@ -241,10 +241,10 @@ def value_size(value: Value) -> int:
 
 
 def item_size(item: Mapping[str, Value]) -> int:
-    size, due = 0, THRESHOLDS.large_item_bytes
+    size, next_pause = 0, THRESHOLDS.large_item_bytes
     for name, value in item.items():
-        if size > due:
-            due = pacing.pause_at(size)
+        if size > next_pause:
+            next_pause = pacing.pause_at(size)
         size += text_bytes(name) + value_size(value)
     return size
 
@@ -268,13 +268,15 @@ def equal(left: Value, right: Value) -> bool:
     kind = kind_of(left)
     if kind not in right:
         return False
-    one, other = left[kind], right[kind]
+    left_data, right_data = left[kind], right[kind]
     if kind in SETS:
-        return len(one) == len(other) and set(one) == set(other)
+        return len(left_data) == len(right_data) and set(left_data) == set(right_data)
     if kind == "L":
-        return len(one) == len(other) and all(map(equal, one, other))
+        return len(left_data) == len(right_data) and all(map(equal, left_data, right_data))
     if kind == "M":
-        return len(one) == len(other) and all(name in other and equal(one[name], other[name]) for name in one)
+        return len(left_data) == len(right_data) and all(
+            name in right_data and equal(left_data[name], right_data[name]) for name in left_data
+        )
     return False
 
 
@@ -297,7 +299,7 @@ def show(value: Value) -> str:
         if kind == "L":
             return f"{{L:[{', '.join(map(show, data))}]}}"
         if kind == "M":
-            return f"{{M:{{{', '.join(f'{name}={show(one)}' for name, one in data.items())}}}}}"
+            return f"{{M:{{{', '.join(f'{name}={show(member)}' for name, member in data.items())}}}}}"
         if kind in SETS:
             return f"{{{kind}:[{', '.join(data)}]}}"
         if kind in ("BOOL", "NULL"):

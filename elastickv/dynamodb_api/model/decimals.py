@@ -105,8 +105,8 @@ def add(left: str, right: str, *, negate: bool = False) -> str:
 
     Like AWS, this reports an overflow when the result has more than 38 digits.
     """
-    one, other = Decimal(left), Decimal(right)
-    total = _EXACT.subtract(one, other) if negate else _EXACT.add(one, other)
+    left_number, right_number = Decimal(left), Decimal(right)
+    total = _EXACT.subtract(left_number, right_number) if negate else _EXACT.add(left_number, right_number)
     if not total:
         return "0"
     sign, places, exponent = total.as_tuple()
@@ -149,10 +149,10 @@ def size(text: str) -> int:
     return total + (len(whole) + 1) // 2 + (len(fraction) + 1) // 2
 
 
-_FIRST: Final = tuple([bytes((one,)) for one in range(256)])
-_PLUS_ONE: Final = bytes([(one >> 4) * 10 + (one & 15) + 1 for one in range(256)])
+_FIRST: Final = tuple([bytes((byte,)) for byte in range(256)])
+_PLUS_ONE: Final = bytes([(byte >> 4) * 10 + (byte & 15) + 1 for byte in range(256)])
 """Translates two decimal digits in one byte to a base-100 digit plus one."""
-_COMPLEMENT: Final = bytes([(101 - ((one >> 4) * 10 + (one & 15))) & 0xFF for one in range(256)])
+_COMPLEMENT: Final = bytes([(101 - ((byte >> 4) * 10 + (byte & 15))) & 0xFF for byte in range(256)])
 
 
 _MAX_CACHED_DIGITS: Final = 4

@@ -48,7 +48,7 @@ def show(value: Any) -> str:
     if isinstance(value, list):
         return "[" + ", ".join(map(show, value)) + "]"
     if isinstance(value, dict):
-        return "{" + ", ".join(f"{key}={show(one)}" for key, one in value.items()) + "}"
+        return "{" + ", ".join(f"{key}={show(member)}" for key, member in value.items()) + "}"
     return str(value)
 
 
@@ -58,18 +58,18 @@ def excerpt(value: Any, limit: int = MAX_QUOTED) -> Any:
         return value[:limit]
     if isinstance(value, list):
         parts: list[Any] = []
-        for one in value:
+        for child in value:
             if limit <= 0:
                 break
-            parts.append(excerpt(one, limit))
+            parts.append(excerpt(child, limit))
             limit -= _text_length(parts[-1])
         return parts
     if isinstance(value, dict):
         members: dict[str, Any] = {}
-        for key, one in value.items():
+        for key, child in value.items():
             if limit <= 0:
                 break
-            members[key] = excerpt(one, limit)
+            members[key] = excerpt(child, limit)
             limit -= len(key) + _text_length(members[key])
         return members
     return value
@@ -82,7 +82,7 @@ def _text_length(value: Any) -> int:
     if isinstance(value, list):
         return 1 + sum(map(_text_length, value))
     if isinstance(value, dict):
-        return 50 + sum(len(key) + _text_length(one) for key, one in value.items())
+        return 50 + sum(len(key) + _text_length(member) for key, member in value.items())
     return 1
 
 
@@ -282,21 +282,21 @@ class ListOf(_Sized):
         convert = self.member.convert
         from_null = self.member.from_null
         elements = pacing.paced(value) if len(value) > THRESHOLDS.many_values else value
-        return [from_null() if one is None else convert(one, element=True) for one in elements]
+        return [from_null() if item is None else convert(item, element=True) for item in elements]
 
     def check(self, value: Any, path: str, errors: list[str]) -> None:
         super().check(value, path, errors)
         member = self.member
-        for number, one in enumerate(value, 1):
+        for number, element in enumerate(value, 1):
             if len(errors) >= MAX_ERRORS:
                 break
-            if one is None:
+            if element is None:
                 add_error(errors, None, f"{path}.{number}.member", "Member must not be null")
             elif not member.plain:
-                member.check(one, f"{path}.{number}.member", errors)
+                member.check(element, f"{path}.{number}.member", errors)
 
     def show(self, value: Any) -> str:
-        return "[" + ", ".join("null" if one is None else self.member.show(one) for one in value) + "]"
+        return "[" + ", ".join("null" if element is None else self.member.show(element) for element in value) + "]"
 
     def describe(self) -> str:
         return f"list of {self.member.describe()}"
@@ -328,8 +328,8 @@ class MapOf(_Sized):
                 raise SerializationException(f"Unrecognized collection type {self.name}")
             raise SerializationException(_PARAMETERIZED if element else "Unexpected field type")
         convert = self.value.convert
-        for key, one in pacing.paced(value.items()) if len(value) > THRESHOLDS.many_values else value.items():
-            value[key] = self.value.from_null() if one is None else convert(one, element=True)
+        for key, member in pacing.paced(value.items()) if len(value) > THRESHOLDS.many_values else value.items():
+            value[key] = self.value.from_null() if member is None else convert(member, element=True)
         return value
 
     def check(self, value: Any, path: str, errors: list[str]) -> None:  # noqa: C901
@@ -342,23 +342,23 @@ class MapOf(_Sized):
                     constraint = f"{BAD_KEYS}[{_constraints(self.keys)}]"
                     add_error(errors, value, path, constraint, self)
         if self.values is not None:
-            for one in value.values():
+            for member in value.values():
                 if len(errors) >= MAX_ERRORS:
                     break
-                if one is not None and _fails(self.values, one):
+                if member is not None and _fails(self.values, member):
                     constraint = f"Map value must satisfy constraint: [{_constraints(self.values)}]"
                     add_error(errors, value, path, constraint, self)
         if not self.value.plain or None in value.values():
-            for key, one in value.items():
+            for key, member in value.items():
                 if len(errors) >= MAX_ERRORS:
                     break
-                if one is None:
+                if member is None:
                     add_error(errors, None, f"{path}.{key}.member", "Member must not be null")
                 else:
-                    self.value.check(one, f"{path}.{key}.member", errors)
+                    self.value.check(member, f"{path}.{key}.member", errors)
 
     def show(self, value: Any) -> str:
-        shown = (f"{key}={'null' if one is None else self.value.show(one)}" for key, one in value.items())
+        shown = (f"{key}={'null' if member is None else self.value.show(member)}" for key, member in value.items())
         return "{" + ", ".join(shown) + "}"
 
     def describe(self) -> str:
@@ -388,8 +388,8 @@ class Struct(Kind):
     def __init__(self, name: str, /, **members: Kind) -> None:
         self.name = MODEL + name
         self.members = members
-        self._required = [one for one, kind in members.items() if kind.required]
-        self._constrained = {one: kind for one, kind in members.items() if not kind.plain}
+        self._required = [member for member, kind in members.items() if kind.required]
+        self._constrained = {member: kind for member, kind in members.items() if not kind.plain}
         self.plain = not self._required and not self._constrained
 
     def convert(self, value: Any, *, element: bool = False) -> Any:
@@ -400,9 +400,9 @@ class Struct(Kind):
         members = self.members
         errors: dict[str, str] = {}
         # Every value is converted only once. Otherwise the time would multiply with each level of a nested value.
-        for name, one in value.items():
+        for name, member in value.items():
             try:
-                value[name] = members[name].convert(one)
+                value[name] = members[name].convert(member)
             except KeyError:
                 errors[name] = ""
             except SerializationException as error:
@@ -427,18 +427,18 @@ class Struct(Kind):
             if name not in value:
                 break
         else:
-            for name, one in value.items():
+            for name, member in value.items():
                 kind = constrained.get(name)
                 if kind is not None:
-                    kind.check(one, "", found)
+                    kind.check(member, "", found)
             if not found:
                 return
         inside = f"{path}." if path else ""
         for name, kind in self.members.items():
-            one = value.get(name)
-            if one is not None:
+            member = value.get(name)
+            if member is not None:
                 if not kind.plain:
-                    kind.check(one, inside + lower_first(name), errors)
+                    kind.check(member, inside + lower_first(name), errors)
             elif kind.required:
                 add_error(errors, None, inside + lower_first(name), "Member must not be null")
 

@@ -176,10 +176,12 @@ class Registry(dict[str, Operation]):
         def declare(body: Body) -> Body:
             summary = (body.__doc__ or "").strip().split("\n")[0]
             undo = write if undo_on_error is None else undo_on_error
-            one = Operation(name, permission, authorize, shape, body, write, undo, service, fast_path, summary, notes)
-            if one.target in self:
-                raise ValueError(f"{one.target}: declared twice")
-            self[one.target] = one
+            declared = Operation(
+                name, permission, authorize, shape, body, write, undo, service, fast_path, summary, notes
+            )
+            if declared.target in self:
+                raise ValueError(f"{declared.target}: declared twice")
+            self[declared.target] = declared
             return body
 
         return declare

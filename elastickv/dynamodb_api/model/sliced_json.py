@@ -126,7 +126,7 @@ def _remove_ends(piece: Any, depth: int) -> list[Any]:
     members: Any = (piece,)
     for _ in range(depth):
         # The open array or object is the last member, unless an object has a name twice.
-        inner = next(one for one in reversed(members) if _is_unfinished(one))
+        inner = next(member for member in reversed(members) if _is_unfinished(member))
         found.append(inner)
         if isinstance(inner, dict):
             del inner[_END]
@@ -143,11 +143,11 @@ def _is_unfinished(value: Any) -> bool:
 
 def _extend(unfinished: list[Any], piece: Any) -> None:
     """Add the members of a piece to the arrays and objects that were open where it begins."""
-    for one in unfinished:
-        if isinstance(one, dict):
+    for container in unfinished:
+        if isinstance(container, dict):
             inner = piece.pop(_BEGIN)
-            one.update(piece)
+            container.update(piece)
         else:
             inner = piece.pop(0)
-            one.extend(piece)
+            container.extend(piece)
         piece = inner

@@ -33,9 +33,9 @@ def uses_older_validation(request: Any) -> bool:
 
 def _is_deeper(value: Any, levels: int) -> bool:
     if value.__class__ is dict:
-        return levels <= 0 or any(_is_deeper(one, levels - 1) for one in value.values())
+        return levels <= 0 or any(_is_deeper(member, levels - 1) for member in value.values())
     if value.__class__ is list:
-        return levels <= 0 or any(_is_deeper(one, levels - 1) for one in value)
+        return levels <= 0 or any(_is_deeper(element, levels - 1) for element in value)
     return False
 
 

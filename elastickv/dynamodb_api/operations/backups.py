@@ -63,7 +63,7 @@ def _describe(call: Call, backup: Backup, status: str = "AVAILABLE") -> dict[str
     """Create BackupDescription."""
     table = backup.table
     features: dict[str, Any] = {
-        member: [{name: one[name] for name in _INDEX_MEMBERS if name in one} for one in table[member]]
+        member: [{name: index[name] for name in _INDEX_MEMBERS if name in index} for index in table[member]]
         for member in ("LocalSecondaryIndexes", "GlobalSecondaryIndexes")
         if member in table
     }
@@ -162,12 +162,14 @@ def list_backups(call: Call) -> dict[str, Any]:
     table = tables.name_of(request.get("TableName", ""))
     found: list[dict[str, Any]] = []
     response: dict[str, Any] = {"BackupSummaries": found}
-    for one in backups.backups_of(call.view, table, after):
-        if one.type not in kinds or not lower <= one.created < upper:
+    for backup in backups.backups_of(call.view, table, after):
+        if backup.type not in kinds or not lower <= backup.created < upper:
             continue
         if len(found) == limit:
             response["LastEvaluatedBackupArn"] = found[-1]["BackupArn"]
             break
-        summary = {"TableName": one.table_name, "TableId": one.table["TableId"]}
-        found.append(summary | {"TableArn": table_arn(call.region, one.table_name)} | _details(call, one, "AVAILABLE"))
+        summary = {"TableName": backup.table_name, "TableId": backup.table["TableId"]}
+        found.append(
+            summary | {"TableArn": table_arn(call.region, backup.table_name)} | _details(call, backup, "AVAILABLE")
+        )
     return response

@@ -210,9 +210,9 @@ def batch_write_item(call: Call) -> dict[str, Any]:
             keys[str(key[table.hash.name])] = key
         consumed.append(cost)
         if call.request.get("ReturnItemCollectionMetrics") == "SIZE":
-            sizes_of = [collection_metrics(call.view, table, key) for key in keys.values()]
-            if any(sizes_of):
-                metrics[name] = sizes_of
+            table_metrics = [collection_metrics(call.view, table, key) for key in keys.values()]
+            if any(table_metrics):
+                metrics[name] = table_metrics
     if mode:
         response["ConsumedCapacity"] = [cost.describe(mode) for cost in consumed]
     if metrics:

@@ -89,10 +89,10 @@ def check(request: dict[str, Any]) -> None:  # noqa: C901
         raise ValidationException("Invalid KeySchema: Some index key attribute have no definition")
     table_rules.check_key_schema(schema, defined)
     distinct: dict[str, None] = {}
-    for one in defined:
-        if one in distinct:
-            raise ValidationException(f"Attribute Name is duplicated: {one}")
-        distinct[one] = None
+    for attribute in defined:
+        if attribute in distinct:
+            raise ValidationException(f"Attribute Name is duplicated: {attribute}")
+        distinct[attribute] = None
     local = request.get("LocalSecondaryIndexes")
     global_indexes = request.get("GlobalSecondaryIndexes")
     if local is None and global_indexes is None and len(schema) != len(defined):
@@ -101,7 +101,7 @@ def check(request: dict[str, Any]) -> None:  # noqa: C901
             "AttributeDefinitions"
         )
     indexes = [*(local or ()), *(global_indexes or ())]
-    used = [*table_rules.names(schema), *(name for one in indexes for name in table_rules.names(one["KeySchema"]))]
+    used = [*table_rules.names(schema), *(name for index in indexes for name in table_rules.names(index["KeySchema"]))]
     if indexes and set(used) < set(defined):
         raise ValidationException(
             f"{INVALID}Some AttributeDefinitions are not used. "
@@ -141,11 +141,11 @@ def _check_local(
             "LocalSecondaryIndex"
         )
     for index in indexes:
-        name, own = index["IndexName"], index["KeySchema"]
-        table_rules.check_key_schema(own, defined)
-        if len(own) < 2:
+        name, index_schema = index["IndexName"], index["KeySchema"]
+        table_rules.check_key_schema(index_schema, defined)
+        if len(index_schema) < 2:
             raise ValidationException(f"{INVALID}Index KeySchema does not have a range key for index: {name}")
-        hash_key, table_hash = own[0]["AttributeName"], schema[0]["AttributeName"]
+        hash_key, table_hash = index_schema[0]["AttributeName"], schema[0]["AttributeName"]
         if hash_key != table_hash:
             raise ValidationException(
                 f"{INVALID}Index KeySchema does not have the same leading hash key as table KeySchema for index: "
@@ -227,7 +227,9 @@ def new_record(view: View, request: dict[str, Any]) -> dict[str, Any]:
         )
     for member in ("LocalSecondaryIndexes", "GlobalSecondaryIndexes"):
         if member in request:
-            record[member] = [{**one, "Id": tables.fresh_id(view), "IndexStatus": "ACTIVE"} for one in request[member]]
+            record[member] = [
+                {**index, "Id": tables.fresh_id(view), "IndexStatus": "ACTIVE"} for index in request[member]
+            ]
     stream = request.get("StreamSpecification", {})
     if stream.get("StreamEnabled"):
         record["Stream"] = streams.open_stream(

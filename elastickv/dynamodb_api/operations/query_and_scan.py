@@ -96,9 +96,9 @@ def query(call: Call) -> dict[str, Any]:
         ("ProjectionExpression", "FilterExpression", "KeyConditionExpression"),
         ("AttributesToGet", "QueryFilter", "ConditionalOperator", "KeyConditions"),
     )
-    old_filter = request.get("QueryFilter")
-    legacy.check_conditional_operator(request.get("ConditionalOperator"), old_filter, newer_messages=True)
-    condition = legacy.filter_condition(old_filter or {}, request.get("ConditionalOperator"))
+    legacy_filter = request.get("QueryFilter")
+    legacy.check_conditional_operator(request.get("ConditionalOperator"), legacy_filter, newer_messages=True)
+    condition = legacy.filter_condition(legacy_filter or {}, request.get("ConditionalOperator"))
     names = request.get("AttributesToGet")
     check_attributes_to_get(names)
     reads.check_start_values(request)
@@ -155,8 +155,8 @@ def query(call: Call) -> dict[str, Any]:
 
 def _check_within(source: reads.Source, start: Key, conditions: KeyConditions) -> None:
     """Check that a starting key meets the key condition."""
-    in_partition = all(equal(start[one.name], conditions[one.name].values[0]) for one in source.hashes)
-    given = [(one.name, conditions[one.name]) for one in source.ranges if one.name in conditions]
+    in_partition = all(equal(start[key.name], conditions[key.name].values[0]) for key in source.hashes)
+    given = [(key.name, conditions[key.name]) for key in source.ranges if key.name in conditions]
     if not given:
         if not in_partition:
             raise ValidationException(
@@ -205,9 +205,9 @@ def scan(call: Call) -> dict[str, Any]:
     )
     names = request.get("AttributesToGet")
     check_attributes_to_get(names)
-    old_filter = request.get("ScanFilter")
-    condition = legacy.filter_condition(old_filter or {}, request.get("ConditionalOperator"))
-    legacy.check_conditional_operator(request.get("ConditionalOperator"), old_filter)
+    legacy_filter = request.get("ScanFilter")
+    condition = legacy.filter_condition(legacy_filter or {}, request.get("ConditionalOperator"))
+    legacy.check_conditional_operator(request.get("ConditionalOperator"), legacy_filter)
     reads.check_start_values(request)
     segment, segments = request.get("Segment"), request.get("TotalSegments")
     _check_segments(segment, segments)

@@ -112,7 +112,7 @@ def _restore(call: Call, backup: Backup, source: Mapping[str, Any], moment: floa
     return {"TableDescription": described}
 
 
-def _same_index(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+def _same_index(wanted: Mapping[str, Any], existing: Mapping[str, Any]) -> bool:
     """Whether two indexes are equal, apart from their throughput."""
 
     def parts(index: Mapping[str, Any]) -> tuple[Any, ...]:
@@ -120,7 +120,7 @@ def _same_index(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
         non_key = sorted(projection.get("NonKeyAttributes", ()))  # DescribeTable sorts them, too
         return index["IndexName"], index["KeySchema"], projection.get("ProjectionType"), non_key
 
-    return parts(one) == parts(other)
+    return parts(wanted) == parts(existing)
 
 
 def as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> dict[str, Any]:
@@ -136,7 +136,7 @@ def as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> di
         return found
 
     throughputs = ("ProvisionedThroughput", "OnDemandThroughput")
-    of_index = ("IndexName", "KeySchema", "Projection", *throughputs)
+    index_members = ("IndexName", "KeySchema", "Projection", *throughputs)
     created = {
         **settings(source, "KeySchema", "AttributeDefinitions", "TableClass", *throughputs),
         "TableName": request["TargetTableName"],
@@ -151,10 +151,10 @@ def as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> di
         ("LocalSecondaryIndexes", "LocalSecondaryIndexOverride"),
         ("GlobalSecondaryIndexes", "GlobalSecondaryIndexOverride"),
     ):
-        present = [settings(one, *of_index) for one in source.get(member, ())]
+        present = [settings(existing, *index_members) for existing in source.get(member, ())]
         wanted = request.get(override, present)
         for index in wanted:
-            if not any(_same_index(index, one) for one in present):
+            if not any(_same_index(index, existing) for existing in present):
                 raise ValidationException(f"{INVALID}The table to restore has no such index: {index['IndexName']}")
         if wanted:
             created[member] = wanted

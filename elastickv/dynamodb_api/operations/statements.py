@@ -112,17 +112,17 @@ def batch_execute_statement(call: Call) -> dict[str, Any]:
     consumed: dict[str, Consumed] = {}
     time_limit = TimeLimit(transactions.MAX_SECONDS)
     responses = [
-        _one(call, request, consumed) if not time_limit.is_exceeded() else {"Error": _LATER}
+        _execute_in_batch(call, request, consumed) if not time_limit.is_exceeded() else {"Error": _LATER}
         for request in call.request["Statements"]
     ]
     response: dict[str, Any] = {"Responses": responses}
     mode = capacity_mode(call.request)
     if mode:
-        response["ConsumedCapacity"] = [one.describe(mode) for one in consumed.values()]
+        response["ConsumedCapacity"] = [cost.describe(mode) for cost in consumed.values()]
     return response
 
 
-def _one(call: Call, request: dict[str, Any], consumed: dict[str, Consumed]) -> dict[str, Any]:
+def _execute_in_batch(call: Call, request: dict[str, Any], consumed: dict[str, Consumed]) -> dict[str, Any]:
     """Execute one statement. As in AWS, ReturnValuesOnConditionCheckFailure has no effect here, and the response only
     has the name of the table if the table exists."""
     view = call.view
@@ -206,14 +206,14 @@ def execute_transaction(call: Call) -> dict[str, Any]:
     statements = [_parsed(number, request) for number, request in enumerate(requests)]
     for statement in statements:
         _authorize(call, statement)
-    reads = [one for one in statements if isinstance(one, Select)]
-    writing = [one for one in statements if not isinstance(one, Select)]
+    reads = [parsed for parsed in statements if isinstance(parsed, Select)]
+    writing = [parsed for parsed in statements if not isinstance(parsed, Select)]
     if reads and writing:
         raise ValidationException(_BOTH)
     if reads:
         return _read(call, reads)
     plans = _each(call, writing, plan)
-    transactions.check_items(call.view, (one.engine_key for one in plans))
+    transactions.check_items(call.view, (planned.engine_key for planned in plans))
     if token and transactions.was_executed(call.view, token, digest, call.view.steady_ms):
         return _response(call, [], transactions.repeated_capacity(call.view, token))
     consumed = _write(call, requests, plans)

@@ -48,11 +48,11 @@ def list_streams(call: Call) -> dict[str, Any]:
     found = list(islice(streams_of(call.view, table, after), limit + 1))
     listed = [
         {
-            "StreamArn": stream_arn(call.region, one.table, one.label),
-            "TableName": one.table,
-            "StreamLabel": one.label,
+            "StreamArn": stream_arn(call.region, stream.table, stream.label),
+            "TableName": stream.table,
+            "StreamLabel": stream.label,
         }
-        for one in found[:limit]
+        for stream in found[:limit]
     ]
     response: dict[str, Any] = {"Streams": listed}
     if len(found) > limit:

@@ -59,7 +59,7 @@ def delete_table(call: Call) -> dict[str, Any]:
             "Resource cannot be deleted as it is currently protected against deletion. "
             "Disable deletion protection first."
         )
-    if any(one.status == "CREATING" for one in table.indexes.values()):
+    if any(index.status == "CREATING" for index in table.indexes.values()):
         raise ResourceInUseException(
             "Attempt to change a resource which is still in use: "
             "Cannot delete table while indexes are being created, updated, or deleted."

@@ -62,8 +62,8 @@ _GET: Final = Struct(
 
 
 def _authorize_gets(call: Call, operation: Operation) -> None:
-    for one in call.request["TransactItems"]:
-        call.authorize(READ, "GetItem", one["Get"]["TableName"])
+    for action in call.request["TransactItems"]:
+        call.authorize(READ, "GetItem", action["Get"]["TableName"])
 
 
 @operation(
@@ -80,7 +80,9 @@ def _authorize_gets(call: Call, operation: Operation) -> None:
 )
 def transact_get_items(call: Call) -> dict[str, Any]:
     """Read up to 100 items in a transaction."""
-    gets = [transactions.without_unused(one["Get"], "ProjectionExpression") for one in call.request["TransactItems"]]
+    gets = [
+        transactions.without_unused(action["Get"], "ProjectionExpression") for action in call.request["TransactItems"]
+    ]
     projections = []
     for get in gets:
         check_styles(get, ("ProjectionExpression",), ())
@@ -137,8 +139,8 @@ _ACTIONS: Final = {
 
 
 def _authorize_actions(call: Call, operation: Operation) -> None:
-    for one in call.request["TransactItems"]:
-        for kind, members in one.items():
+    for action in call.request["TransactItems"]:
+        for kind, members in action.items():
             call.authorize(READ if kind == "ConditionCheck" else WRITE, f"{kind}Item", members["TableName"])
 
 
@@ -270,18 +272,18 @@ class Action:
         """Execute the action. Raises ConditionalCheckFailedException, or ValidationException if it is impossible for
         the present item."""
         parts = self._parts
-        table, shows = self.table, self._return_item
+        table, return_item = self.table, self._return_item
         if self.kind == "Put":
-            self.change = writes.put(view, table, self.key, self.size, parts.condition, return_item=shows)
+            self.change = writes.put(view, table, self.key, self.size, parts.condition, return_item=return_item)
         elif self.kind == "Delete":
-            self.change = writes.delete(view, table, self.key, parts.condition, return_item=shows)
+            self.change = writes.delete(view, table, self.key, parts.condition, return_item=return_item)
         elif self.kind == "ConditionCheck":
             assert parts.condition is not None
-            self.change = writes.check(view, table, self.key, parts.condition, return_item=shows)
+            self.change = writes.check(view, table, self.key, parts.condition, return_item=return_item)
         else:
             assert parts.update is not None
             self.change = writes.update(
-                view, table, self.key, parts.update.tree, parts.values, parts.condition, return_item=shows
+                view, table, self.key, parts.update.tree, parts.values, parts.condition, return_item=return_item
             )
 
 

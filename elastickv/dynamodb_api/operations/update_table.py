@@ -80,7 +80,7 @@ def update_table(call: Call) -> dict[str, Any]:
     deleted = describe_deleted(call, table)
     record: Record = dict(table.raw)
     if "GlobalSecondaryIndexes" in record:
-        record["GlobalSecondaryIndexes"] = [dict(one) for one in record["GlobalSecondaryIndexes"]]
+        record["GlobalSecondaryIndexes"] = [dict(definition) for definition in record["GlobalSecondaryIndexes"]]
     _billing(call, table, record)
     for update in request.get("GlobalSecondaryIndexUpdates", ()):
         change_index(call, table, record, update)
@@ -93,9 +93,9 @@ def update_table(call: Call) -> dict[str, Any]:
             record[member] = request[member]
     changed = tables.save(call.view, record)
     described = describe(call, changed, table_status="UPDATING")
-    for one in described.get("GlobalSecondaryIndexes", ()):
-        if one["IndexName"] not in table.indexes:
-            one["Backfilling"] = False  # as in AWS, which does not start to fill the index at once
+    for description in described.get("GlobalSecondaryIndexes", ()):
+        if description["IndexName"] not in table.indexes:
+            description["Backfilling"] = False  # as in AWS, which does not start to fill the index at once
     add_deleted(described, deleted)
     for index in changed.indexes.values():
         if index.name not in table.indexes:
@@ -122,7 +122,7 @@ def _check(request: Record) -> None:  # noqa: C901
     if throughput is not None:
         table_rules.check_throughput(throughput)
     touched: set[str] = set()
-    remade = 0
+    created_or_deleted = 0
     for update in updates or ():
         if not update:
             raise ValidationException(
@@ -140,14 +140,14 @@ def _check(request: Record) -> None:  # noqa: C901
                 f"{INVALID}Only one global secondary index update per index is allowed simultaneously. Index: {name}"
             )
         touched.add(name)
-        remade += action != "Update"
-    if remade and throughput is not None:
+        created_or_deleted += action != "Update"
+    if created_or_deleted and throughput is not None:
         raise ValidationException(f"{INVALID}You cannot create or delete index while updating table IOPS")
     stream = request.get("StreamSpecification")
     if stream is not None:
         if throughput is not None:
             raise ValidationException(f"{INVALID}You cannot modify stream status while updating table IOPS")
-        if remade:
+        if created_or_deleted:
             raise ValidationException(f"{INVALID}You cannot create or delete index while changing stream status")
         if stream["StreamEnabled"] and "StreamViewType" not in stream:
             raise ValidationException(f"{INVALID}If stream is being enabled then UpdateViewType is required")
@@ -156,7 +156,7 @@ def _check(request: Record) -> None:  # noqa: C901
                 f"{INVALID}If stream is being disabled, then UpdateViewType must not be specified"
             )
     table_rules.check_sse(request.get("SSESpecification"))
-    if remade > 1:
+    if created_or_deleted > 1:
         raise LimitExceededException(ONE_AT_A_TIME)
 
 
@@ -185,17 +185,17 @@ def _billing(call: Call, table: Table, record: Record) -> None:
         indexes = record.get("GlobalSecondaryIndexes", ())
         if after == "PAY_PER_REQUEST":
             record["OnDemandSince"] = now
-            for one in (record, *indexes):
-                one["ProvisionedThroughput"] = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
+            for table_or_index in (record, *indexes):
+                table_or_index["ProvisionedThroughput"] = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
         else:
-            for one in (record, *indexes):
-                one.pop("OnDemandThroughput", None)
+            for table_or_index in (record, *indexes):
+                table_or_index.pop("OnDemandThroughput", None)
             given = {
                 update["Update"]["IndexName"]
                 for update in request.get("GlobalSecondaryIndexUpdates", ())
                 if "ProvisionedThroughput" in update.get("Update", {})
             }
-            missing = [one["IndexName"] for one in indexes if one["IndexName"] not in given]
+            missing = [index["IndexName"] for index in indexes if index["IndexName"] not in given]
             if missing:
                 raise ValidationException(
                     f"{INVALID}ProvisionedThroughput must be specified for index: {','.join(missing)}"

@@ -120,7 +120,7 @@ def _expand(condition: Condition, names: set[str]) -> list[Branch] | None:
             found = _expand(part, names)
             if found is None or len(product) * len(found) > _MAX_BRANCHES:
                 return None
-            product = [one + other for one in product for other in found]
+            product = [branch + other for branch in product for other in found]
         return product
     if isinstance(condition, Either) and not names.isdisjoint(mentioned(condition)):
         branches: list[Branch] = []
@@ -136,7 +136,7 @@ def _expand(condition: Condition, names: set[str]) -> list[Branch] | None:
 def _options(part: Condition, attribute: KeyAttribute, values: Values) -> list[Value] | None:
     """Return the values that a condition with = or IN allows for a key attribute; None for other conditions."""
     if isinstance(part, In) and part.operand == Path((attribute.name,)):
-        options = [values[one.name] for one in part.options if isinstance(one, ValueRef)]
+        options = [values[option.name] for option in part.options if isinstance(option, ValueRef)]
         return options if len(options) == len(part.options) else None
     found = key_condition(part, values)
     if found is not None and found[0] == attribute.name and found[1].operator == "EQ":
@@ -156,7 +156,7 @@ def _partitions(branch: Branch, attribute: KeyAttribute, values: Values, typed: 
         if partitions is None:
             partitions = options
         else:
-            partitions = [one for one in partitions if any(equal(one, other) for other in options)]
+            partitions = [key for key in partitions if any(equal(key, other) for other in options)]
     return partitions
 
 

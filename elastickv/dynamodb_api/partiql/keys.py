@@ -25,7 +25,7 @@ def conjuncts(where: nodes.Condition | None) -> list[nodes.Condition]:
     if where is None:
         return []
     if isinstance(where, nodes.Both):
-        return [part for one in where.conditions for part in conjuncts(one)]
+        return [part for condition in where.conditions for part in conjuncts(condition)]
     return [where]
 
 
@@ -101,7 +101,7 @@ def partitions(where: nodes.Condition | None, attribute: KeyAttribute, values: V
         if equality is not None and equality[0] == attribute.name:
             return _checked([equality[1]], attribute)
         if isinstance(part, nodes.In) and part.operand == nodes.Path((attribute.name,)):
-            options = [values[one.name] for one in part.options if isinstance(one, nodes.ValueRef)]
+            options = [values[option.name] for option in part.options if isinstance(option, nodes.ValueRef)]
             if len(options) < len(part.options):
                 continue
             return _checked(options, attribute)
@@ -154,8 +154,8 @@ def mentioned(where: nodes.Condition | None) -> list[str]:  # noqa: C901
                 walk(node.high)
             case nodes.In():
                 walk(node.operand)
-                for one in node.options:
-                    walk(one)
+                for option in node.options:
+                    walk(option)
             case nodes.Function():
                 for argument in node.arguments:
                     walk(argument)

@@ -244,8 +244,8 @@ class _Parser(Conditions):
         if len(arguments) != 2:
             self.fault(f"{function} must have exactly two arguments at {self.position(name)}")
             return nodes.RemoveAction(path)
-        own, members = arguments
-        if own != path:
+        target, members = arguments
+        if target != path:
             self.fault(f"The first argument to {function} must equal the assignment value at {self.position(name)}")
         if isinstance(members, nodes.ValueRef) and kind_of(self.values[members.name]) in _SETS:
             return _SET_CHANGES[function](path, members)

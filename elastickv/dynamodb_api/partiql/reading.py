@@ -143,14 +143,14 @@ class Reading:
         source = self.source
         if self.partitions is None:
             return [KeyRange(source.prefix, prefix_end(source.prefix), None)]
-        (first,) = source.hashes
+        (partition_key,) = source.hashes
         conditions: dict[str, KeyCondition] = {}
-        for second in source.ranges:
-            condition = keys.sort_condition(self.statement.where, second, self.statement.values)
+        for sort_key in source.ranges:
+            condition = keys.sort_condition(self.statement.where, sort_key, self.statement.values)
             if condition is not None:
-                conditions[second.name] = condition
+                conditions[sort_key.name] = condition
         for value in self.partitions:
-            item_checks.check_key_value(value, first, True)
+            item_checks.check_key_value(value, partition_key, True)
         return [key_range(source.prefix + partition([value]), source.ranges, conditions) for value in self.partitions]
 
     def read(self) -> dict[str, Any]:
@@ -175,8 +175,8 @@ class Reading:
     ) -> Iterator[tuple[bytes, bytes]]:
         for position in range(number, len(ranges)):
             reached[0] = position
-            one = ranges[position]
-            yield from self.source.walk(one.start, one.end, reverse=self.reverse, after=after)
+            engine_keys = ranges[position]
+            yield from self.source.walk(engine_keys.start, engine_keys.end, reverse=self.reverse, after=after)
             after = None
 
     # tokens

@@ -114,7 +114,7 @@ def _versions(view: View, table: Table) -> dict[str, Any]:
 
 def exist(view: View, table: Table) -> bool:
     """Whether a table has backups."""
-    return any(one.table["Id"] == table.id for one in backups_of(view, table.name))
+    return any(backup.table["Id"] == table.id for backup in backups_of(view, table.name))
 
 
 def remove(view: View, backup: Backup) -> None:
@@ -125,7 +125,7 @@ def remove(view: View, backup: Backup) -> None:
     if table is not None and table.id == source.table_id:
         if not exist(view, table):  # otherwise `correct_newest` follows in the background
             _save_versions(view, table, {**table.raw["Versions"], "Newest": 0})
-    elif not any(one.table["Id"] == source.table_id for one in backups_of(view, source.name)):
+    elif not any(other.table["Id"] == source.table_id for other in backups_of(view, source.name)):
         tables.drop(view, source.table_id)
         tables.drop(view, source.versions_id)
 
@@ -148,7 +148,7 @@ def correct_newest(view: View, source: Source, timestamps: list[int]) -> None:
 def delete_expired(view: View) -> None:
     """Delete the backups whose time is over."""
     now = view.now_ms / 1000
-    for backup in [one for one in backups_of(view) if one.expires and one.expires <= now]:
+    for backup in [candidate for candidate in backups_of(view) if candidate.expires and candidate.expires <= now]:
         if not is_being_restored(view, backup):
             remove(view, backup)
 
@@ -200,14 +200,18 @@ def source_of(backup: Backup) -> Source:
 
 def sources(view: View) -> list[Source]:
     """Return all tables with earlier versions of items, also deleted ones."""
-    present = {Source(one.name, one.id, one.versions.id) for one in tables.every(view) if one.versions is not None}
-    return sorted(present | {source_of(one) for one in backups_of(view)}, key=lambda one: one.versions_id)
+    present = {
+        Source(table.name, table.id, table.versions.id) for table in tables.every(view) if table.versions is not None
+    }
+    return sorted(present | {source_of(backup) for backup in backups_of(view)}, key=lambda source: source.versions_id)
 
 
 def needed(view: View, source: Source) -> tuple[list[int], int]:
     """Return which versions of a table's items are needed: the timestamps of its backups in ascending order, and the
     timestamp since which point-in-time recovery needs all versions."""
-    timestamps = sorted(one.timestamp for one in backups_of(view, source.name) if one.table["Id"] == source.table_id)
+    timestamps = sorted(
+        backup.timestamp for backup in backups_of(view, source.name) if backup.table["Id"] == source.table_id
+    )
     table = tables.find(view, source.name)
     if table is None or table.id != source.table_id or table.versions is None or not table.versions.all:
         return timestamps, _NEVER
@@ -224,7 +228,7 @@ def restore_of(table: Table) -> tuple[str, str]:
 
 
 def is_being_restored(view: View, backup: Backup) -> bool:
-    return any(one.restoring and restore_of(one) == (backup.table_name, backup.id) for one in tables.every(view))
+    return any(table.restoring and restore_of(table) == (backup.table_name, backup.id) for table in tables.every(view))
 
 
 def end_restore(view: View, table: Table) -> None:

@@ -68,7 +68,9 @@ def describe(call: Call, table: Table, *, status: str = "", table_status: str = 
         described["LatestStreamArn"] = stream_arn(region, table.name, stream["Label"])
     for member, local in (("LocalSecondaryIndexes", True), ("GlobalSecondaryIndexes", False)):
         indexes = [
-            describe_index(call, table, one, status=status) for one in table.indexes.values() if one.local is local
+            describe_index(call, table, index, status=status)
+            for index in table.indexes.values()
+            if index.local is local
         ]
         if indexes:
             described[member] = indexes

@@ -32,7 +32,7 @@ ONE_AT_A_TIME: Final = (
 
 def check_filling(table: Table, request: Record) -> None:
     """While an index is being filled, refuse to create or delete another one. The index itself may be deleted."""
-    filling = [one.name for one in table.indexes.values() if one.status != "ACTIVE"]
+    filling = [existing.name for existing in table.indexes.values() if existing.status != "ACTIVE"]
     if not filling:
         return
     for update in request.get("GlobalSecondaryIndexUpdates", ()):
@@ -50,13 +50,15 @@ def check_filling(table: Table, request: Record) -> None:
 def describe_deleted(call: Call, table: Table) -> list[tuple[int, Record]]:
     """Return (position among the global indexes, description) for each index that the request deletes."""
     deleted = [
-        one["Delete"]["IndexName"] for one in call.request.get("GlobalSecondaryIndexUpdates", ()) if "Delete" in one
+        update["Delete"]["IndexName"]
+        for update in call.request.get("GlobalSecondaryIndexUpdates", ())
+        if "Delete" in update
     ]
-    global_indexes = [one for one in table.indexes.values() if not one.local]
+    global_indexes = [index for index in table.indexes.values() if not index.local]
     return [
-        (position, describe_index(call, table, one, status="DELETING"))
-        for position, one in enumerate(global_indexes)
-        if one.name in deleted
+        (position, describe_index(call, table, index, status="DELETING"))
+        for position, index in enumerate(global_indexes)
+        if index.name in deleted
     ]
 
 
@@ -82,14 +84,14 @@ def change_index(call: Call, table: Table, record: Record, update: Record) -> No
     if present.local:
         raise ValidationException(f"Cannot {action.lower()} an index that is not a GlobalSecondaryIndex: {name}")
     if action == "Delete":
-        remaining = [one for one in indexes if one["IndexName"] != name]
+        remaining = [index for index in indexes if index["IndexName"] != name]
         record["GlobalSecondaryIndexes"] = remaining
         if not remaining:
             del record["GlobalSecondaryIndexes"]
         record["AttributeDefinitions"] = used_definitions(record)
         tables.drop(call.view, present.id)
         return
-    (own,) = (one for one in indexes if one["IndexName"] == name)
+    (index_record,) = (index for index in indexes if index["IndexName"] == name)
     pay_per_request = record["BillingMode"] == "PAY_PER_REQUEST"
     limits = requested.get("OnDemandThroughput") or requested.get("WarmThroughput")
     if pay_per_request and ("ProvisionedThroughput" in requested or not limits):
@@ -99,28 +101,30 @@ def change_index(call: Call, table: Table, record: Record, update: Record) -> No
         )
     if "ProvisionedThroughput" in requested:
         table_rules.check_throughput(requested["ProvisionedThroughput"])
-        own["WarmThroughput"] = warm_throughput_of(own)  # WarmThroughput never decreases
-        own["ProvisionedThroughput"] = changed_throughput(
-            own["ProvisionedThroughput"],
+        index_record["WarmThroughput"] = warm_throughput_of(index_record)  # WarmThroughput never decreases
+        index_record["ProvisionedThroughput"] = changed_throughput(
+            index_record["ProvisionedThroughput"],
             requested["ProvisionedThroughput"],
             f"the index {name}",
             call.now_ms / 1000,
             switched=table.raw["BillingMode"] == "PAY_PER_REQUEST",
         )
     table_rules.check_on_demand(requested.get("OnDemandThroughput"), pay_per_request, name)
-    check_change(requested.get("WarmThroughput"), own, f"index {name}")
-    merge_limits(own, requested)
+    check_change(requested.get("WarmThroughput"), index_record, f"index {name}")
+    merge_limits(index_record, requested)
 
 
 def _create(call: Call, record: Record, requested: Record) -> None:
     name = requested["IndexName"]
     given = call.request.get("AttributeDefinitions")
-    known = {one["AttributeName"]: one["AttributeType"] for one in record["AttributeDefinitions"]}
+    known = {existing["AttributeName"]: existing["AttributeType"] for existing in record["AttributeDefinitions"]}
     if given is None:
         raise ValidationException(f"{INVALID}AttributeDefinitions is not specified for index: {name}")
-    _check_types(record, requested["KeySchema"], {one["AttributeName"]: one["AttributeType"] for one in given}, known)
-    for one in given:
-        known.setdefault(one["AttributeName"], one["AttributeType"])  # existing definitions do not change
+    _check_types(
+        record, requested["KeySchema"], {added["AttributeName"]: added["AttributeType"] for added in given}, known
+    )
+    for definition in given:
+        known.setdefault(definition["AttributeName"], definition["AttributeType"])  # existing definitions do not change
     table_rules.check_global_key_schema(
         requested["KeySchema"], table_rules.names(given)
     )  # the request must have the definitions of all keys
@@ -165,7 +169,10 @@ def _check_types(
         return
 
     def shown(schema: Sequence[Mapping[str, str]], types: Mapping[str, str]) -> str:
-        keys = [f"{one['AttributeName']}:{types.get(one['AttributeName'])}:{one['KeyType']}" for one in schema]
+        keys = [
+            f"{element['AttributeName']}:{types.get(element['AttributeName'])}:{element['KeyType']}"
+            for element in schema
+        ]
         return f"Schema:[{', '.join(f'SchemaElement: key{{{key}}}' for key in keys)}]"
 
     raise ValidationException(
@@ -177,5 +184,5 @@ def _check_types(
 def used_definitions(record: Mapping[str, Any]) -> list[dict[str, str]]:
     """Return the attribute definitions that the table and its indexes use."""
     keyed = [record, *record.get("LocalSecondaryIndexes", ()), *record.get("GlobalSecondaryIndexes", ())]
-    used = {name for one in keyed for name in table_rules.names(one["KeySchema"])}
-    return [one for one in record["AttributeDefinitions"] if one["AttributeName"] in used]
+    used = {name for owner in keyed for name in table_rules.names(owner["KeySchema"])}
+    return [definition for definition in record["AttributeDefinitions"] if definition["AttributeName"] in used]

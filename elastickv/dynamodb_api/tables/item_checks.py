@@ -38,12 +38,12 @@ class EmptyKeyValue(ValidationException):
 
 def check_key(table: Table, key: Key) -> None:
     """Check the key of a request. It must have exactly the key attributes of the table."""
-    second = table.range
-    if len(key) != (1 if second is None else 2):
+    sort_key = table.range
+    if len(key) != (1 if sort_key is None else 2):
         raise ValidationException(MISMATCH)
     _check_key_attribute(key, table.hash, True)
-    if second is not None:
-        _check_key_attribute(key, second, False)
+    if sort_key is not None:
+        _check_key_attribute(key, sort_key, False)
 
 
 def _check_key_attribute(key: Key, attribute: KeyAttribute, partition: bool) -> None:

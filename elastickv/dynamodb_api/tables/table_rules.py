@@ -81,7 +81,7 @@ TAGS: Final = ListOf(TAG)
 
 
 def names(schema: Sequence[Mapping[str, str]]) -> list[str]:
-    return [one["AttributeName"] for one in schema]
+    return [element["AttributeName"] for element in schema]
 
 
 def bracketed(names: Sequence[str]) -> str:
@@ -113,7 +113,7 @@ def check_global_key_schema(schema: Sequence[Mapping[str, str]], defined: Collec
     if len(set(keys)) < len(keys):
         raise ValidationException("The KeySchema contains multiple key attributes with the same name")
     _check_first(schema)
-    kinds = [one["KeyType"] for one in schema]
+    kinds = [element["KeyType"] for element in schema]
     if kinds != sorted(kinds):
         raise ValidationException(
             f"{INVALID}All HASH key attributes must precede RANGE key attributes in the KeySchema"
@@ -158,7 +158,7 @@ def check_projection(projection: Mapping[str, Any]) -> None:
 
 def check_projected(indexes: Sequence[Mapping[str, Any]]) -> None:
     """Check the number of projected attributes in all indexes of a table together."""
-    projected = sum(len(one["Projection"].get("NonKeyAttributes", ())) for one in indexes)
+    projected = sum(len(index["Projection"].get("NonKeyAttributes", ())) for index in indexes)
     if projected > MAX_PROJECTED:
         raise ValidationException(
             f"{INVALID}Number of projected attributes in all indexes exceeds the per-table limit of {MAX_PROJECTED}"

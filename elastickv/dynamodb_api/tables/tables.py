@@ -183,32 +183,32 @@ _parsed: dict[bytes, Table] = {}
 
 def _parse(raw: bytes) -> Table:
     record = orjson.loads(raw)
-    types = {one["AttributeName"]: one["AttributeType"] for one in record["AttributeDefinitions"]}
-    (first,), second = _keys(record["KeySchema"], types)
+    types = {attribute["AttributeName"]: attribute["AttributeType"] for attribute in record["AttributeDefinitions"]}
+    (partition_key,), sort_keys = _keys(record["KeySchema"], types)
     indexes: dict[str, Index] = {}
     for member, local in (("LocalSecondaryIndexes", True), ("GlobalSecondaryIndexes", False)):
-        for one in record.get(member, ()):
-            hashes, ranges = _keys(one["KeySchema"], types)
-            projection = one["Projection"]
-            indexes[one["IndexName"]] = Index(
-                name=one["IndexName"],
-                id=one["Id"],
-                prefix=data_prefix(one["Id"]),
+        for definition in record.get(member, ()):
+            hashes, ranges = _keys(definition["KeySchema"], types)
+            projection = definition["Projection"]
+            indexes[definition["IndexName"]] = Index(
+                name=definition["IndexName"],
+                id=definition["Id"],
+                prefix=data_prefix(definition["Id"]),
                 local=local,
                 hashes=hashes,
                 ranges=ranges,
                 projection=projection["ProjectionType"],
                 non_key=tuple(projection.get("NonKeyAttributes", ())),
-                status=one["IndexStatus"],
-                raw=one,
+                status=definition["IndexStatus"],
+                raw=definition,
             )
     versions = record.get("Versions")
     found = Table(
         name=record["TableName"],
         id=record["Id"],
         prefix=data_prefix(record["Id"]),
-        hash=first,
-        range=second[0] if second else None,
+        hash=partition_key,
+        range=sort_keys[0] if sort_keys else None,
         indexes=indexes,
         index_keys=tuple(_index_keys(indexes.values())),
         composite=tuple([index for index in indexes.values() if index.composite]),
@@ -234,7 +234,7 @@ def _keys(
     """Return the attributes of the partition key, and those of the sort key."""
 
     def of(kind: str) -> tuple[KeyAttribute, ...]:
-        names = [one["AttributeName"] for one in schema if one["KeyType"] == kind]
+        names = [element["AttributeName"] for element in schema if element["KeyType"] == kind]
         return tuple([KeyAttribute(name, types[name]) for name in names])
 
     return of("HASH"), of("RANGE")

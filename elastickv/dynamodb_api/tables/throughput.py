@@ -18,7 +18,7 @@ Record = dict[str, Any]
 def changed_throughput(before: Record, after: Record, what: str, now: float, *, switched: bool = False) -> Record:
     """Return the new ProvisionedThroughput, with the times of the last increase and decrease. `switched` is True if the
     billing mode has changed, too."""
-    read, write = (after[one] - before[one] for one in ("ReadCapacityUnits", "WriteCapacityUnits"))
+    read, write = (after[units] - before[units] for units in ("ReadCapacityUnits", "WriteCapacityUnits"))
     if not read and not write and not switched:
         kind = what.removeprefix("the ") if what.startswith("the index") else what
         raise ValidationException(

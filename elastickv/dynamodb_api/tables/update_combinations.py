@@ -39,7 +39,9 @@ def check_combination(request: Mapping[str, Any]) -> None:
         raise ValidationException(_NO_CHANGE.replace(f" {_CONSISTENCY},", "") if requested else _NO_CHANGE)
     if len(requested) == 1:
         return
-    if "WarmThroughput" in requested and any("Create" in one for one in request.get("GlobalSecondaryIndexUpdates", ())):
+    if "WarmThroughput" in requested and any(
+        "Create" in update for update in request.get("GlobalSecondaryIndexUpdates", ())
+    ):
         raise ValidationException(
             f"{INVALID}Create global secondary index cannot be specified when updating WarmThroughput"
         )
