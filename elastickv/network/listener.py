@@ -36,14 +36,21 @@ _SCARCE: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENO
 
 class Listener:
     def __init__(
-        self, protocol: Callable[[], asyncio.Protocol], tls: Tls | None, kind: Port, refusal: bytes = b""
+        self,
+        protocol: Callable[[], asyncio.Protocol],
+        tls: Tls | None,
+        kind: Port,
+        refusal: bytes = b"",
+        *,
+        for_operators: bool = False,
     ) -> None:
         """`protocol` creates the protocol of a new connection. `refusal` is sent to clients without TLS when it is
-        required."""
+        required. A port `for_operators` still accepts connections when applications have used up their descriptors."""
         self._protocol = protocol
         self._tls = tls
         self._kind = kind
         self._refusal = refusal
+        self._for_operators = for_operators
         self._port = 0
         self._server: asyncio.Server | None = None
         self._sockets: list[socket.socket] = []
@@ -100,7 +107,8 @@ class Listener:
                 self._loop.remove_reader(listening)
                 self._loop.call_later(_PAUSE_SECONDS, self._continue, listening, backlog)
                 return
-            if self._kind is not Port.NODES and is_scarce(connection.fileno()):  # that port refuses clients itself
+            scarce = is_scarce(connection.fileno(), for_operators=self._for_operators)
+            if scarce and self._kind is not Port.NODES:  # that port refuses clients itself
                 log.warning("a client was refused, because too few file descriptors are free")
                 connection.close()
                 continue

@@ -94,7 +94,7 @@ class MetricsServer:
         self._console = console
         self.token = token
         self._limits = limits
-        self._listener = Listener(self._protocol, tls, Port.HTTP, TLS_REQUIRED)
+        self._listener = Listener(self._protocol, tls, Port.HTTP, TLS_REQUIRED, for_operators=True)
         self._connections: set[asyncio.Task[None]] = set()
 
     async def start(self, host: str, port: int) -> int:

@@ -7,7 +7,7 @@ import resource
 from typing import Final
 
 RESERVED: Final = 256
-"""Descriptors that clients must not use."""
+"""Descriptors that applications must not use. Health checks and operators may use half of them."""
 HIGHEST: Final = 1 << 20
 
 
@@ -19,16 +19,26 @@ def raise_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
-def are_scarce(client: asyncio.BaseTransport) -> bool:
+def are_scarce(client: asyncio.BaseTransport, *, for_operators: bool = False) -> bool:
     """Return whether to refuse a new client, because few descriptors are left.
 
     The kernel gives a new connection the lowest free number, so this number shows how many are in use.
     """
     connection = client.get_extra_info("socket")
-    return connection is not None and is_scarce(connection.fileno())
+    return connection is not None and is_scarce(connection.fileno(), for_operators=for_operators)
 
 
-def is_scarce(descriptor: int) -> bool:
+def is_scarce(descriptor: int, *, for_operators: bool = False) -> bool:
     """Whether a new connection with this number must be refused."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    return 0 <= soft <= descriptor + min(RESERVED, soft // 4)
+    return 0 <= soft <= descriptor + _reserved(soft) // (2 if for_operators else 1)
+
+
+def kept_for_operators() -> int:
+    """Return how many descriptors health checks and operators have when applications are refused."""
+    soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return _reserved(soft) // 2
+
+
+def _reserved(limit: int) -> int:
+    return min(RESERVED, limit // 4)

@@ -3,6 +3,9 @@
 The first bytes of a connection show who has opened it: nodes begin with `packets.PREFACE`. All other connections are
 passed to the gRPC server, which listens on a loopback address with a random port, because grpcio can only use
 connections that it has accepted itself (docs/decisions/0013).
+
+Health checks and the commands of operators are short gRPC connections, and a load balancer closes all connections of a
+node that fails its checks. So a node that is short of descriptors or of memory for clients prefers the newest ones.
 """
 
 from __future__ import annotations
@@ -10,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from itertools import islice
 from typing import Final, cast
 
 from elastickv.config import Address
@@ -17,7 +21,7 @@ from elastickv.network.buffers import keep_small, keep_small_at
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Certificate, Port, Tls
 from elastickv.process.budget import Budget, connection_bytes
-from elastickv.process.descriptors import are_scarce
+from elastickv.process.descriptors import are_scarce, kept_for_operators
 from elastickv.transport.open_streams import CALL_BYTES, OpenStreams
 from elastickv.transport.packets import PREFACE, set_keepalive
 
@@ -29,6 +33,11 @@ CLIENT_IDLE_SECONDS: Final = 30.0
 CLIENT_TIMEOUT_SECONDS: Final = 40.0
 """A gRPC client that has not read for this time is disconnected."""
 BACKLOG: Final = 512
+CLIENT_DESCRIPTORS: Final = 4
+"""A gRPC client needs three. The fourth leaves room for the next clients, and for the port of the metrics."""
+MAX_PROTECTED_CLIENTS: Final = 16
+MAX_PROTECTED_BYTES: Final = 4 * CALL_BYTES
+"""Enough for a connection with TLS and one small call."""
 
 
 class SharedPort:
@@ -46,6 +55,8 @@ class SharedPort:
         self._budget.sources.append(self.clients.values)
         self.silent: set[asyncio.Transport] = set()
         """Connections whose first bytes have not arrived yet."""
+        self._in_reserve: list[asyncio.Transport] = []
+        """The gRPC clients that use the descriptors for operators, the oldest first."""
         self.closed = False
         self._connecting: set[asyncio.Task[None]] = set()
 
@@ -96,20 +107,33 @@ class SharedPort:
         if not self._grpc_port:
             client.close()
             return
-        if are_scarce(client):
+        if are_scarce(client, for_operators=True):
             logger.warning("a gRPC client was refused, because too few file descriptors are free")
             client.abort()
             return
+        if are_scarce(client):
+            self._admit_to_reserve(client)
         set_keepalive(client.get_extra_info("socket"), CLIENT_IDLE_SECONDS, CLIENT_TIMEOUT_SECONDS)
         keep_small(client.get_extra_info("socket"))
         client.pause_reading()
         host, port = (client.get_extra_info("peername") or ("", 0))[:2]
         certificate = Certificate() if self._tls is None else self._tls.certificate(client)
-        outside = GrpcClient(client, str(Address(host, port)), certificate, self._budget)
+        outside = GrpcClient(client, str(Address(host, port)), certificate, self._budget, self._is_new)
         client.set_protocol(outside)
         task = asyncio.create_task(self._connect_to_grpc(outside, first))
         self._connecting.add(task)
         task.add_done_callback(self._connecting.discard)
+
+    def _admit_to_reserve(self, client: asyncio.Transport) -> None:
+        """Applications use gRPC, too. They must not fill the reserve with connections that stay."""
+        self._in_reserve = [other for other in self._in_reserve if not other.is_closing()]
+        if len(self._in_reserve) >= max(1, kept_for_operators() // CLIENT_DESCRIPTORS):
+            logger.warning("a gRPC client was closed, because too few file descriptors are free")
+            self._in_reserve.pop(0).abort()
+        self._in_reserve.append(client)
+
+    def _is_new(self, client: GrpcClient) -> bool:
+        return client in islice(reversed(self.clients.values()), MAX_PROTECTED_CLIENTS)
 
     async def _connect_to_grpc(self, outside: GrpcClient, first: bytes) -> None:
         client = outside.transport
@@ -215,13 +239,21 @@ class _Forwarded(asyncio.Protocol):
 class GrpcClient(_Forwarded):
     """The connection of a gRPC client. Implements `process.budget.Holder`."""
 
-    def __init__(self, transport: asyncio.Transport, address: str, certificate: Certificate, budget: Budget) -> None:
+    def __init__(
+        self,
+        transport: asyncio.Transport,
+        address: str,
+        certificate: Certificate,
+        budget: Budget,
+        is_new: Callable[[GrpcClient], bool],
+    ) -> None:
         super().__init__(transport)
         self.address = address
         self.certificate = certificate
         self.streams = OpenStreams()
         self.on_data = self._count
         self._budget = budget
+        self._is_new = is_new
         self._size = connection_bytes(transport) + CALL_BYTES
 
     def _count(self, data: bytes) -> None:
@@ -244,7 +276,7 @@ class GrpcClient(_Forwarded):
         return self._size + self.streams.size + self.transport.get_write_buffer_size()
 
     def is_protected(self) -> bool:
-        return False
+        return self.held_bytes() <= MAX_PROTECTED_BYTES and self._is_new(self)
 
     def shed(self) -> str:
         self.transport.abort()

@@ -142,7 +142,7 @@ async def test_a_grpc_client_is_refused_when_few_descriptors_are_free(
     port: Port, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nodes are still accepted."""
-    monkeypatch.setattr(resource, "getrlimit", lambda _: (20, 20))
+    monkeypatch.setattr(resource, "getrlimit", lambda _: (8, 8))
     with pytest.raises(grpc.aio.AioRpcError):
         await raw_get(port)
     _, writer = await asyncio.open_connection("127.0.0.1", port.number)
