@@ -12,6 +12,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -37,27 +38,34 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 
 
 @pytest.fixture(scope="module")
-def programs(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> dict[tuple[str, ...], list[str]]:
+def java(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> list[str]:
+    """The command of the Java programs, without the name of the class."""
+    built = tmp_path_factory.mktemp("java")
+    path = "-cp", f"{built}:{built}/lib/*"
+    trust = "-file", str(authority.certificate), "-keystore", f"{built}/trusted.p12", "-storepass", "changeit"
+    for name, *words in (
+        ("mvn", "-B", "-q", tools.COPY_DEPENDENCIES, f"-DoutputDirectory={built}/lib"),
+        ("javac", *path, "-proc:none", "-d", str(built), "Clients.java", "DefaultLettuce.java"),
+        ("keytool", "-importcert", "-noprompt", *trust),
+    ):
+        tools.build([tools.program(name), *words], PROGRAMS / "java", JAVA_TOOL_OPTIONS=tools.QUICK_JAVA)
+    trusted = f"-Djavax.net.ssl.trustStore={built}/trusted.p12", "-Djavax.net.ssl.trustStorePassword=changeit"
+    return [tools.program("java"), *tools.QUICK_JAVA.split(), *path, *trusted]
+
+
+@pytest.fixture(scope="module")
+def programs(tmp_path_factory: pytest.TempPathFactory, java: list[str]) -> dict[tuple[str, ...], list[str]]:
     """The command of the program for some libraries."""
     built = tmp_path_factory.mktemp("programs")
     tools.npm_ci(PROGRAMS / "node")
     tools.build(
         [tools.program("go"), "build", "-ldflags=-s -w", "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0"
     )
-    path = "-cp", f"{built}:{built}/lib/*"
-    trust = "-file", str(authority.certificate), "-keystore", f"{built}/trusted.p12", "-storepass", "changeit"
-    for name, *words in (
-        ("mvn", "-B", "-q", tools.COPY_DEPENDENCIES, f"-DoutputDirectory={built}/lib"),
-        ("javac", *path, "-proc:none", "-d", str(built), "Clients.java"),
-        ("keytool", "-importcert", "-noprompt", *trust),
-    ):
-        tools.build([tools.program(name), *words], PROGRAMS / "java", JAVA_TOOL_OPTIONS=tools.QUICK_JAVA)
-    trusted = f"-Djavax.net.ssl.trustStore={built}/trusted.p12", "-Djavax.net.ssl.trustStorePassword=changeit"
     return {
         ("redis-py",): [sys.executable, str(PROGRAMS / "python" / "clients.py")],
         ("ioredis",): [tools.node(), str(PROGRAMS / "node" / "clients.mjs")],
         ("go-redis",): [f"{built}/go"],
-        ("jedis", "lettuce"): [tools.program("java"), *tools.QUICK_JAVA.split(), *path, *trusted, "Clients"],
+        ("jedis", "lettuce"): [*java, "Clients"],
     }
 
 
@@ -143,3 +151,17 @@ def test_clients_follow_the_leader(make_cluster, programs, authority, tmp_path, 
     with cluster.nodes[0].redis(**options) as connection:
         for name, last in (pair for one in clients for pair in one.added.items()):
             assert set(map(int, connection.smembers(name))) >= set(range(last + 1)), name
+
+
+@pytest.mark.slow
+def test_lettuce_with_its_defaults_goes_on_without_an_error(make_cluster, java, tmp_path, logs, report_time) -> None:
+    cluster = make_cluster(3, steady=False, extra_flags=["--redisClusterEnabled"])
+    environment = {"NODES": ",".join(node.redis_address for node in cluster.nodes)}
+    errors = tmp_path / "lettuce.log"
+    with running([*java, "DefaultLettuce"], environment, ["lettuce"], errors) as client:
+        logs.append(lambda: errors.read_text()[-3000:])
+        wait_for_steps(cluster, [client], "before the leader is killed")
+        leader_of(cluster, {}).kill()
+        began = time.monotonic()
+        wait_for_steps(cluster, [client], "while the former leader stays down")
+        report_time(time.monotonic() - began, limit=3)

@@ -138,7 +138,10 @@ async def test_a_stopped_node_is_down_until_it_is_back(cluster: RedisCluster) ->
         slots = ask(cluster, "n1", SLOTS)
         assert isinstance(slots, list)
         assert len(slots[0]) == 4, "one master and one replica"
-        assert b",fail " in str(ask(cluster, "n1", "CLUSTER NODES")).encode()
+        nodes = str(ask(cluster, "n1", "CLUSTER NODES"))
+        assert nodes.count("@") == 2
+        assert f":{port}@" not in nodes, "Lettuce would wait for this node"
+        assert ",fail " in str(ask(cluster, "n1", f"CLUSTER REPLICAS {slots[0][2][2].decode()}"))
 
         await cluster.restart("n3")
         await expect_messages(client, "-sdown")

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from binascii import crc_hqx
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from itertools import islice
 from typing import Final
 
@@ -294,7 +295,11 @@ def _lines(now: Topology, master: Instance) -> Iterator[str]:
 """)
 @command("cluster|nodes", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def nodes(call: Call) -> Reply:
+    """Replicas that are down are left out, as in CLUSTER SLOTS. Lettuce ignores the flag `fail`, and keeps its commands
+    for a dead leader for as long as that node is listed."""
+
     def answer(now: Topology, master: Instance) -> Reply:
+        now = replace(now, replicas=tuple(replica for replica in now.replicas if replica.up))
         return Verbatim(b"txt", "".join(f"{line}\n" for line in _lines(now, master)).encode())
 
     return _led(call, answer)
