@@ -318,7 +318,8 @@ class RedisSettings:
         "redisTcpKeepalive",
         whole("seconds", most=10**6),
         "300",
-        "idle seconds after which TCP keepalive probes are sent; 0 is never, and more than 32767 counts as 32767",
+        "idle seconds after which TCP keepalive probes are sent, or 2 while a client is blocked; 0 is never, also for "
+        "blocked clients, and more than 32767 counts as 32767",
     )
     busy_reply_threshold: int = flag(
         "redisBusyReplyThreshold",

@@ -232,6 +232,8 @@ class RedisServer:
         limit = state.limits.timeout_seconds
         for session in list(self.hub.clients.values()):
             link = session.link
+            if isinstance(link, Connection):
+                link.adjust_keepalive()
             waits = session.blocked is not None or link.waits_at_leader or bool(session.subscriptions)
             if limit and not waits and link.stats().idle_seconds > limit:
                 log.debug("client %d closed: idle", session.id)

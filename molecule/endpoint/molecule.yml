@@ -15,6 +15,7 @@ scenario:
     - prepare
     - converge
     - idempotence
+    - side_effect workers.yml
     - side_effect refusals.yml
     - side_effect nodes.yml
     - side_effect endpoints.yml

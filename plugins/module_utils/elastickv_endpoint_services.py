@@ -24,6 +24,7 @@ StartLimitIntervalSec=0
 Type=notify
 ExecStart={haproxy} -Ws -f /etc/{service}/haproxy.cfg
 ExecReload={haproxy} -c -q -f /etc/{service}/haproxy.cfg
+ExecReload=-/etc/{service}/status --save
 ExecReload=/bin/kill -USR2 $MAINPID
 RuntimeDirectory={service}
 KillMode=mixed

@@ -24,7 +24,7 @@ global
     stats socket {runtime}/haproxy.sock mode 600 level operator{owner}
     setenv ELASTICKV_ENDPOINT_SOCKET {runtime}/haproxy.sock
     lua-load {directory}/endpoint.lua
-    # After a start or a reload, each node counts as the leader until it has been checked.
+    # After a start or a reload, all nodes are checked at once.
     max-spread-checks 1ms
 {user}
 defaults
@@ -126,6 +126,9 @@ def _frontend(endpoint: Endpoint, port: Mapping[str, Any]) -> list[str]:
     # With `transparent`, HAProxy also listens while the other machine has the virtual IP address.
     bind = socket_address(endpoint["listen"], port["number"]) + (" transparent" if endpoint["virtual_ip"] else "")
     lines = [f"frontend {api}_{target}_port", f"bind {bind}"]
+    if api == "redis" and endpoint["listen"] not in ("127.0.0.1", "::1"):
+        lines.append("# A blocked client whose machine is gone would take an element with it. Nodes wait 8 s, too.")
+        lines += ["clitcpka-idle 2s", "clitcpka-intvl 1s", "clitcpka-cnt 6"]
     if endpoint["admitted"]:
         lines.append("# The firewall of the nodes only sees this machine, so its rules apply here.")
         lines += [f"acl admitted src {network}" for network in endpoint["admitted"][api]]

@@ -12,6 +12,7 @@ short_description: Configure or remove the HAProxy and the keepalived of an Elas
 description:
   - Lets both programs check their new configuration, writes it, and reloads a service that runs with another one.
     Established connections continue.
+  - Sets C(net.ipv4.tcp_tw_reuse), and keeps needrestart from restarting the services.
 options:
   endpoint: {description: The result of the filter C(elastickv_endpoint)., type: dict, required: true}
   state:
@@ -48,6 +49,7 @@ from glob import glob
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_endpoint_machine as system
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_endpoint_services as services
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_haproxy as haproxy
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
@@ -277,6 +279,7 @@ def configure(module: AnsibleModule, given: dict[str, Any], directory: str) -> d
     check_other_endpoints(endpoint, directory)
     runs = state_of(module, f"{service}.service")["ActiveState"] == "active"
     check_ports(endpoint, (paths.read(f"{directory}/haproxy.cfg") or "") if runs else "")
+    system.warn_about_selinux(module)
     validate(module, endpoint)
 
     files, diff = files_of(module, endpoint, directory), []
@@ -288,6 +291,7 @@ def configure(module: AnsibleModule, given: dict[str, Any], directory: str) -> d
             changed = True
             if name in ("haproxy.cfg", "keepalived.conf"):
                 diff.append({"before_header": path, "after_header": path, "before": before, "after": text})
+    changed |= system.prepare(module, ETC, service)
     changed |= activate(module, service, files)
     for name in OPTIONAL_FILES:
         changed |= name not in files and paths.remove(module, f"{directory}/{name}")
@@ -312,6 +316,7 @@ def main() -> None:
     directory = f"{ETC}/{service}"
     if state == "absent":
         removed = [remove_service(module, unit) for unit in reversed(services.units(service))]
+        removed.append(system.clean_up(module, ETC, service))
         module.exit_json(changed=paths.remove(module, directory) or any(removed))
     if state == "updated" and not os.path.exists(f"{directory}/haproxy.cfg"):
         module.exit_json(changed=False)

@@ -56,6 +56,7 @@ def start(cluster, tmp_path, stack):
         options = {"elastickv_endpoint_check_seconds": 2} | options
         endpoint = stack.enter_context(LocalEndpoint(cluster, tmp_path, **options))
         endpoint.wait_for_leader(cluster.wait_for_leader())
+        wait_until(lambda: all(", ready" in state for state in endpoint.states().values()), "all nodes are checked")
         return endpoint
 
     return started
@@ -160,6 +161,25 @@ def test_the_connections_of_a_silent_node_are_closed_also_those_from_before_a_re
         wait_until(lambda: len(endpoint.workers()) == 1, "the former process ends")
     finally:
         silent.resume()
+
+
+def test_a_reload_keeps_what_is_known_and_trusts_no_unchecked_node(cluster, start, connect):
+    endpoint, leader, silent = start(), cluster.leader(), cluster.followers()[0]
+    silent.pause()
+    try:
+        endpoint.wait_for(silent, "silent")
+        endpoint.reload()
+        assert endpoint.states()[silent.id].startswith("silent")
+        assert {node_of(connect(endpoint, LEADER), cluster) for _ in range(6)} == {leader}
+        assert silent not in {node_of(connect(endpoint, READY), cluster) for _ in range(6)}
+        endpoint.nodes.remove(silent)
+        endpoint.reload()
+        endpoint.nodes.append(silent)
+        endpoint.reload()
+        assert endpoint.states()[silent.id].startswith(("follower, not ready", "silent"))
+    finally:
+        silent.resume()
+    endpoint.wait_for(silent, "follower, ready")
 
 
 def test_a_node_that_leaves_the_inventory_loses_its_connections(cluster, start, connect):

@@ -40,7 +40,7 @@ from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import admit
 from elastickv.redis_api.client.pending import Answered, Entry, bytes_of, first_commands
-from elastickv.redis_api.client.sockets import address_of, set_socket_options
+from elastickv.redis_api.client.sockets import address_of, set_blocked, set_socket_options
 from elastickv.redis_api.codecs.errors import MAX_CLIENTS
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
@@ -107,6 +107,8 @@ class Connection(asyncio.Protocol):
         self._continuing = False
         self._own_bytes = 0
         """The memory of the idle connection; 0 once it is closed."""
+        self._keepalive_seconds = 0
+        self._has_short_keepalive = False
         self.created_at = session.last_active_at
 
     # asyncio.Protocol
@@ -132,7 +134,8 @@ class Connection(asyncio.Protocol):
         transport.set_write_buffer_limits(high=THRESHOLDS.socket_buffer_bytes)
         raw_socket = transport.get_extra_info("socket")
         if raw_socket is not None:
-            set_socket_options(raw_socket, state.limits.keepalive_seconds)
+            self._keepalive_seconds = state.limits.keepalive_seconds
+            set_socket_options(raw_socket, self._keepalive_seconds)
         self.authentication_changed()
         self._own_bytes = connection_bytes(transport)
         state.budget.note(self._own_bytes)
@@ -394,6 +397,18 @@ class Connection(asyncio.Protocol):
             self.close_after_replies()
         else:
             self.input.look_ahead()
+
+    def adjust_keepalive(self) -> None:
+        """A blocked client whose machine is gone would take an element with it, so its machine is probed often. This
+        is called once a second, and not for each blocking command, which thus needs no system call."""
+        blocked = type(self.session.blocked) is Blocked or self.forwarder.waits_for_keys
+        transport = self.transport
+        if blocked == self._has_short_keepalive or not self._keepalive_seconds or transport is None:
+            return
+        raw_socket: Any = None if transport.is_closing() else transport.get_extra_info("socket")
+        if raw_socket is not None and raw_socket.fileno() >= 0:  # TLS reports a closed socket a little later
+            self._has_short_keepalive = blocked
+            set_blocked(raw_socket, self._keepalive_seconds, blocked)
 
     def resume(self) -> None:
         outbox = self.output.outbox

@@ -7,6 +7,10 @@ from typing import Any, Final
 
 MAX_KEEPALIVE_SECONDS: Final = 32767
 """Linux refuses more."""
+BLOCKED_IDLE_SECONDS: Final = 2
+MAX_BLOCKED_SILENCE_SECONDS: Final = 8
+"""A blocked client is disconnected when its machine has not answered for this time. The last probe leaves a second
+earlier, and an outage may begin just before the first probe, so the client survives an outage of less than 5 s."""
 
 
 def address_of(name: Any) -> bytes:
@@ -19,9 +23,21 @@ def address_of(name: Any) -> bytes:
 def set_socket_options(raw_socket: Any, keepalive_seconds: int) -> None:
     raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if keepalive_seconds:
-        keepalive_seconds = min(keepalive_seconds, MAX_KEEPALIVE_SECONDS)
-        # As Redis' anetKeepAlive: the first probe after the interval, then three more, a third of it apart.
         raw_socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, keepalive_seconds)
-        raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, max(1, keepalive_seconds // 3))
         raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 3)
+        _probe_after(raw_socket, keepalive_seconds)
+
+
+def set_blocked(raw_socket: Any, keepalive_seconds: int, blocked: bool) -> None:
+    """Let the kernel find out soon that the machine of a blocked client is gone, or return to the usual keepalive."""
+    # The user timeout replaces the number of probes. It also covers an unacknowledged reply, which suspends the probes.
+    timeout_ms = MAX_BLOCKED_SILENCE_SECONDS * 1000 if blocked else 0
+    raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, timeout_ms)
+    _probe_after(raw_socket, BLOCKED_IDLE_SECONDS if blocked else keepalive_seconds)
+
+
+def _probe_after(raw_socket: Any, seconds: int) -> None:
+    """As Redis' anetKeepAlive: the first probe after this idle time, and the others a third of it apart."""
+    seconds = min(seconds, MAX_KEEPALIVE_SECONDS)
+    raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, max(1, seconds // 3))
+    raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, seconds)

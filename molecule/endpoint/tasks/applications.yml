@@ -5,15 +5,8 @@
 #   molecule_command  the command
 #   molecule_options  options of tests/kit/clients/applications.py
 #   molecule_expected texts that the output of the command must contain
-- name: Issue a certificate for the applications, as in docs/tls.md
-  ansible.builtin.command:
-    argv: "{{ ['openssl'] + item }}"
-    chdir: "{{ molecule_build }}"
-    stdin: extendedKeyUsage=clientAuth
-    creates: client.crt
-  loop:
-    - [req, -newkey, ec, -pkeyopt, "ec_paramgen_curve:prime256v1", -nodes, -subj, /CN=client, -keyout, client.key, -out, client.csr]
-    - [x509, -req, -in, client.csr, -CA, authority/ca.crt, -CAkey, authority/ca.key, -days, "2", -extfile, /dev/stdin, -out, client.crt]
+- name: Issue a certificate for the applications
+  ansible.builtin.import_tasks: certificate.yml
 
 - name: Run the command while the applications work
   ansible.builtin.command:
@@ -21,18 +14,7 @@
       {{ [ansible_playbook_python, '-m', 'tests.kit.clients.applications', molecule_virtual_ip, molecule_build ~ '/drills/' ~ molecule_drill]
       + molecule_options | default([]) + ['--'] + molecule_command }}
     chdir: "{{ molecule_project }}"
-  environment:
-    ANSIBLE_NOCOLOR: "1"
-    ANSIBLE_FORCE_COLOR: "0"
-    AWS_ACCESS_KEY_ID: molecule
-    AWS_SECRET_ACCESS_KEY: only-for-molecule
-    AWS_EC2_METADATA_DISABLED: "true"
-    ELASTICKV_TLS_CA_FILE: "{{ molecule_build }}/authority/ca.crt"
-    ELASTICKV_TLS_CERT_FILE: "{{ molecule_build }}/client.crt"
-    ELASTICKV_TLS_KEY_FILE: "{{ molecule_build }}/client.key"
-    REDISCLI_AUTH: only-for-molecule
-    # Otherwise redis-py reads all CA certificates of the system for each connection.
-    SSL_CERT_FILE: "{{ molecule_build }}/authority/ca.crt"
+  environment: "{{ molecule_application_environment }}"
   register: molecule_applications
   changed_when: true
   failed_when: molecule_applications.rc != 0 or molecule_expected | default([]) | reject('in', molecule_applications.stdout) | length > 0

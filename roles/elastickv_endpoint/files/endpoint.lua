@@ -2,6 +2,12 @@
 
 local WAIT_MS, STEP_MS = 5000, 50
 local SOCKET = os.getenv("ELASTICKV_ENDPOINT_SOCKET")
+-- As in the answer to "show servers state".
+local DOWN, UP, NOLB = "0", "2", "3"
+
+local function address_of(server)
+    return server:get_addr():match("^%[?(.-)%]?:%d+$")
+end
 
 -- During an election, a new connection waits. HAProxy's own rules are only evaluated again when the client sends more.
 local function wait_until(condition)
@@ -35,7 +41,7 @@ local function answering_nodes()
     end
     local nodes = {}
     for id, address, state in text:gmatch("\n%d+ ready %d+ (%S+) (%S+) (%d+)") do
-        nodes[id .. " " .. address] = state ~= "0"
+        nodes[id .. " " .. address] = state ~= DOWN
     end
     return nodes
 end
@@ -46,7 +52,7 @@ local function follow_newest_process()
     local answering = answering_nodes()
     for _, backend in pairs(answering and core.backends or {}) do
         for id, server in pairs(backend.servers) do
-            local address = server:get_addr():match("^%[?(.-)%]?:%d+$")
+            local address = address_of(server)
             if address and not answering[id .. " " .. address] then
                 server:shut_sess()
             end
@@ -65,11 +71,35 @@ local function give_up_silent_machines()
     end
 end
 
--- Otherwise a new process would close the connections of a node after a single failed check.
+-- Returns the states that `status --save` has written before a reload, by "backend ID address". They are used only once.
+-- HAProxy's own server-state-file would also bring back the former port of a node, and lets an unknown node begin as UP.
+local function take_saved_states()
+    local states, path = {}, SOCKET .. ".state"
+    local file = io.open(path)
+    if file then
+        for backend, id, address, state in file:read("a"):gmatch("\n%d+ (%S+) %d+ (%S+) (%S+) (%d+)") do
+            states[backend .. " " .. id .. " " .. address] = state
+        end
+        file:close()
+        os.remove(path)
+    end
+    return states
+end
+
+-- A node of which nothing is known gets no connections until it has passed a check. Forcing a state also resets the
+-- count of failures; otherwise a new process would close the connections of a node after a single failed check.
 core.register_init(function()
-    for _, name in ipairs({"ready", "leader", "machine"}) do
-        for _, server in pairs(core.backends[name].servers) do
-            server:check_force_up()
+    local saved = take_saved_states()
+    for name, unknown in pairs({ready = NOLB, leader = NOLB, machine = UP}) do
+        for id, server in pairs(core.backends[name].servers) do
+            local state = saved[name .. " " .. id .. " " .. address_of(server)] or unknown
+            if state == DOWN then
+                server:check_force_down()
+            elseif state == NOLB then
+                server:check_force_nolb()
+            else
+                server:check_force_up()
+            end
         end
     end
 end)

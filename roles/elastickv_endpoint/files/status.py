@@ -3,6 +3,8 @@
 
 The exit code is 1 if HAProxy does not answer, or if no node accepts its connections. Then keepalived gives up the
 virtual IP address. The file is /etc/SERVICE/status, and the socket is in /run/SERVICE, unless an argument names it.
+
+Before a reload, systemd runs `status --save`, which writes the states to a file for endpoint.lua instead.
 """
 
 from __future__ import annotations
@@ -13,18 +15,27 @@ import socket
 import sys
 
 
-def servers(path: str) -> list[dict[str, str]]:
+def ask(path: str, command: bytes) -> list[str]:
     with socket.socket(socket.AF_UNIX) as connection, connection.makefile() as answer:
         connection.settimeout(4)
         connection.connect(path)
-        connection.sendall(b"show stat -1 4 -1\n")
-        return list(csv.DictReader(answer))
+        connection.sendall(command + b"\n")
+        return list(answer)
+
+
+def save(path: str) -> None:
+    with open(f"{path}.state", "w", encoding="utf-8") as file:
+        file.writelines(ask(path, b"show servers state"))
 
 
 def main() -> int:
     service = os.path.basename(os.path.dirname(os.path.abspath(__file__)))
+    path = next((word for word in sys.argv[1:] if word != "--save"), f"/run/{service}/haproxy.sock")
     try:
-        rows = servers(sys.argv[1] if sys.argv[1:] else f"/run/{service}/haproxy.sock")
+        if "--save" in sys.argv:
+            save(path)
+            return 0
+        rows = list(csv.DictReader(ask(path, b"show stat -1 4 -1")))
     except OSError as error:
         sys.stderr.write(f"HAProxy cannot be asked: {error}; see systemctl status {service}\n")
         return 1

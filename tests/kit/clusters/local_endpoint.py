@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,7 @@ class LocalEndpoint:
         ip: str = "",
         authority: Authority | None = None,
         zones: dict[str, str] | None = None,
+        launcher: Sequence[str] = (),
         **variables: Any,
     ) -> None:
         """`variables` are those of the endpoint's host. By default it listens at .200 in the network of the nodes."""
@@ -40,7 +42,7 @@ class LocalEndpoint:
         self.nodes: list[Node] = list(cluster.nodes)
         """The nodes of the inventory, from the next reload on."""
         self.log_path = directory / f"haproxy-{self.ip}.log"
-        self._authority, self._zones = authority, zones or {}
+        self._authority, self._zones, self._launcher = authority, zones or {}, launcher
         self._variables = {"elastickv_endpoint_listen_address": self.ip, **variables}
 
     def __enter__(self) -> LocalEndpoint:
@@ -54,7 +56,7 @@ class LocalEndpoint:
         # HAProxy ends when the test run is killed.
         command = ["setpriv", "--pdeathsig", "TERM", program("haproxy"), "-W", "-db", "-f", "haproxy.cfg"]
         with self.log_path.open("ab") as log:
-            self._process = subprocess.Popen(command, cwd=self._directory, stdout=log, stderr=log)
+            self._process = subprocess.Popen([*self._launcher, *command], cwd=self._directory, stdout=log, stderr=log)
         try:
             wait_until(lambda: self._process.poll() is not None or self.states(), "HAProxy starts")
             assert self._process.poll() is None, self.log_path.read_text()
@@ -99,11 +101,12 @@ class LocalEndpoint:
         """Return when a new process accepts the connections."""
         self._configure()
         stopped = self.log_path.read_text().count("Proxy ready stopped")
+        self.status("--save")  # as the systemd unit does
         os.kill(self._process.pid, signal.SIGUSR2)
         wait_until(lambda: self.log_path.read_text().count("Proxy ready stopped") > stopped, "HAProxy reloads")
 
-    def status(self) -> subprocess.CompletedProcess[str]:
-        command = [sys.executable, "-IS", FILES / "status.py", self._directory / "haproxy.sock"]
+    def status(self, *options: str) -> subprocess.CompletedProcess[str]:
+        command = [sys.executable, "-IS", FILES / "status.py", self._directory / "haproxy.sock", *options]
         return subprocess.run(command, capture_output=True, text=True, timeout=60)
 
     def states(self) -> dict[str, str]:

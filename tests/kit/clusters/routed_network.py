@@ -45,6 +45,7 @@ class RoutedNetwork:
         self._prefix = cluster.nodes[0].ip.rpartition(".")[0]
         self._subnet = f"{self._prefix}.0/24"
         self._machines: dict[Node, Namespace] = {}
+        self._machine_numbers = iter(range(100, 200))
         self._generation = 0
         self._delayed = False
         with ExitStack() as stack:
@@ -71,6 +72,13 @@ class RoutedNetwork:
         with self._stack:
             self.cluster.kill()
 
+    def add_machine(self) -> tuple[Namespace, str]:
+        """Return a further machine, for clients or an endpoint, and its address."""
+        number = next(self._machine_numbers)
+        machine, address = self._stack.enter_context(closing(Namespace())), f"{self._prefix}.{number}"
+        self._plug_in(machine, f"m{number}", address)
+        return machine, address
+
     # ---- faults -----------------------------------------------------------------------------------------------------
 
     def cut(self, source: Node | None = None, target: Node | None = None) -> None:
@@ -79,6 +87,11 @@ class RoutedNetwork:
     def separate(self, node: Node, other: Node | None = None) -> None:
         """Cut both directions."""
         self._add("drop", (node, other), (other, node))
+
+    def silence(self, *addresses: str) -> None:
+        """Drop all packets from and to these machines, also those of clients."""
+        listed = ", ".join(addresses)
+        self._router.nft(*(f"add rule router faults ip {end} {{ {listed} }} drop" for end in ("saddr", "daddr")))
 
     def lose(self, percent: int, source: Node | None = None, target: Node | None = None) -> None:
         self._add(f"numgen random mod 100 < {percent} drop", (source, target))
@@ -175,18 +188,21 @@ class RoutedNetwork:
 
     def _connect(self, node: Node) -> None:
         machine = self._machines[node] = Namespace()
+        self._plug_in(machine, node.id, node.ip)
+        node.namespaces = self.namespaces | {"net": machine.path}
+
+    def _plug_in(self, machine: Namespace, device: str, address: str) -> None:
         self._router.ip(
-            f"link add {node.id} {DEVICE} type veth peer name eth0 {DEVICE} netns {machine.path}",
-            f"link set {node.id} up",
-            f"route add {node.ip} dev {node.id} src {self._prefix}.253",
+            f"link add {device} {DEVICE} type veth peer name eth0 {DEVICE} netns {machine.path}",
+            f"link set {device} up",
+            f"route add {address} dev {device} src {self._prefix}.253",
         )
         machine.ip(
-            f"address add {node.ip}/32 dev eth0 scope global",
+            f"address add {address}/32 dev eth0 scope global",
             # Otherwise, up to 64 KB would pass the router as one packet.
             "link set eth0 gso_max_segs 1 up",
-            f"route add {self._subnet} dev eth0 src {node.ip} congctl cubic",
+            f"route add {self._subnet} dev eth0 src {address} congctl cubic",
         )
-        node.namespaces = self.namespaces | {"net": machine.path}
 
     def _use_name_server(self, stack: ExitStack) -> str:
         """Return the file of a mount namespace whose /etc names it."""
