@@ -117,6 +117,8 @@ def test_clients_that_connect_for_each_request_do_not_exhaust_the_ports(net, sta
     machine, address = net.add_machine()
     machine.call(lambda: Path("/proc/sys/net/ipv4/ip_local_port_range").write_text("40000 40049"))
     settings = module_utils("elastickv_endpoint_machine")
+    # By default, Linux reuses ports for all addresses in 127.0.0.0/8, which these machines have, and for no others.
+    machine.call(lambda: Path("/proc/sys/net/ipv4/tcp_tw_reuse").write_text("0"))
     assert machine.call(lambda: settings.reuse_ports(SimpleNamespace(check_mode=False)))
     start_endpoint(machine, address)
     for number in range(100):

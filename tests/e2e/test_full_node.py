@@ -53,6 +53,7 @@ def test_without_free_descriptors(make_cluster, connect):
     assert answers(first, b"SET key value\r\n", b"+OK")
 
 
+@pytest.mark.slow
 def test_without_free_descriptors_and_with_tls(make_cluster, connect, tmp_path):
     cluster, authority = make_cluster(1, started=False), Authority(tmp_path)
     (node,) = cluster.nodes
