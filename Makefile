@@ -216,8 +216,12 @@ deployment: $(READY) ## run the Molecule scenario default, and check that it lea
 	@pytest -q -m molecule tests/molecule
 
 .PHONY: local-clusters
-local-clusters: $(READY) ## test `make cluster` with containers and with processes, and a rolling upgrade from the last release
+local-clusters: encryption ## also test `make cluster` with containers and with processes, and a rolling upgrade from the last release
 	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats tests/test_old_names.py
+
+.PHONY: encryption
+encryption: $(READY) ## encrypt a cluster with the playbooks, reboot it, and search its raw disk for the data
+	@pytest -q -x -m slow tests/ansible/test_encrypted_cluster.py
 
 .PHONY: older-clients
 older-clients: $(READY) ## test Debian 12's Redis libraries and previous major versions of others, through the endpoint and on Valkey

@@ -1,6 +1,6 @@
 ---
 # Applies the passwords and access keys of the inventory to all nodes, without a restart, and checks them on every node.
-# The backups and the archive get theirs, too.
+# The backups and the archive get theirs, too, and encrypted directories get their new key.
 # docs/credentials.md describes how to change them while clients are connected.
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
@@ -19,11 +19,24 @@
         # The inventory is enough. A machine that is down can be excluded.
         elastickv_preflight_hosts: false
   tasks:
+    - name: Change the encryption key
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_encryption
+      vars:
+        _elastickv_encryption_step: rotate
+      when: _elastickv_encrypted
+
+    - name: Check that all directories are encrypted
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_encryption
+        tasks_from: verify
+      when: _elastickv_encrypted and not ansible_check_mode
+
     - name: Apply the passwords and access keys of the inventory
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: rotate
-      when: not __elastickv_backups or _elastickv_secrets.files | length > 0
+      when: not (__elastickv_backups or _elastickv_encrypted) or _elastickv_secrets.files | length > 0
 
     - name: Apply the password and the access keys of the backups and the archive
       ansible.builtin.include_role:

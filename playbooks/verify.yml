@@ -13,6 +13,12 @@
         tasks_from: secrets
         rolespec_validate: false
 
+    - name: Verify the encryption
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_encryption
+        tasks_from: verify
+      when: _elastickv_encrypted
+
     - name: Check that the cluster is healthy
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv

@@ -18,6 +18,7 @@ so that the cluster refuses the node until it is replaced.
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import logging
 import os
@@ -264,6 +265,26 @@ class DataDirectory:
             yield from sorted(place.glob("*.draft"))
 
 
+def require_unlocked(path: Path) -> None:
+    """Raise DataDirectoryError if fscrypt has encrypted the directory, and the kernel lacks the key.
+
+    Every file of such a directory seems to be missing. Only an attempt to create a file reveals the cause.
+    """
+    try:
+        os.close(os.open(path, os.O_TMPFILE | os.O_WRONLY, 0o600))
+    except OSError as error:
+        _raise_if_key_is_missing(path, error)
+
+
+def _raise_if_key_is_missing(path: Path, error: OSError) -> None:
+    if error.errno == errno.ENOKEY:
+        raise DataDirectoryError(
+            f"locked: data directory {path} is encrypted, and its key is not loaded; unlock it with the playbook "
+            "elastickv.cluster.start, or with `fscrypt unlock`",
+            code=Code.LOCKED,
+        ) from None
+
+
 def has_data(place: Path) -> bool:
     """Report whether log/ or state/ contains more than a new file system does, and than what was put aside."""
     return place.is_dir() and any(
@@ -298,7 +319,11 @@ def needs_migration(identity: object) -> bool:
 
 
 def _locked(path: Path, flags: int) -> int:
-    descriptor = os.open(path / "LOCK", flags | os.O_CLOEXEC, 0o644)
+    try:
+        descriptor = os.open(path / "LOCK", flags | os.O_CLOEXEC, 0o644)
+    except OSError as error:
+        _raise_if_key_is_missing(path, error)
+        raise
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from elastickv.config import UsageError, flag
+from elastickv.config import OPTIONAL_PATH, UsageError, flag
 from elastickv.config.kinds import choice
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import RedisClientSettings
@@ -21,6 +21,12 @@ class ExportSettings(RedisClientSettings):
         "auto",
         "which server must be able to load the file if hash fields have a TTL; auto uses the cluster's setting "
         "rdb-dialect",
+    )
+    scratch: Path | None = flag(
+        "scratch",
+        OPTIONAL_PATH,
+        "",
+        "existing directory for temporary copies of large values; by default the directory in TMPDIR",
     )
 
 
@@ -38,10 +44,11 @@ indexes are not in the file, so the command prints the FT.CREATE command for eac
 def _export(call: Call[ExportSettings]) -> None:
     from elastickv.tools.migration.session import session
     from elastickv.tools.migration.to_file import export
+    from elastickv.tools.scratch import temporary_files_in
 
     if call.operands[0] == "-":
         raise UsageError("export writes only to a file; `redis-cli --rdb -` writes the same to standard output")
-    with session(call) as (cluster, _):
+    with temporary_files_in(call.settings.scratch), session(call) as (cluster, _):
         export(cluster, Path(call.operands[0]), call.show, call.settings.dialect)
 
 

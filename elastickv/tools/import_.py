@@ -38,6 +38,12 @@ class ImportSettings(RedisClientSettings):
     source_key_file: Path | None = flag(
         "sourceTlsKeyFile", OPTIONAL_PATH, "", "private key of --sourceTlsCertFile, unless that file has it"
     )
+    scratch: Path | None = flag(
+        "scratch",
+        OPTIONAL_PATH,
+        "",
+        "existing directory for data that the cluster has not accepted yet; by default the directory in TMPDIR",
+    )
     dry_run: bool = flag("dryRun", BOOLEAN, "false", "write nothing: read the source, and list what would not fit")
 
 
@@ -69,20 +75,21 @@ def _import(call: Call[ImportSettings]) -> None:
     from elastickv.tools.migration.session import SOURCE, reach, session
     from elastickv.tools.migration.source import Tls
     from elastickv.tools.other_server import server_at
+    from elastickv.tools.scratch import temporary_files_in
 
     settings, show = call.settings, call.show
     source = "" if settings.finish else call.operands[0]
     if settings.finish and settings.dry_run:
         raise UsageError("--dryRun cannot be used with --finish")
     if settings.finish:
-        call.warn_unused("with --finish", "replace", "indexes", "sourcePassFile", *_OF_TLS)
+        call.warn_unused("with --finish", "replace", "indexes", "scratch", "sourcePassFile", *_OF_TLS)
     elif "://" not in source:
         call.warn_unused("when SOURCE is a file", "indexes", "sourcePassFile", *_OF_TLS)
     if re.fullmatch(r"[^/]+:[0-9]+", source) and not Path(source).exists():
         raise UsageError("SOURCE is no file; the URL of a running server begins with redis:// or rediss://")
     tls = Tls(settings.source_ca_file, settings.source_cert_file, settings.source_key_file)
     server = server_at(source, "source", settings.source_password_file, tls) if "://" in source else None
-    with session(call) as (cluster, signals):
+    with temporary_files_in(settings.scratch), session(call) as (cluster, signals):
         if server:
             reach(server.client, SOURCE)
         if settings.finish:

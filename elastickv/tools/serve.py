@@ -30,7 +30,15 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
         return FAILED
     # SIGHUP lets the node read its passwords again. If it arrives while the node starts, it is handled afterwards.
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
-    settings = load(line.texts, environment)
+    try:
+        settings = load(line.texts, environment)
+    except UsageError:
+        # The files with the secrets seem to be missing when they are locked together with the data.
+        if _report_if_locked(load(line.texts, environment, read_secrets=False)):
+            return FAILED
+        raise
+    if _report_if_locked(settings):
+        return FAILED
 
     from elastickv.observability import audit
     from elastickv.observability.logs import Logging
@@ -42,6 +50,21 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
             raise UsageError(f'--auditLogFile: "{error.filename}" cannot be written: {error.strerror}') from None
     with Logging(settings.log.format, settings.log.level, node=settings.raft.id):
         return _run(settings, partial(load, line.texts, environment))
+
+
+def _report_if_locked(settings: Settings) -> bool:
+    import logging
+
+    from elastickv.observability.logs import Logging
+    from elastickv.storage.data_dir import DataDirectoryError, require_unlocked
+
+    try:
+        require_unlocked(settings.raft.data_dir)
+    except DataDirectoryError as error:
+        with Logging(settings.log.format, settings.log.level, node=settings.raft.id):
+            logging.getLogger(__name__).error("%s", error)
+        return True
+    return False
 
 
 def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:

@@ -15,6 +15,13 @@
     name: elastickv.cluster.elastickv_data_directory
   tags: [node, containers]
 
+- name: Encrypt the empty directories
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_encryption
+    apply: {tags: [node, containers]}
+  when: _elastickv_encrypted
+  tags: [node, containers]
+
 - name: Set up the firewall
   ansible.builtin.import_role:
     name: elastickv.cluster.elastickv_firewall

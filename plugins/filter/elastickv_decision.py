@@ -47,6 +47,7 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_evidence imp
 )
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_encryption_state import locked_problem
 
 FRESH = "FRESH"
 RUNNING = "RUNNING"
@@ -171,6 +172,8 @@ def _not_taken_back(hosts: Sequence[Host], returned: Sequence[str], named: Seque
 def _decide(hosts: Sequence[Host], scale: bool, named: Sequence[str]) -> dict[str, Any]:
     seen = [host for host in hosts if host.reachable]
     cluster_id = next(iter(cluster_ids(hosts)), "")
+    if locked := [f"{host.name}: {locked_problem(host.data_path)}" for host in seen if host.data.state == "locked"]:
+        return _decision(UNKNOWN, cluster_id, refusals=locked)
     if conflicts := list(_conflicts(hosts)):
         return _decision(CONFLICT, cluster_id, refusals=conflicts)
     if old := [host.name for host in hosts if host.runs and host.data.format_0]:

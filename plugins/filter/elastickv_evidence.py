@@ -24,7 +24,7 @@ class Data:
     """The data directory."""
 
     state: str = "empty"
-    """absent, empty, fresh (of no cluster yet), member, foreign, or unknown."""
+    """absent, empty, fresh (of no cluster yet), member, foreign, locked, or unknown."""
     node_id: str = ""
     cluster_id: str = ""
     format_0: bool = False

@@ -11,6 +11,8 @@ from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import wants_encryption
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_encryption_state import locked_problem
 from jinja2 import pass_context
 
 Node = Mapping[str, Any]
@@ -102,7 +104,17 @@ def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Map
             f"{host}: its CPU lacks {', '.join(seen['missing_cpu_flags'])}, but search needs x86-64-v2; give the "
             "virtual machine a newer CPU type, such as host, or set elastickv_json_and_search=false"
         )
-    return problems
+    if seen.get("data", {}).get("state") == "locked":  # a recovery would overlook the data of this node
+        problems.append(f"{host}: {locked_problem(node['data_path'])}")
+    return problems + missing_key_problems(variables, host, seen)
+
+
+@pass_context
+def missing_key_problems(variables: Any, host: str, seen: Mapping[str, Any]) -> list[str]:
+    """Without the key, the playbooks would send the temporary copies of an encrypted node to a plain directory."""
+    if not seen.get("files", {}).get("encrypted") or wants_encryption(variables):
+        return []
+    return [f"{host}: the node is encrypted, but the inventory has no key; set elastickv_encryption_key again"]
 
 
 def name_problems(nodes: Sequence[Node], facts: Mapping[str, Any]) -> list[str]:
@@ -164,4 +176,5 @@ class FilterModule:
             "elastickv_preflight": preflight,
             "elastickv_name_problems": name_problems,
             "elastickv_engine_plan": engine_plan,
+            "_elastickv_missing_key_problems": missing_key_problems,
         }

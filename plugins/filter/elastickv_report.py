@@ -10,6 +10,7 @@ from typing import Any
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import extra_flags
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import bracketed, mapping, voters
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_encryption_state import locked_problem
 from jinja2 import pass_context
 
 
@@ -33,14 +34,16 @@ def status_lines(
 def container_states(nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any]) -> dict[str, str]:
     """Return the state of each container by node ID, from the results of `elastickv_host` by host."""
 
-    def state(seen: Mapping[str, Any]) -> str:
+    def state(node: Mapping[str, Any], seen: Mapping[str, Any]) -> str:
         if not seen["reachable"]:
             return "the host cannot be reached"
+        if seen.get("data", {}).get("state") == "locked":
+            return str(locked_problem(node["data_path"]))
         if not (container := seen["container"]):
             return "there is no container"
         return f"{container['status']} ({container['health']})" if container["health"] else str(container["status"])
 
-    return {node["id"]: state(facts[node["host"]]) for node in nodes if node["host"] in facts}
+    return {node["id"]: state(node, facts[node["host"]]) for node in nodes if node["host"] in facts}
 
 
 def _on_disk(hosts: Sequence[Mapping[str, Any]]) -> str:

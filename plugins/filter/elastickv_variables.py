@@ -88,7 +88,25 @@ def variable_problems(variables: Any, used: Iterable[str], old_names: Iterable[s
         variables["hostvars"][host].get(VARIABLE)
     ):
         found.append(f"{host}: {VARIABLE} is set in a play or a role; set it in the inventory, for the group elastickv")
+    if wants_encryption(variables):
+        found += [
+            f"{host}: {name} would get unencrypted copies of the data; use elastickv_scratch_path instead"
+            for name in ("elastickv_backup_scratch_path", "elastickv_undo_scratch_path")
+            if name in variables["hostvars"][host]
+        ]
     return found
+
+
+def wants_encryption(own: Any) -> bool:
+    return bool(own.get("elastickv_encryption_key") or own.get("elastickv_encryption_key_command"))
+
+
+def _encryption_keys(own: Any) -> Iterator[str]:
+    for name in ("elastickv_encryption_key", "elastickv_encryption_previous_key"):
+        if why := flaw(own.get(name, "")):
+            yield f"{name} {why}"
+    if own.get("elastickv_encryption_previous_key") and not wants_encryption(own):
+        yield "elastickv_encryption_previous_key needs a new key; set elastickv_encryption_key"
 
 
 def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str, Any]) -> list[str]:
@@ -181,7 +199,7 @@ def secret_findings(variables: Any, _host: str) -> dict[str, list[str]]:
 
 
 def secret_problems(own: Any) -> list[str]:
-    return [*_secrets(own), *_keys_and_tokens(own)]
+    return [*_secrets(own), *_keys_and_tokens(own), *_encryption_keys(own)]
 
 
 def secret_warnings(own: Any) -> list[str]:

@@ -106,12 +106,12 @@ architecture: {description: "The processor, as Docker calls it.", type: str, ret
 missing_cpu_flags: {description: "The flags of x86-64-v2 that the processor lacks.", type: list, returned: always}
 debian: {description: "The release of Debian, such as 13; 0 on other systems.", type: int, returned: always}
 apparmor: {description: Whether the kernel uses AppArmor., type: bool, returned: always}
-programs: {description: "Whether docker, nft, restic and apparmor_parser exist.", type: dict, returned: always}
+programs: {description: "Whether docker, nft, restic, fscrypt, apparmor_parser exist.", type: dict, returned: always}
 docker_enabled: {description: Whether systemd starts the engine after a reboot., type: bool, returned: always}
 docker_outdated: {description: Whether daemon.json is newer than the engine's process., type: bool, returned: always}
 data:
   description:
-    - State of the data directory (absent, empty, fresh, member, foreign).
+    - State of the data directory (absent, empty, fresh, member, foreign, locked).
     - From its identity the node_id, instance and cluster_id.
     - format_0 is true for data that the node still has to migrate. secret_file is the file with the cluster secret.
   type: dict
@@ -147,6 +147,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_encryption_state as encryption
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_locks as locks
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import (
     enclosing_data_directory,
@@ -164,6 +165,8 @@ def data_state(path: str) -> dict[str, object]:
         return {"state": "absent"}
     if not os.path.isdir(path):
         return {"state": "foreign", "why": "it is not a directory"}
+    if encryption.state_of(path) == encryption.LOCKED:
+        return {"state": "locked"}
     # The role elastickv_members moves the data of former nodes to aside-<time>.
     ignored = ("lost+found", "LOCK", "playbooks.json")
     names = sorted(name for name in os.listdir(path) if name not in ignored and not name.startswith("aside-"))
@@ -301,7 +304,7 @@ def disk_state(path: str, measure: bool) -> dict[str, object]:
     place = existing(path)
     figures = os.statvfs(place)
     state: dict[str, object] = {"free_bytes": figures.f_bavail * figures.f_frsize, "measured_at": place}
-    if measure:
+    if measure and encryption.state_of(place) != encryption.LOCKED:
         try:
             with tempfile.TemporaryFile(dir=place) as file:
                 times = []
@@ -455,7 +458,7 @@ def main() -> None:
         missing_cpu_flags=missing_cpu_flags(),
         debian=debian_release(),
         apparmor=os.path.isdir("/sys/kernel/security/apparmor"),
-        programs={name: installed(name) for name in ("docker", "nft", "restic", "apparmor_parser")},
+        programs={name: installed(name) for name in ("docker", "nft", "restic", "fscrypt", "apparmor_parser")},
         certificate_modules=importlib.util.find_spec("cryptography") is not None,
         botocore=importlib.util.find_spec("botocore") is not None,
         nofile=resource.getrlimit(resource.RLIMIT_NOFILE)[1],

@@ -276,7 +276,8 @@ def write(module: AnsibleModule, repository: Repository) -> dict[str, Any]:
         "quotes and without a line end, and run backup.yml."
     )
     return {
-        "changed": paths.write(module, module.params["path"], text, "0600"),
+        # On an encrypted node, the path is a link into an encrypted directory.
+        "changed": paths.write(module, os.path.realpath(module.params["path"]), text, "0600"),
         "notice": f"{_misread(password)} {repair}" if password["misread_as"] else "",
     }
 

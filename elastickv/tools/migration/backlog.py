@@ -91,4 +91,6 @@ class Backlog(io.RawIOBase):
 
 
 def no_room(error: OSError) -> TransferError:
-    return TransferError(f"a temporary file cannot be written: {error.strerror or error}; set TMPDIR to another place")
+    return TransferError(
+        f"a temporary file cannot be written: {error.strerror or error}; set TMPDIR or --scratch to another place"
+    )

@@ -23,6 +23,10 @@ elastickv_json_and_search: null
 elastickv_tls: false
 elastickv_tls_required: true
 elastickv_tls_authority: "{{ inventory_dir }}/authority{{ _elastickv_suffix }}"
+elastickv_encryption_key: ""
+elastickv_encryption_previous_key: ""
+elastickv_encryption_key_command: ""
+elastickv_scratch_path: "{{ elastickv_data_path | normpath | dirname if _elastickv_encrypted else '/var/tmp' }}"
 elastickv_user_id: 10001
 elastickv_gate_seconds: 90
 elastickv_gate_stable_seconds: 2

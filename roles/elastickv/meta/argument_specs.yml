@@ -70,6 +70,28 @@ argument_specs:
         description: >-
           Directory for the node's secrets and the marker, a file with the cluster's ID. The default is C(/etc/elastickv), or
           C(/etc/elastickv-NAME) in a cluster with a name.
+      elastickv_scratch_path:
+        type: path
+        description: >-
+          Directory in which the verification of backups, an undo and a restore keep their temporary copies of the data. The default is
+          C(/var/tmp). With encryption, the default is the parent of the data directory, and the copies are in the encrypted subdirectory
+          C(CONTAINER.scratch).
+      elastickv_encryption_key:
+        type: str
+        default: ""
+        description: >-
+          Encrypts the data, the temporary copies, the secrets and a local archive with fscrypt (docs/encryption.md). One line of at least
+          20 characters, from the vault. The machines do not store it, so playbooks/start.yml must unlock a node after a reboot.
+      elastickv_encryption_key_command:
+        type: str
+        default: ""
+        description: >-
+          Shell command that prints the encryption key on the machine, which then unlocks its node at boot. It also turns on the encryption
+          without O(elastickv_encryption_key). The command is stored unencrypted, so it must not contain a secret.
+      elastickv_encryption_previous_key:
+        type: str
+        default: ""
+        description: The encryption key that playbooks/rotate.yml replaces.
       elastickv_image:
         type: str
         default: localhost/elastickv:0.5.0

@@ -13,6 +13,7 @@
       certificate: "{{ _elastickv_tls_path }}/node.crt"
       # It may have the password of a proxy.
       docker_options: "{{ '/etc/docker/daemon.json' if elastickv_docker_engine_options | default({}) else '/dev/null' }}"
+      encrypted: "{{ elastickv_config_path }}/encrypted"
       firewall: "{{ _elastickv_firewall_file }}"
       former_members: "{{ _elastickv_former_members_file }}"
       playbooks: "{{ elastickv_data_path }}/playbooks.json"

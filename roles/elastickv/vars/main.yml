@@ -33,6 +33,10 @@ _elastickv_tls_path: "{{ elastickv_config_path }}/tls"
 _elastickv_tls_mode: "{{ 'off' if not elastickv_tls | bool else 'require' if elastickv_tls_required | bool else 'prefer' }}"
 _elastickv_authority: "{{ elastickv_tls_authority | elastickv.cluster.elastickv_local_path }}"
 _elastickv_secrets: "{{ (elastickv_config_path ~ '/secrets') | elastickv.cluster.elastickv_secrets }}"
+_elastickv_encrypted: "{{ (elastickv_encryption_key or elastickv_encryption_key_command) is truthy }}"
+# elastickv_scratch_path may have the files of others, so only a directory in it is encrypted.
+_elastickv_encrypted_scratch: "{{ elastickv_scratch_path }}/{{ elastickv_container_name }}.scratch"
+_elastickv_scratch: "{{ _elastickv_encrypted_scratch if _elastickv_encrypted else elastickv_scratch_path }}"
 # The beginning of every command that a message offers.
 _elastickv_ansible: >-
   {{ ansible_inventory_sources | elastickv.cluster.elastickv_ansible_command }}{{ _elastickv_ansible_options | default('') }}

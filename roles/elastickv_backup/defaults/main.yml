@@ -6,7 +6,7 @@ elastickv_backup_verify_calendar: "*-*-* 07:00:00"
 elastickv_backup_delay_seconds: 900
 elastickv_backup_verify_delay_seconds: 3600
 elastickv_backup_keep: [--keep-within=2d, --keep-daily=7, --keep-weekly=5, --keep-monthly=12]
-elastickv_backup_scratch_path: /var/tmp/elastickv{{ _elastickv_suffix }}-verify
+elastickv_backup_scratch_path: "{{ _elastickv_scratch }}/elastickv{{ _elastickv_suffix }}-verify"
 elastickv_backup_archive_path: ""
 elastickv_backup_archive_days: 7
 elastickv_backup_archive_seconds: 900

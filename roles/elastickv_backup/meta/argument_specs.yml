@@ -57,7 +57,7 @@ argument_specs:
         type: path
         description: >-
           Directory for the restored data during the verification. It needs space for all data. The default is
-          C(/var/tmp/elastickv-verify), or C(/var/tmp/elastickv-NAME-verify) in a cluster with a name.
+          C(elastickv-verify), or C(elastickv-NAME-verify) in a cluster with a name, below C(elastickv_scratch_path). It cannot be set with encryption.
       elastickv_backup_archive_path:
         type: str
         default: ""

@@ -1,5 +1,17 @@
 ---
 # site.yml uses this, too, because the timers and the archive depend on the image, the members and TLS.
+- name: Check that an encrypted node has its key
+  vars:
+    __elastickv_backup_keyless: "{{ inventory_hostname | elastickv.cluster._elastickv_missing_key_problems(_elastickv_host | default({})) }}"
+  ansible.builtin.fail:
+    msg: "The backups were not changed. {{ __elastickv_backup_keyless | first }}"
+  when: __elastickv_backup_keyless | length > 0
+
+- name: Encrypt the directories of the backups and the archive
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_encryption
+  when: _elastickv_encrypted
+
 - name: Set up the timers once per machine
   ansible.builtin.include_tasks: timers.yml
   when: _elastickv_keeps_machine and _elastickv_backup_timers

@@ -58,6 +58,8 @@
       - {path: "{{ _elastickv_tls_path }}", state: directory, owner: "{{ _elastickv_owner }}", mode: "{{ '0700' if _elastickv_processes else '0500' }}"}
 
 - name: Create the private key
+  # The module writes the key into a temporary file first.
+  environment: "{{ {'TMPDIR': '/dev/shm'} if _elastickv_encrypted else {} }}"
   community.crypto.openssl_privatekey:
     path: "{{ _elastickv_tls_path }}/node.key"
     type: ECC

@@ -5,6 +5,14 @@
     tasks_from: gather
     rolespec_validate: false
 
+- name: Check that the cluster ID of the data can be read
+  ansible.builtin.fail:
+    msg: >-
+      {{ inventory_hostname }}: nothing was removed, because {{ elastickv_data_path }} is locked. If the key is lost, delete that directory
+      yourself. Otherwise unlock it: {{ _elastickv_ansible }} elastickv.cluster.start
+  when: elastickv_cleanup_data | bool and _elastickv_host.data.state == 'locked'
+  any_errors_fatal: true
+
 - name: Compare the given cluster ID with the one on this host
   vars:
     __elastickv_cleanup_found: "{{ [_elastickv_host.data, _elastickv_host.marker] | map(attribute='cluster_id', default='') | select | unique | list }}"

@@ -42,3 +42,11 @@
         loop_var: __elastickv_cleanup_part
         label: "{{ __elastickv_cleanup_part.key }}"
       when: _elastickv_keeps_machine and not _elastickv_processes
+
+    - name: Remove the encrypted directories, and the service that unlocks them
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_encryption
+        tasks_from: run
+      vars:
+        _elastickv_encryption_step: remove
+      when: _elastickv_host.files.encrypted is truthy

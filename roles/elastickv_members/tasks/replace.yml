@@ -23,3 +23,11 @@
     name: elastickv.cluster.elastickv_data_directory
     tasks_from: set_aside
   when: _elastickv_node in _elastickv_members_replaced
+
+- name: Encrypt the directories before the node receives data
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_encryption
+    tasks_from: run
+  vars:
+    _elastickv_encryption_step: convert
+  when: _elastickv_encrypted and _elastickv_node in _elastickv_members_replaced

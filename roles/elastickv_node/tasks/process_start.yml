@@ -5,6 +5,11 @@
     msg: No node was started. A process cannot have elastickv_node_memory; remove this variable, or install Docker
   when: _elastickv_node_memory | int > 0
 
+- name: Check that the inventory does not ask for encryption
+  ansible.builtin.fail:
+    msg: No node was started. The playbooks encrypt only nodes in containers; remove the encryption key, or install Docker
+  when: _elastickv_encrypted
+
 - name: Start the process
   vars:
     _elastickv_processes: true

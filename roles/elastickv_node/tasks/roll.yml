@@ -11,7 +11,7 @@
   ansible.builtin.set_fact:
     # The founder loses its bootstrap flags (docs/decisions/0012).
     _elastickv_node_differs: >-
-      {{ __elastickv_node_container.actions | default([]) | length > 0 or _elastickv_node_restarts_engine
+      {{ __elastickv_node_container.actions | default([]) | length > 0 or _elastickv_node_restarts_engine or _elastickv_node_awaits_encryption
       or (_elastickv_node_founder and __elastickv_node_step == 0) }}
     _elastickv_node_restarts_docker: "{{ _elastickv_node_restarts_engine }}"
 

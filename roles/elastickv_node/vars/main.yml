@@ -15,3 +15,5 @@ _elastickv_node_founder: "{{ _elastickv_decision.bootstrap | default(false) and 
 _elastickv_node_restarts_engine: >-
   {{ _elastickv_host.docker_outdated and _elastickv_keeps_machine and elastickv_docker_engine_options | default({}) | length > 0
   and _elastickv_host.systemd and 'docker' not in ansible_skip_tags }}
+# The role elastickv_encryption has left the directories that have files, because the node must stop for their encryption.
+_elastickv_node_awaits_encryption: "{{ _elastickv_encryption_result.pending | default([]) | length > 0 }}"

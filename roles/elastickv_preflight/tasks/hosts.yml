@@ -7,12 +7,21 @@
     tasks_from: observe
     rolespec_validate: false
 
+- name: Check that the directories can be encrypted
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_encryption
+    tasks_from: run
+  vars:
+    _elastickv_encryption_step: check
+  when: _elastickv_encrypted and _elastickv_host.reachable and not _elastickv_processes
+
 # The first host also gets the problems of the whole cluster.
 - name: Find the problems of the host
   vars:
     __elastickv_preflight_own: >-
       {{ _elastickv_node | elastickv.cluster.elastickv_preflight(_elastickv_host, _elastickv_decision)
-      + _elastickv_node | elastickv.cluster.elastickv_neighbor_problems(_elastickv_nodes, _elastickv_host) }}
+      + _elastickv_node | elastickv.cluster.elastickv_neighbor_problems(_elastickv_nodes, _elastickv_host)
+      + _elastickv_encryption_result.problems | default([]) | map('regex_replace', '^', inventory_hostname ~ ': ') | list }}
     __elastickv_preflight_tls: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
     __elastickv_preflight_cluster: >-
       {{ _elastickv_decision.refusals + _elastickv_nodes | elastickv.cluster.elastickv_name_problems(_elastickv_facts)

@@ -30,15 +30,32 @@
       changed_when: true
 
 - name: Copy the backup to the host
+  when: _elastickv_restore_chosen.kind == 'file'
   vars:
     __elastickv_restore_file: "{{ elastickv_restore_file | elastickv.cluster.elastickv_local_path }}"
-  ansible.builtin.copy:
-    src: "{{ __elastickv_restore_file if __elastickv_restore_file is exists else elastickv_restore_file }}"
-    dest: "{{ _elastickv_restore_path }}/elastickv.backup"
-    mode: "0400"
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-  when: _elastickv_restore_chosen.kind == 'file'
+  block:
+    - name: Copy the backup through Ansible's temporary directory
+      ansible.builtin.copy: &backup
+        src: "{{ __elastickv_restore_file if __elastickv_restore_file is exists else elastickv_restore_file }}"
+        dest: "{{ _elastickv_restore_path }}/elastickv.backup"
+        mode: "0400"
+        owner: "{{ elastickv_user_id }}"
+        group: "{{ elastickv_user_id }}"
+      when: _elastickv_scratch == '/var/tmp'
+
+    # Ansible uploads a file as the user who logs in, by default into the home directory, which may not be encrypted.
+    - name: Let Ansible upload into the scratch space
+      elastickv.cluster.elastickv_files:
+        files:
+          - {path: "{{ _elastickv_restore_path }}", state: directory, mode: "0711"}
+          - {path: "{{ _elastickv_restore_path }}/upload", state: directory, mode: "1733"}
+      when: _elastickv_scratch != '/var/tmp'
+
+    - name: Copy the backup through the scratch space
+      vars:
+        ansible_remote_tmp: "{{ _elastickv_restore_path }}/upload"
+      ansible.builtin.copy: *backup
+      when: _elastickv_scratch != '/var/tmp'
 
 - name: Get the backup from the repository
   when: _elastickv_restore_chosen.kind == 'backup'

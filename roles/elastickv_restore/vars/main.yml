@@ -1,6 +1,6 @@
 ---
 # For a copy of the backup, and for the secrets of the repository and the archive. Nodes may share a machine.
-_elastickv_restore_path: /var/tmp/{{ elastickv_container_name }}-restore
+_elastickv_restore_path: "{{ _elastickv_scratch }}/{{ elastickv_container_name }}-restore"
 _elastickv_restore_settings: /run/{{ elastickv_container_name }}-restore
 # In the data directory, for the new data until they take the place of the present data.
 _elastickv_restore_draft: aside-restored

@@ -10,6 +10,6 @@ elastickv_undo_into_table: null
 elastickv_undo_replace: false
 elastickv_undo_archive: ""
 elastickv_undo_cluster_id: ""
-elastickv_undo_scratch_path: /var/tmp
+elastickv_undo_scratch_path: "{{ _elastickv_scratch }}"
 elastickv_undo_redis_user: ""
 elastickv_undo_secret_file: ""

@@ -42,8 +42,9 @@ argument_specs:
         description: The cluster in the archive. By default the running one, or one that had ended before it began.
       elastickv_undo_scratch_path:
         type: str
-        default: /var/tmp
-        description: Directory on the host for a temporary copy of all data of that time.
+        description: >-
+          Directory on the host for a temporary copy of all data of that time, instead of C(elastickv_scratch_path). It cannot be set with
+          encryption.
       elastickv_undo_redis_user:
         type: str
         default: ""

@@ -1,4 +1,17 @@
 ---
+- name: Examine the encryption
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_encryption
+    tasks_from: run
+  vars:
+    _elastickv_encryption_step: check
+  when: _elastickv_encrypted
+
+- name: Check that the temporary copy will be encrypted
+  ansible.builtin.fail:
+    msg: "Nothing was changed. {{ _elastickv_scratch }} must still be encrypted: {{ _elastickv_ansible }} elastickv.cluster.site"
+  when: _elastickv_encrypted and _elastickv_scratch | basename in _elastickv_encryption_result.pending | map('basename')
+
 - name: Choose a unique name for the container of this undo
   ansible.builtin.set_fact:
     _elastickv_undo_name: "{{ elastickv_container_name }}-undo-{{ now(true, '%Y%m%dT%H%M%S') }}-{{ 10000 | random }}"
@@ -38,14 +51,21 @@
       changed_when: false
 
     - name: Copy the password or the access key
-      ansible.builtin.copy:
+      ansible.builtin.copy: &secret
         src: "{{ elastickv_undo_secret_file | elastickv.cluster.elastickv_local_path }}"
         dest: "{{ _elastickv_undo_secret }}"
         owner: "{{ elastickv_user_id }}"
         mode: "0400"
       diff: false
       changed_when: false
-      when: elastickv_undo_secret_file | length > 0
+      when: elastickv_undo_secret_file | length > 0 and not _elastickv_encrypted
+
+    - name: Copy the password or the access key without a temporary file on a disk
+      vars: {ansible_remote_tmp: /dev/shm}
+      ansible.builtin.copy: *secret
+      diff: false
+      changed_when: false
+      when: elastickv_undo_secret_file | length > 0 and _elastickv_encrypted
 
     - name: Write the password and the access keys of the archive
       ansible.builtin.include_role:

@@ -1,0 +1,2 @@
+---
+_elastickv_encryption_step: prepare

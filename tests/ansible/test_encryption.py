@@ -1,0 +1,205 @@
+"""Tests the module elastickv_encryption with the real fscrypt. test_encrypted_cluster.py runs the playbooks."""
+
+import fcntl
+import os
+import subprocess
+from itertools import count
+
+import pytest
+
+from tests.ansible.plugins import filters, module, module_utils, run_module
+from tests.kit.disk_image import disk_image
+from tests.kit.forks import elastickv
+from tests.kit.small_disk import mounted
+from tests.kit.tools import program
+
+KEY, NEW_KEY = "the first key: $HOME 'a' \\n é", "the-second-key-of-the-test"
+MARK = "marked-value-of-the-test"
+
+
+class Node:
+    def __init__(self, disk):
+        self.disk = disk
+        self.paths = {f"{name}_path": disk.path / name for name in ("data", "config", "scratch", "archive")}
+        self.data, self.config = disk.path / "data", disk.path / "config"
+
+    def attempt(self, step, check_mode=False, **changes):
+        options = {"step": step, "container": "elastickv-test", "key": KEY} | self.paths | changes
+        return run_module("elastickv_encryption", check_mode, **{name: str(value) for name, value in options.items()})
+
+    def run(self, step, **changes):
+        result = self.attempt(step, **changes)
+        assert not result.get("failed"), result["msg"]
+        return result
+
+    def states(self):
+        return set(self.run("check")["states"].values())
+
+    def add_plain_data(self):
+        (self.data / "log").mkdir(parents=True)
+        (self.data / "log" / "segment").write_text("old data")
+
+
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    """fscrypt gets its own settings, with a fast hash."""
+    with disk_image(tmp_path / "disk", 32) as disk:
+        monkeypatch.setenv("FSCRYPT_CONF", str(tmp_path / "fscrypt.conf"))
+        monkeypatch.setenv("FSCRYPT_ROOT_MNT", str(disk.path))
+        monkeypatch.setattr(module("elastickv_encryption"), "MACHINE_LOCK", str(tmp_path / "lock"))
+        monkeypatch.setattr(module_utils("elastickv_docker"), "SOCKET", str(tmp_path / "no-engine"))
+        subprocess.run([program("fscrypt"), "setup", "--quiet", "--time=1ms"], check=True)
+        yield Node(disk)
+
+
+def lock(node):
+    """Unlike a remount, this also works while the mount namespace of another test has a copy of the mount."""
+    subprocess.run(["fscrypt", "lock", "--quiet", node.data], check=True)
+
+
+def test_the_disk_has_neither_the_data_nor_the_key(node):
+    assert node.run("prepare", check_mode=True)["changed"]
+    assert node.states() == {"missing"}
+    for path in node.run("prepare")["states"]:
+        (node.disk.path / path / MARK).write_text(MARK)
+    (node.config / "backup.env").write_text(MARK)
+    assert not node.run("prepare")["changed"]
+    assert (node.disk.count(MARK), node.disk.count(KEY)) == (0, 0)
+    (node.disk.path / "control").write_text(MARK)
+    assert node.disk.count(MARK) == 1
+
+
+def test_a_locked_node_says_so_and_only_its_key_unlocks_it(node):
+    node.run("prepare")
+    (password := node.config / "secrets" / "password").write_text("secret")
+    lock(node)
+    for flags in ([], [f"--redisRequirePassFile={password}"]):
+        ended = elastickv("serve", "--raftId=n1", "--raftBootstrap", f"--raftDataDir={node.data}", *flags)
+        assert ended.returncode == 1
+        assert "locked: data directory" in ended.stderr
+        assert "Traceback" not in ended.stderr
+    assert module("elastickv_host").data_state(str(node.data)) == {"state": "locked"}
+    assert f"locked: {node.data}" in node.attempt("convert")["msg"]
+    assert "does not open" in node.attempt("unlock", key=NEW_KEY)["msg"]
+    assert node.states() == {"locked"}
+    assert node.run("unlock", key_command="exit 1")["changed"]
+    assert password.read_text() == "secret"
+    assert os.listdir(node.data) == []
+
+
+def test_rotation(node):
+    node.run("prepare")
+    assert "does not open" in node.attempt("rotate", key=NEW_KEY)["msg"]
+    both = {"key": NEW_KEY, "previous_key": KEY}
+    lock(node)
+    node.run("unlock", **both)
+    assert "previous encryption key is still in use" in node.run("check", **both)["notices"][0]
+    assert [node.run("rotate", **both)["changed"] for _ in range(2)] == [True, False]
+    lock(node)
+    assert "does not open" in node.attempt("unlock")["msg"]
+    assert set(node.run("unlock", key="", key_command=f"echo {NEW_KEY}")["states"].values()) == {"encrypted"}
+
+
+def test_existing_files_keep_their_content_owner_and_mode(node):
+    node.add_plain_data()
+    node.data.chmod(0o750)
+    os.chown(node.data, 10001, 10001)
+    node.config.mkdir()
+    (node.config / "backup.env").write_text("settings")
+    assert node.run("prepare")["pending"] == [str(node.data)]
+    with (node.data / "LOCK").open("w") as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        assert "a process uses it" in node.attempt("convert")["msg"]
+    assert node.run("convert")["pending"] == []
+    assert (node.data.stat().st_uid, node.data.stat().st_mode & 0o777) == (10001, 0o750)
+    assert (node.data / "log" / "segment").read_text() == "old data"
+    assert (node.config / "backup" / "backup.env").read_text() == "settings"
+    node.run("remove")
+    assert (node.data / "log" / "segment").read_text() == "old data"
+
+
+def test_a_conversion_may_be_interrupted_after_each_program_that_changes_the_disk(node, monkeypatch):
+    node.add_plain_data()
+    node.run("prepare")
+    fscrypt = module_utils("elastickv_fscrypt").Fscrypt
+    run, left = fscrypt.run, 0
+
+    def run_and_interrupt(self, *words, **options):
+        nonlocal left
+        output = run(self, *words, **options)
+        if {"encrypt", "cp", "sync"} & set(words[:2]) and not (left := left - 1):
+            raise KeyboardInterrupt
+        return output
+
+    monkeypatch.setattr(fscrypt, "run", run_and_interrupt)
+    for moment in count(1):
+        left = moment
+        try:
+            node.run("convert")
+            break
+        except KeyboardInterrupt:
+            assert (node.data / "log" / "segment").read_text() == "old data"
+    assert moment == 6
+    assert node.states() == {"encrypted"}
+    assert (node.data / "log" / "segment").read_text() == "old data"
+    assert list(node.disk.path.glob(".*.encrypting")) == []
+
+
+def test_unfit_places_and_keys_are_refused_before_any_change(node, tmp_path):
+    def refusal(**changes):
+        return node.attempt("prepare", **changes)["msg"]
+
+    with disk_image(tmp_path / "old", 16, "^encrypt") as old, mounted(tmp_path / "memory", 1) as memory:
+        assert "tune2fs -O encrypt /dev/loop" in refusal(data_path=old.path / "data")
+        assert "is on tmpfs, which cannot encrypt" in refusal(scratch_path=memory.path / "scratch")
+    assert "is a mount point" in refusal(data_path=node.disk.path)
+    assert "is inside of" in refusal(scratch_path=node.data / "scratch")
+    assert "at least 20 printable characters" in refusal(key="short")
+    assert "failed with status 3: no TPM" in refusal(key_command="echo no TPM >&2; exit 3")
+    assert "prints another key" in refusal(key_command=f"echo {NEW_KEY}")
+    node.add_plain_data()
+    (node.data / "large").write_bytes(bytes(16 << 20))
+    assert "free some space" in refusal()
+    (node.data / "state").symlink_to(tmp_path)
+    assert "is a link or a mount point" in refusal()
+    (tmp_path / "fscrypt.conf").write_text("{}")
+    assert "policies of version 1" in refusal()
+    assert sorted(os.listdir(node.disk.path)) == [".fscrypt", "data", "lost+found"]
+
+
+def test_no_cluster_is_created_beside_locked_data():
+    seen = {"reachable": True, "data": {"state": "locked"}, "marker": {}, "container": {}}
+    nodes = [{"host": "n1", "id": "n1", "data_path": "/data"}]
+    decision = filters("elastickv_decision").decide_for(nodes, {"n1": seen}, {"nodes": []}, False, [])
+    assert not decision["bootstrap"]
+    assert decision["refusals"][0].startswith("n1: locked: /data")
+    assert filters("elastickv_report").container_states(nodes, {"n1": seen})["n1"].startswith("locked: /data")
+
+
+@pytest.mark.parametrize(
+    ("own", "words"),
+    [
+        ({"elastickv_encryption_key": KEY, "elastickv_undo_scratch_path": "/plain"}, "use elastickv_scratch_path"),
+        ({"elastickv_encryption_key": None}, "has no value"),
+        ({"elastickv_encryption_key": 123}, "put it in quotes"),
+        ({"elastickv_encryption_previous_key": KEY}, "needs a new key"),
+    ],
+)
+def test_mistakes_in_the_inventory(own, words):
+    variables = own | {"inventory_hostname": "n1", "hostvars": {"n1": own}}
+    [problem] = filters("elastickv_variables").variable_problems(variables, own, [])
+    assert words in problem
+
+
+def test_an_encrypted_node_needs_its_key_in_the_inventory():
+    problems, seen = filters("elastickv_hosts").missing_key_problems, {"files": {"encrypted": "note"}}
+    assert "the inventory has no key" in problems({}, "n1", seen)[0]
+    assert problems({"elastickv_encryption_key_command": "true"}, "n1", seen) == []
+
+
+@pytest.mark.parametrize("subcommand", ["import", "export"])
+def test_a_missing_scratch_directory_has_no_fallback(tmp_path, subcommand):
+    (file := tmp_path / "dump.rdb").touch()
+    ended = elastickv(subcommand, str(file), f"--scratch={tmp_path}/missing")
+    assert ended.returncode == 2
+    assert f'--scratch: "{tmp_path}/missing" cannot be written' in ended.stderr
