@@ -9,6 +9,7 @@ execution    the searcher, which finds, scores and orders the documents that mat
 segments     the immutable, searchable form of many rows
 rows         what a write adds to its own log entry; the records of an index
 query        the query parser
+expressions  the expressions of APPLY and FILTER
 analysis     the tokenizer and the stemmer
 schema       the definitions of indexes
 

@@ -7,11 +7,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.aggregation.effort import Effort
-from elastickv.redis_api.search.aggregation.expressions import Expression
-from elastickv.redis_api.search.aggregation.functions import FUNCTIONS
-from elastickv.redis_api.search.aggregation.operators import OPERATORS
 from elastickv.redis_api.search.aggregation.replies import flattened
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.functions import FUNCTIONS
+from elastickv.redis_api.search.expressions.operators import OPERATORS
+from elastickv.redis_api.search.expressions.parser import Expression
 from tests.kit.soak import in_soak
 
 ROW = {

@@ -4,10 +4,7 @@ syntax       reads the arguments
 pipeline     resolves the names, decides what must be loaded, and chains the steps
 documents    makes the rows of the matches, and loads values into them
 steps        APPLY, FILTER, GROUPBY, SORTBY and LIMIT, as generators
-expressions  parses the expressions of APPLY and FILTER, which consist of `operators`, `functions` and `dates`
 reducers     what GROUPBY computes for each group
-values       the types of values, and their conversions
-effort       counts time and memory
 cursors      keeps rows for FT.CURSOR
 replies      turns rows into replies
 

@@ -11,7 +11,7 @@ from elastickv.clock import Clock
 from elastickv.process.budget import Budget
 from elastickv.process.first_id import first_id
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.aggregation.values import Work
+from elastickv.redis_api.search.expressions.values import Work
 from elastickv.redis_api.search.schema.arguments import Arguments
 
 MAX_CURSORS: Final = 1024

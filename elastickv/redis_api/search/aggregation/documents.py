@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.syntax import Load
-from elastickv.redis_api.search.aggregation.values import Row, Value, stored_number
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.values import Row, Value, stored_number
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.rows.properties import KEY, read_property
 from elastickv.redis_api.search.rows.sort_values import sort_text, sort_value

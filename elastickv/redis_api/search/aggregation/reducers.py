@@ -11,8 +11,8 @@ from random import Random
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.aggregation.effort import VALUE_BYTES, Effort
-from elastickv.redis_api.search.aggregation.values import Row, Single, Value, as_number, elements_of, property_name
+from elastickv.redis_api.search.expressions.effort import VALUE_BYTES, Effort
+from elastickv.redis_api.search.expressions.values import Row, Single, Value, as_number, elements_of, property_name
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
 MAX_SAMPLED: Final = 1000

@@ -8,8 +8,8 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.search.aggregation.cursors import Cursor, EncodedRow
-from elastickv.redis_api.search.aggregation.effort import Effort
-from elastickv.redis_api.search.aggregation.values import Row, as_text
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.values import Row, as_text
 from elastickv.thresholds import THRESHOLDS
 
 MAX_CURSOR_ROW_BYTES: Final = 16 << 20

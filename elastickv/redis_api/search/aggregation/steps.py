@@ -10,11 +10,11 @@ from operator import itemgetter
 from typing import Any, Final
 
 from elastickv.kv.view import View
-from elastickv.redis_api.search.aggregation.effort import ROW_BYTES, Effort
-from elastickv.redis_api.search.aggregation.expressions import Evaluate
 from elastickv.redis_api.search.aggregation.reducers import Reducer, Tools, grouped_as, ordered_as
 from elastickv.redis_api.search.aggregation.syntax import Group, Sort
-from elastickv.redis_api.search.aggregation.values import Row, Single, elements_of
+from elastickv.redis_api.search.expressions.effort import ROW_BYTES, Effort
+from elastickv.redis_api.search.expressions.parser import Evaluate
+from elastickv.redis_api.search.expressions.values import Row, Single, elements_of
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.thresholds import THRESHOLDS
 

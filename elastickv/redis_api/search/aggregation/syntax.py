@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.cursors import Paging
 from elastickv.redis_api.search.aggregation.reducers import Reduction, read_reduction
-from elastickv.redis_api.search.aggregation.values import Work, property_name
+from elastickv.redis_api.search.expressions.values import Work, property_name
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 

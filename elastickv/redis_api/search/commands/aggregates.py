@@ -7,10 +7,10 @@ from functools import partial
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.aggregation import replies
 from elastickv.redis_api.search.aggregation.cursors import Cursor, Paging, size_of
-from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.pipeline import Pipeline
 from elastickv.redis_api.search.aggregation.syntax import read_request
 from elastickv.redis_api.search.commands.access import find_index, reading, run_query, wants_maps
+from elastickv.redis_api.search.expressions.effort import Effort
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.schema.arguments import Arguments
 from elastickv.redis_api.table.documentation import manual

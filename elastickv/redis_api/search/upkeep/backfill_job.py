@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import Generic, TypeVar
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Job
@@ -19,9 +19,6 @@ from elastickv.redis_api.search.rows.layout import Manifest, SegmentEntry, segme
 from elastickv.redis_api.search.rows.tallies import Tally
 from elastickv.redis_api.values.database import Database
 from elastickv.thresholds import THRESHOLDS
-
-if TYPE_CHECKING:
-    pass
 
 log = logging.getLogger(__name__)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.scheduler import WHEN_WOKEN, Chore
@@ -20,9 +19,6 @@ from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
 from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
 from elastickv.redis_api.search.upkeep.visits import Visits, Work
 from elastickv.thresholds import THRESHOLDS
-
-if TYPE_CHECKING:
-    pass
 
 log = logging.getLogger(__name__)
 

@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.clock import Clock
 from elastickv.kv.scheduler import Chore
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import Manifest
 from elastickv.redis_api.search.upkeep.failures import UpkeepFailures
-
-if TYPE_CHECKING:
-    pass
 
 _LONGEST_PAUSE_SECONDS: Final = 60.0
 TIMER_ERROR_SECONDS: Final = 0.001

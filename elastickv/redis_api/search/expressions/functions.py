@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.geohash import Point, distance
-from elastickv.redis_api.search.aggregation import dates
-from elastickv.redis_api.search.aggregation.values import Value, as_number, as_text, needed_number, wrong_type
+from elastickv.redis_api.search.expressions import dates
+from elastickv.redis_api.search.expressions.values import Value, as_number, as_text, needed_number, wrong_type
 from elastickv.redis_api.search.schema.arguments import shown
 
 MAX_TEXT_BYTES: Final = 1 << 20

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final, TypeVar
 
-from elastickv.redis_api.search.aggregation.values import Row, Value, Work
+from elastickv.redis_api.search.expressions.values import Row, Value, Work
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")

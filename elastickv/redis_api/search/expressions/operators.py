@@ -7,7 +7,7 @@ import operator
 from collections.abc import Callable
 from typing import Any, Final
 
-from elastickv.redis_api.search.aggregation.values import Value, as_number, needed_number
+from elastickv.redis_api.search.expressions.values import Value, as_number, needed_number
 
 Operator = Callable[[Value, Value], Value]
 

@@ -7,10 +7,10 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.aggregation.effort import Effort
-from elastickv.redis_api.search.aggregation.functions import FUNCTIONS, Function
-from elastickv.redis_api.search.aggregation.operators import OPERATORS, Operator
-from elastickv.redis_api.search.aggregation.values import Row, Value
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.functions import FUNCTIONS, Function
+from elastickv.redis_api.search.expressions.operators import OPERATORS, Operator
+from elastickv.redis_api.search.expressions.values import Row, Value
 from elastickv.redis_api.search.schema.arguments import not_supported, shown
 
 Evaluate = Callable[[Row], Value]
