@@ -98,7 +98,7 @@ def try_versions(objects: Objects, retention: Retention | None) -> Trial:
     return Trial(True, False, is_back, refusal)
 
 
-def _try_to_delete(objects: Objects, name: str, version: str, **options: bool) -> None:
+def _try_to_delete(objects: Objects, name: str, version: str, **options: Any) -> None:
     try:
         objects.request("DeleteObject", name, VersionId=version, **options)
     except Refused:
