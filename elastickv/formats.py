@@ -57,6 +57,8 @@ FORMATS: Final = {
         "0.5.0",
         "Search indexes have the deadlines of large documents beside their rows. "
         "Their segments have a version, with case-folded terms, weighted lengths, and vectors relative to centres. "
+        "Indexes may be temporary, and have a filter, scores and languages of documents, Chinese, phonetic codes, "
+        "shapes and synonyms. Spelling dictionaries, and the default dialect and timeout of queries. "
         "Forwarded Redis requests say whether their client uses a library of Valkey.",
     ),
 }
@@ -105,6 +107,8 @@ class Since:
 
     DEADLINES_BESIDE_ROWS: Final = 5
     """A search index has the deadlines of large documents in records of their own (`redis_api.search.rows.layout`)."""
+    EXTENDED_SEARCH: Final = 5
+    """The options of FT.CREATE in `Definition.extension`, and the FT commands and settings that 0.4.0 lacks."""
     UNPROTECTED_ARCHIVES: Final = 5
     """The report of an archiver says why Object Lock does not protect the archive."""
     VALKEY_CLIENTS: Final = 5

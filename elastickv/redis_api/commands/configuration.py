@@ -135,8 +135,12 @@ def _value(call: Call, parameter: Parameter, text: bytes) -> object:
 """)
 @command("config|set", arity=-4, flags=_ADMIN | Flag.AWAIT_COPY, at_leader=_is_for_leader)
 def config_set(call: Call) -> Reply:
-    """Sets all parameters or none: every value is parsed before the first one is stored."""
-    argv = call.argv
+    set_parameters(call, call.argv)
+    return OK
+
+
+def set_parameters(call: Call, argv: list[bytes]) -> None:
+    """Execute CONFIG SET for all parameters or none: every value is parsed before the first one is stored."""
     if len(argv) % 2:
         raise SYNTAX
     names = [name.lower() for name in argv[2::2]]
@@ -159,7 +163,6 @@ def config_set(call: Call) -> Reply:
     if "requirepass" in values:
         values["requirepass"] = b"(redacted)"
     call.session.record("CONFIG SET", values)
-    return OK
 
 
 @manual("""

@@ -161,6 +161,11 @@ def _eviction(name: str, attribute: str, parse: Callable[[str], object]) -> Para
     return Parameter(name, lambda state: getattr(state.memory.eviction, attribute), parse, store, shared=True)
 
 
+def _query_default(name: str, attribute: str, parse: Callable[[str], object]) -> Parameter:
+    parameter = _attribute(name, f"query_defaults.{attribute}", parse, shared=True)
+    return replace(parameter, format_version=Since.EXTENDED_SEARCH)
+
+
 def _fixed(name: str, value: object) -> Parameter:
     return Parameter(name, lambda _: value)
 
@@ -340,6 +345,8 @@ PARAMETERS: Final[dict[str, Parameter]] = {
             shared=True,
             format_version=Since.JSON,
         ),
+        _query_default("search-default-dialect", "dialect", _integer(1, 4)),
+        _query_default("search-timeout", "timeout_ms", _integer(0, _INT_MAX)),
         _fixed("aclfile", ""),
         Parameter(
             "notify-keyspace-events",

@@ -27,6 +27,7 @@ from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
 from elastickv.redis_api.search.aggregation.cursors import Cursors
 from elastickv.redis_api.search.cache import Cache
+from elastickv.redis_api.search.query.options import QueryDefaults
 from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.table.stats import CommandLogs, Rates, Statistics
 from elastickv.redis_api.values.database import Database, Databases
@@ -190,6 +191,7 @@ class ServerState:
         self.shrink_index: Callable[[bytes], Coroutine[Any, Any, None]]
         """Deletes most documents of the index with this prefix. Set by `search.upkeep.dropping`."""
         self.search_cache = Cache()
+        self.query_defaults = QueryDefaults()
         self.cursors = Cursors(facts.id, clock, store.budget)
         self.started_at = clock.monotonic()
         self.port = settings.address.port

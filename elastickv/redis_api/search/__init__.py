@@ -10,8 +10,8 @@ segments     the immutable, searchable form of many rows
 rows         what a write adds to its own log entry; the records of an index
 query        the query parser
 expressions  the expressions of APPLY and FILTER
-analysis     the tokenizer and the stemmer
+analysis     the tokenizer, stems, phonetic codes and shapes
 schema       the definitions of indexes
 
-Only `execution` and `segments` import numpy. Code outside of them gets them from `loading`.
+Only `execution`, `segments` and `analysis.shapes` import numpy. Other code calls `loading.load` before importing them.
 """

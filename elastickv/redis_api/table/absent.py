@@ -28,14 +28,9 @@ _NAMES: Final = {
         b"arring arscan arseek arset"
     ),
     b"HOTKEYS is not supported; `elastickv top` and the web console show the most used keys": b"hotkeys",
-    b"FT.HYBRID is not supported; FT.AGGREGATE with ADDSCORES can combine a text score and a distance": b"ft.hybrid",
-    b"explaining and profiling queries are not supported": b"ft.explain ft.explaincli ft.profile",
-    b"spell checking and its dictionaries are not supported": b"ft.spellcheck ft.dictadd ft.dictdel ft.dictdump",
     b"suggestions are not supported; search for a prefix such as hel*": b"ft.sugadd ft.sugdel ft.sugget ft.suglen",
-    b"synonyms are not supported; join the words with | in the query": b"ft.synadd ft.syndump ft.synupdate",
-    b"FT.TAGVALS is not supported; use FT.AGGREGATE with GROUPBY": b"ft.tagvals",
-    b"the commands of RediSearch 1 are not supported; use HSET, DEL, HGETALL and FT.DROPINDEX": (
-        b"ft.add ft.addhash ft.del ft.drop ft.get ft.mget"
+    b"the commands of RediSearch 1 are not supported; use HSET, DEL, HGETALL, FT.DROPINDEX and FT.SYNUPDATE": (
+        b"ft.add ft.addhash ft.del ft.drop ft.get ft.mget ft.synadd"
     ),
     b"moving slots is not supported; every node serves all slots": b"trimslots",
 }

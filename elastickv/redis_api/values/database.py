@@ -841,8 +841,7 @@ class Databases:
         changed = False
         for number in numbers:
             database = self.numbered[number]
-            if database.indexed_prefixes:
-                self.indexing.drop_generation(database.generation)
+            self.indexing.drop_generation(database.generation)
             if not database.sizes()[0]:
                 continue
             changed = True

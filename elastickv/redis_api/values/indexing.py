@@ -27,7 +27,7 @@ class Indexing:
         """Index the keys in `Databases.unindexed`. Whoever changes keys calls this before anything else is executed."""
 
     def drop_generation(self, generation: int) -> None:
-        """Drop the indexes of a database that is flushed."""
+        """Drop the indexes and the spelling dictionaries of a database that is flushed."""
 
     def reclaimable_bytes(self) -> int:
         """The bytes of indexes that sealing and merging can free, so that no key needs to be evicted for them."""

@@ -96,12 +96,19 @@ def _arguments(definition: Definition, *, tuned: bool) -> Iterator[bytes]:
         yield from (b"LANGUAGE", definition.language)
     if definition.score != 1:
         yield from (b"SCORE", b"%r" % definition.score)
+    if definition.filter:
+        yield from (b"FILTER", definition.filter)
+    for option, source in ((b"LANGUAGE_FIELD", definition.language_field), (b"SCORE_FIELD", definition.score_field)):
+        if source is not None:
+            yield from (option, source.identifier)
+    if definition.max_idle_seconds:
+        yield from (b"TEMPORARY", b"%d" % definition.max_idle_seconds)
     if tuned:
         yield from sorted(definition.options - {b"SKIPINITIALSCAN"})
     if definition.stop_words != STOP_WORDS:
         yield from _counted(b"STOPWORDS", sorted(definition.stop_words))
     yield b"SCHEMA"
-    for field in definition.fields:
+    for field in definition.by_name.values():
         yield from _field_arguments(field, on_json=definition.on_json, tuned=tuned)
 
 
@@ -110,6 +117,10 @@ def _field_arguments(field: Field, *, on_json: bool, tuned: bool) -> Iterator[by
     if field.name != field.identifier:
         yield from (b"AS", field.name)
     yield field.type
+    if field.coordinate_system:
+        yield field.coordinate_system
+    if field.phonetic:
+        yield from (b"PHONETIC", field.phonetic)
     if field.weight != 1:
         yield from (b"WEIGHT", b"%r" % field.weight)
     if field.type == TAG and field.separator != (b"" if on_json else b","):

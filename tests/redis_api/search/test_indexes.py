@@ -244,10 +244,13 @@ def test_info_has_the_attributes_in_both_protocols():
         ("SCHEMA v VECTOR FLAT 4 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2", "counts all their words"),
         ("SCHEMA v VECTOR FLAT 8 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 M 4", "Unknown argument 'M' for a FLAT"),
         ("SCHEMA v VECTOR SVS-VAMANA 0", "SVS-VAMANA is not supported"),
-        ("SCHEMA g GEOSHAPE", "GEOSHAPE is not supported"),
-        ("SCHEMA t TEXT PHONETIC dm:en", "PHONETIC is not supported"),
-        ("FILTER @n>1 SCHEMA t TEXT", "FILTER in FT.CREATE is not supported"),
-        ("LANGUAGE chinese SCHEMA t TEXT", "the language 'chinese' is not supported"),
+        ("SCHEMA g GEOSHAPE SORTABLE", "the option 'SORTABLE' does not fit here"),
+        ("SCHEMA t TEXT PHONETIC dm:de", "PHONETIC must be one of"),
+        ("FILTER @n> SCHEMA t TEXT", "expected a value"),
+        pytest.param(f"FILTER {'1' * 4097} SCHEMA t TEXT", "4096 bytes at most", id="long filter"),
+        ("TEMPORARY 0 SCHEMA t TEXT", "TEMPORARY needs a whole number of at least 1"),
+        ("PAYLOAD_FIELD p SCHEMA t TEXT", "PAYLOAD_FIELD in FT.CREATE is not supported"),
+        ("LANGUAGE klingon SCHEMA t TEXT", "the language 'klingon' is not supported"),
     ],
 )
 def test_a_wrong_definition_is_refused_with_its_reason(arguments, reason):

@@ -59,3 +59,24 @@ def test_an_alias_cannot_be_taken_from_an_index_of_other_keys():
     client = logged_in("+@all  ~own:*")
     client.do("FT.CREATE own PREFIX 1 own: SCHEMA tag TAG")
     assert client.refusal("FT.ALIASUPDATE live own").startswith("NOPERM")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "FT.TAGVALS live tag",
+        "FT.SPELLCHECK live x",
+        "FT.SYNDUMP live",
+        "FT.SYNUPDATE live g x",
+        "FT.EXPLAIN live x",
+        "FT.PROFILE live SEARCH QUERY x",
+        "FT.HYBRID live SEARCH x VSIM @v $v",
+    ],
+)
+def test_each_command_on_an_index_checks_its_prefixes(command):
+    assert logged_in("+@search  ~shop:a:*").refusal(command).startswith("NOPERM")
+
+
+def test_the_defaults_of_all_users_need_the_permission_for_config_set():
+    assert "'config|set'" in logged_in("+@search  ~*").refusal("FT.CONFIG SET TIMEOUT 1")
+    assert logged_in("+@search  +config|set").do("FT.CONFIG SET TIMEOUT 1") == b"OK"

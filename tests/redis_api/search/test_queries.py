@@ -140,7 +140,7 @@ def test_an_option_narrows_the_matches(client, options, keys):
         ('@title:""', "INDEXEMPTY"),
         ("ismissing(@price)", "INDEXMISSING"),
         ("@shop:[52.5 113 1 km]", "the latitude"),
-        ("red=>{$phonetic: true}", "'$phonetic' is not supported"),
+        ("red=>{$colour: true}", "'$colour' is not supported"),
     ],
 )
 def test_a_wrong_query_is_refused_with_its_reason(client, query, reason):

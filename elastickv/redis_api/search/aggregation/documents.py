@@ -60,6 +60,18 @@ def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) 
         yield row
 
 
+def with_all_values(rows: Iterable[Row], sources: dict[bytes, bytes], searcher: Searcher) -> Iterator[Row]:
+    """Replace the first match of each loaded JSON path, which the steps have used, by an array of all matches."""
+    for row in rows:
+        assert isinstance(row, _DocumentRow)
+        content = searcher.content(row.hit)
+        for name, source in sources.items():
+            searcher.context.work(4)
+            if (values := content.all_values(source)) is not None:
+                row[name] = values
+        yield row
+
+
 def _reader(source: bytes, definition: Definition, is_implied: bool) -> Callable[[Content, bytes], Value]:
     """The value is a number in a NUMERIC field, or where a JSON path selects one, and otherwise a text."""
     field = definition.by_name.get(source)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation import steps
-from elastickv.redis_api.search.aggregation.documents import SCORE, loaded, ordered_field, rows_of
+from elastickv.redis_api.search.aggregation.documents import SCORE, loaded, ordered_field, rows_of, with_all_values
 from elastickv.redis_api.search.aggregation.reducers import Tools
 from elastickv.redis_api.search.aggregation.syntax import Apply, Filter, Group, Limit, Load, Request, Sort, Step
 from elastickv.redis_api.search.expressions.effort import Effort
@@ -46,10 +46,14 @@ class Pipeline:
         """What the rows have after the steps so far, each with the field whose unchanged value it is."""
         if request.adds_scores:
             self._names[SCORE] = None
+        self._sources: dict[bytes, bytes] = {}
+        """The fields and paths from which LOAD has taken the properties that are still unchanged."""
         self._has_documents = True
         self._has_everything = False
         for step in _with_limits(request):
             self._add(step)
+        if request.options.returns_all_values and self._definition.on_json and self._has_documents and self._sources:
+            self._stages.append(partial(with_all_values, sources=self._sources, searcher=searcher))
 
     def rows(self) -> Iterator[Row]:
         rows = rows_of(self._searcher, self._hits(), self._request.adds_scores)
@@ -66,6 +70,7 @@ class Pipeline:
                 evaluate = self._compile(step.expression)
                 self._stages.append(partial(steps.applied, name=step.name, evaluate=evaluate, effort=effort))
                 self._names[step.name] = None
+                self._sources.pop(step.name, None)
             case Filter():
                 evaluate = self._compile(step.expression)
                 self._stages.append(partial(steps.filtered, evaluate=evaluate, total=self.total, effort=effort))
@@ -82,8 +87,10 @@ class Pipeline:
         self._has_everything |= load.everything
         for name, source in self._effort.paced(load.sources.items()):
             self._names[name] = self._definition.by_name.get(source)
+            if name not in load.implied:
+                self._sources[name] = source
         if load.everything and self._definition.on_json:
-            self._names[b"$"] = None
+            self._names[b"$"], self._sources[b"$"] = None, b"$"
         last = self._stages[-1] if self._stages else None
         if isinstance(last, Load) and not load.everything:  # each document is opened only once
             implied = last.implied.difference(load.sources) | load.implied

@@ -73,22 +73,28 @@ class Request:
     """Set by WITHCURSOR."""
 
 
-def read_request(arguments: Arguments, work: Work) -> Request:
-    request = Request()
+def read_request(
+    arguments: Arguments, work: Work, options: QueryOptions | None = None, is_hybrid: bool = False
+) -> Request:
+    """`options` has the defaults, and is changed."""
+    request = Request(options or QueryOptions())
+    without_effect = (b"NOSORT",) if is_hybrid else (b"WITHCOUNT", b"WITHOUTCOUNT")
     while arguments:
         start, option = arguments.at, arguments.keyword()
         if option in _STEPS:
             if len(request.steps) == MAX_STEPS:
                 raise RedisError(b"ERR an aggregation may have at most %d steps" % MAX_STEPS)
             request.steps.append(_STEPS[option](arguments))
+        elif is_hybrid and option in (b"ADDSCORES", b"WITHCURSOR"):
+            raise not_supported(option + b" in FT.HYBRID")
         elif option == b"ADDSCORES":
             request.adds_scores = True
         elif option == b"WITHCURSOR":
             request.paging = Paging().changed_by(arguments, work)
         elif option == b"WITHSCHEMA":
             raise not_supported(option)
-        elif option not in (b"WITHCOUNT", b"WITHOUTCOUNT") and not request.options.read(option, arguments):
-            raise arguments.unknown(b"in FT.AGGREGATE")
+        elif option not in without_effect and not request.options.read(option, arguments):
+            raise arguments.unknown(b"in FT.HYBRID" if is_hybrid else b"in FT.AGGREGATE")
         work(2 * (arguments.at - start))
     if sum([len(step.sources) for step in request.steps if isinstance(step, Load)]) > MAX_LOADED:
         raise RedisError(b"ERR an aggregation may LOAD at most %d properties" % MAX_LOADED)

@@ -1,1 +1,1 @@
-"""Turns texts into terms: the tokenizer and the stemmer. Documents and queries pass the same functions."""
+"""Turns texts into terms and shapes. Documents and queries pass the same functions."""

@@ -7,12 +7,15 @@ from typing import Any, Final
 
 import Stemmer
 
+from elastickv.redis_api.search.schema.definition import CHINESE
+
 _LONGEST_WORD: Final = 256
 
 
 @cache
 def _stemmer(language: bytes) -> Any:
-    return Stemmer.Stemmer(language.decode(), 0)  # its cache would cost more than it saves
+    name = "english" if language == CHINESE else language.decode()  # for the Latin words in a Chinese text
+    return Stemmer.Stemmer(name, 0)  # its cache would cost more than it saves
 
 
 def stems_of(language: bytes, words: list[bytes]) -> list[bytes]:

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import chain
 from typing import Final
 
-from elastickv.redis_api.search.schema.definition import Field
+from elastickv.redis_api.search.schema.definition import CHINESE, Field
 from elastickv.redis_api.search.schema.letters import lowered
 from elastickv.thresholds import THRESHOLDS
 
@@ -19,6 +20,9 @@ WORD: Final = rb"(?>(?:[^%b\\]++|\\[^\0])+)" % re.escape(_SEPARATORS)
 
 _TO_SPACES: Final = bytes.maketrans(_SEPARATORS, b" " * len(_SEPARATORS))
 _find_words: Final = re.compile(WORD).findall
+_match_words: Final = re.compile(WORD).finditer
+_CHINESE_COST: Final = 16
+"""Splitting a byte of Chinese takes as long as splitting so many other bytes."""
 _ZERO_IN_TAGS: Final = b"\xc0\x80"
 """UTF-8 never has these bytes."""
 
@@ -57,6 +61,37 @@ def words_in_pieces(text: bytes) -> Iterator[tuple[int, list[bytes]]]:
         yield 0, [last]
 
 
+def words_in_language(text: bytes, language: bytes) -> Iterator[tuple[int, list[bytes]]]:
+    """Like `words_in_pieces`, but also splits Chinese. The sizes only measure work."""
+    return _chinese_words(text) if language == CHINESE and not text.isascii() else words_in_pieces(text)
+
+
+def _chinese_words(text: bytes) -> Iterator[tuple[int, list[bytes]]]:
+    for size, words in words_in_pieces(text):
+        yield size, []
+        for word in words:
+            for pieces in split_word(word, CHINESE):
+                yield _CHINESE_COST * sum(map(len, pieces)), pieces
+
+
+def split_word(word: bytes, language: bytes) -> Iterator[list[bytes]]:
+    """Yield the word itself, or in Chinese the words of which it consists, a few at a time."""
+    if language != CHINESE or word.isascii():
+        return iter([[word]])
+    from elastickv.redis_api.search.analysis.chinese import split_chinese
+
+    return split_chinese(word)
+
+
+def word_spans(text: bytes, language: bytes) -> Iterator[tuple[int, int]]:
+    """Yield where each word begins and ends in the original text."""
+    for found in _match_words(text):
+        end = found.start()
+        for word in chain.from_iterable(split_word(found[0], language)):
+            start = text.index(word, end)
+            yield start, (end := start + len(word))
+
+
 def _lowered_pieces(text: bytes) -> Iterator[bytes]:
     """No piece ends within an escape."""
     size, start = THRESHOLDS.text_piece_bytes, 0
@@ -76,6 +111,11 @@ def as_tag(field: Field, text: bytes) -> bytes:
     """A tag, or a part of one, as the index has it."""
     text = text.replace(b"\0", _ZERO_IN_TAGS)
     return text if b"CASESENSITIVE" in field.flags else lowered(text)
+
+
+def shown_tag(tag: bytes) -> bytes:
+    """Return a tag of the index for a reply."""
+    return tag.replace(_ZERO_IN_TAGS, b"\0")
 
 
 def tags_of(field: Field, text: bytes) -> Iterator[list[bytes]]:

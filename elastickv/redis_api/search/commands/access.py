@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -10,27 +10,34 @@ from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.kv.interruptions import NotReady
 from elastickv.kv.view import View
-from elastickv.redis_api.acl.permissions import refused_prefix
+from elastickv.redis_api.acl.permissions import Denial, refused_prefix
 from elastickv.redis_api.acl.rules import READ
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.jobs import Searching
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search import loading
+from elastickv.redis_api.search.query.nodes import Query
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.parser import parse_query
 from elastickv.redis_api.search.rows.backfill import backfilled_share
 from elastickv.redis_api.search.rows.catalog import Index, Listing, open_index, read_catalog
-from elastickv.redis_api.search.rows.layout import prefix_of, read_head, read_manifest
+from elastickv.redis_api.search.rows.layout import Manifest, prefix_of, read_head, read_manifest
+from elastickv.redis_api.search.rows.synonyms import synonyms_of
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag
 
 if TYPE_CHECKING:
+    from elastickv.redis_api.search.execution.context import SearchContext
     from elastickv.redis_api.search.execution.searcher import Searcher
 
 command = partial(COMMANDS.command, group="search", keys=NO_KEYS, module=modules.SEARCH, format_version=Since.SEARCH)
 reading = partial(command, flags=Flag.READONLY | Flag.SEARCH)
+extended_command = partial(command, format_version=Since.EXTENDED_SEARCH)
+extended_reading = partial(reading, format_version=Since.EXTENDED_SEARCH)
+
+RunQuery = Callable[[Call, Index, bytes, QueryOptions], "Searcher"]
 
 UNKNOWN_INDEX: Final = RedisError(b"Unknown index name")
 """Libraries compare this whole text after FT.INFO and FT.DROPINDEX."""
@@ -50,7 +57,14 @@ def _missing(call: Call, name: bytes) -> RedisError:
     """Libraries compare these texts with those of Redis 7.4, and Valkey's libraries with that of valkey-search."""
     if call.session.uses_valkey_client:
         return RedisError(b"Unknown index name: no such index %b (Index not found)" % shown(name))
-    if call.argv[0].lower() in (b"ft.search", b"ft.aggregate"):
+    if call.argv[0].lower() in (
+        b"ft.search",
+        b"ft.aggregate",
+        b"ft.hybrid",
+        b"ft.profile",
+        b"ft.explain",
+        b"ft.explaincli",
+    ):
         return RedisError(b"%b: no such index" % shown(name)[1:-1])
     return UNKNOWN_INDEX
 
@@ -61,9 +75,14 @@ def check_permissions(call: Call, prefixes: Sequence[bytes], needed: int) -> Non
     if declared is not None:
         denial = refused_prefix(session.user, declared, call.argv, call.db.number, prefixes, needed)
         if denial is not None:
-            context = b"lua" if call.script_time_us else b"multi" if session.in_exec else b"toplevel"
-            log_denial(session, denial, context, call.argv)
-            raise RedisError(b"NOPERM %b, which the index covers" % denial.text(verbose=True))
+            raise refusal(call, denial, b"which the index covers")
+
+
+def refusal(call: Call, denial: Denial, explanation: bytes) -> RedisError:
+    """Add the denial to ACL LOG, and return its error."""
+    context = b"lua" if call.script_time_us else b"multi" if call.session.in_exec else b"toplevel"
+    log_denial(call.session, denial, context, call.argv)
+    return RedisError(b"NOPERM %b, %b" % (denial.text(verbose=True), explanation))
 
 
 def wants_maps(call: Call) -> bool:
@@ -71,9 +90,25 @@ def wants_maps(call: Call) -> bool:
     return call.protocol == 3 and not call.session.uses_glide
 
 
+def parse(call: Call, index: Index, text: bytes, options: QueryOptions) -> Query:
+    return parse_query(text, index.definition, options, call.view.step, partial(synonyms_of, call.view, index))
+
+
 def run_query(call: Call, index: Index, text: bytes, options: QueryOptions) -> Searcher:
+    query = parse(call, index, text, options)
+    context, manifest = begin_search(call, index, options)
+    from elastickv.redis_api.search.execution.searcher import Searcher
+
+    return Searcher(context, manifest, query)
+
+
+def begin_search(call: Call, index: Index, options: QueryOptions) -> tuple[SearchContext, Manifest]:
+    """Wait for the index to be complete. Afterwards, the package `execution` may be imported."""
     view, state = call.view, call.state
-    query = parse_query(text, index.definition, options, view.step)
+    if index.definition.max_idle_seconds:
+        if not view.writable:
+            raise NotServing("the leader must know that a temporary index is in use")
+        state.indexes.used.add(index.prefix)
     manifest = read_manifest(view, index.prefix)
     ends_at = _end_of_timeout(call, options.timeout_ms)
     if manifest.backfill_from is not None:
@@ -89,11 +124,8 @@ def run_query(call: Call, index: Index, text: bytes, options: QueryOptions) -> S
         state.scheduler.prefer_search()
     loading.load()
     from elastickv.redis_api.search.execution.context import SearchContext
-    from elastickv.redis_api.search.execution.searcher import Searcher
 
-    return Searcher(
-        SearchContext(call.db, state.search_cache, index, options, state.stopwatch_ns, ends_at), manifest, query
-    )
+    return SearchContext(call.db, state.search_cache, index, options, state.stopwatch_ns, ends_at), manifest
 
 
 def _end_of_timeout(call: Call, timeout_ms: int) -> int:

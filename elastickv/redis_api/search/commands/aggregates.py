@@ -8,8 +8,8 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.aggregation import replies
 from elastickv.redis_api.search.aggregation.cursors import Cursor, Paging, size_of
 from elastickv.redis_api.search.aggregation.pipeline import Pipeline
-from elastickv.redis_api.search.aggregation.syntax import read_request
-from elastickv.redis_api.search.commands.access import find_index, reading, run_query, wants_maps
+from elastickv.redis_api.search.aggregation.syntax import Request, read_request
+from elastickv.redis_api.search.commands.access import RunQuery, find_index, reading, run_query, wants_maps
 from elastickv.redis_api.search.expressions.effort import Effort
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.schema.arguments import Arguments
@@ -35,9 +35,13 @@ from elastickv.redis_api.table.registry import Reply
 @reading("ft.aggregate", arity=-3)
 def ft_aggregate(call: Call) -> Reply:
     index = find_index(call, call.argv[1])
-    request = read_request(Arguments(call.argv, 3), call.view.step)
-    searcher = run_query(call, index, call.argv[2], request.options)
-    effort = Effort(searcher.context.work, partial(_will_hold, call))
+    request = read_request(Arguments(call.argv, 3), call.view.step, call.state.query_defaults.options())
+    return aggregate(call, index, call.argv[2], request, run_query)
+
+
+def aggregate(call: Call, index: Index, query: bytes, request: Request, run: RunQuery) -> Reply:
+    searcher = run(call, index, query, request.options)
+    effort = Effort(searcher.context.work, partial(will_hold, call))
     pipeline = Pipeline(request, searcher, effort, call.databases.rng)
     if request.paging is not None:
         return _first_page(call, index, request.paging, pipeline, effort)
@@ -55,7 +59,7 @@ def ft_aggregate(call: Call) -> Reply:
     return results
 
 
-def _will_hold(call: Call, size: int) -> None:
+def will_hold(call: Call, size: int) -> None:
     """Without a job, the request is so short that it cannot hold much."""
     job = call.state.jobs.current
     if job is not None:

@@ -6,8 +6,9 @@ from collections import deque
 from functools import partial
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.acl.rules import READ, WRITE
-from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.errors import RedisError, require_format
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Again, Call
 from elastickv.redis_api.search import loading
@@ -15,8 +16,10 @@ from elastickv.redis_api.search.commands.access import UNKNOWN_INDEX, check_perm
 from elastickv.redis_api.search.rows.backfill import backfilled_share, begin_backfill
 from elastickv.redis_api.search.rows.catalog import Index, read_catalog
 from elastickv.redis_api.search.rows.documents import delete_documents
+from elastickv.redis_api.search.rows.filtering import parse_filter
 from elastickv.redis_api.search.rows.layout import read_head, read_manifest
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported
+from elastickv.redis_api.search.schema.definition import Definition
 from elastickv.redis_api.search.schema.syntax import parse_definition, with_fields
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import Flag, Reply
@@ -41,10 +44,18 @@ def _check_new_name(call: Call, name: bytes) -> None:
         raise RedisError(b"ERR a cluster may have %d indexes and aliases at most" % MAX_NAMES)
 
 
+def _check_extensions(call: Call, definition: Definition) -> None:
+    if option := definition.extension:
+        require_format(call.view.format_version, Since.EXTENDED_SEARCH, option)
+    if definition.filter:
+        parse_filter(definition.filter)
+
+
 @manual("""
     FT.CREATE index:string [ON <data-type: HASH | JSON>] [prefixes: PREFIX count prefix...] [LANGUAGE language]
+        [FILTER filter] [LANGUAGE_FIELD language-field] [SCORE_FIELD score-field] [TEMPORARY seconds]
         [SCORE score] [stopwords: STOPWORDS count word...] [SKIPINITIALSCAN] <SCHEMA>
-        <field: identifier [AS name] <type: TEXT | TAG | NUMERIC | GEO | VECTOR> [option]...>...
+        <field: identifier [AS name] <type: TEXT | TAG | NUMERIC | GEO | GEOSHAPE | VECTOR> [option]...>...
     Creates a search index over the hashes or JSON documents whose keys have certain prefixes.
     since: 8.0.0, complexity: O(N) in the background for a database with N keys
     key (index): FT.CREATE index PREFIX 1 indexed: SCHEMA text TEXT tag TAG number NUMERIC ;
@@ -63,6 +74,7 @@ def ft_create(call: Call) -> Reply:
     if len(catalog.listings) >= MAX_INDEXES:
         raise RedisError(b"ERR a cluster may have %d indexes at most" % MAX_INDEXES)
     _check_new_name(call, name)
+    _check_extensions(call, definition)
     loading.check()
     index = indexes.create(call.db, name, definition)
     if b"SKIPINITIALSCAN" not in definition.options:
@@ -72,7 +84,7 @@ def ft_create(call: Call) -> Reply:
 
 @manual("""
     FT.ALTER index:string <SCHEMA> <ADD>
-        <field: identifier [AS name] <type: TEXT | TAG | NUMERIC | GEO | VECTOR> [option]...>...
+        <field: identifier [AS name] <type: TEXT | TAG | NUMERIC | GEO | GEOSHAPE | VECTOR> [option]...>...
     Adds fields to a search index.
     since: 8.0.0, complexity: O(N) in the background for a database with N keys
     example (once): FT.ALTER index SCHEMA ADD field TAG
@@ -87,6 +99,7 @@ def ft_alter(call: Call) -> Reply:
     if not (arguments.accept(b"SCHEMA") and arguments.accept(b"ADD")):
         raise RedisError(b"ERR FT.ALTER needs SCHEMA ADD and the new fields after the name of the index")
     definition = with_fields(index.definition, call.argv[arguments.at :])
+    _check_extensions(call, definition)
     begin_backfill(call.state.indexes, call.db, call.state.indexes.redefine(index.listing, definition))
     return OK
 

@@ -1,24 +1,20 @@
-"""FT.INFO, FT._LIST, FT.ALIASLIST and FT.CONFIG."""
+"""FT.INFO, FT._LIST and FT.ALIASLIST."""
 
 from __future__ import annotations
 
 from typing import Final
 
-from elastickv.redis_api.codecs import glob
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.aggregation.cursors import MAX_CURSORS
-from elastickv.redis_api.search.commands.access import command, find_index, reading, wants_maps
-from elastickv.redis_api.search.query.options import MAX_RESULTS
+from elastickv.redis_api.search.commands.access import find_index, reading, wants_maps
 from elastickv.redis_api.search.rows.backfill import backfilled_share
 from elastickv.redis_api.search.rows.catalog import read_catalog
 from elastickv.redis_api.search.rows.layout import read_head, read_manifest, segment_version
 from elastickv.redis_api.search.rows.writing import last_failure
-from elastickv.redis_api.search.schema.arguments import Arguments, not_supported
 from elastickv.redis_api.search.schema.definition import HNSW, STOP_WORDS, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import Flag, Reply
+from elastickv.redis_api.table.registry import Reply
 
 _FLAGS: Final = (
     b"CASESENSITIVE",
@@ -41,16 +37,6 @@ _GC_STATISTICS: Final = (
     b"gc_blocks_denied"
 ).split()
 """These describe the data structures of Redis, and are 0 here."""
-_SETTINGS: Final = {
-    b"MAXSEARCHRESULTS": b"%d" % MAX_RESULTS,
-    b"MAXAGGREGATERESULTS": b"unlimited",
-    b"DEFAULT_DIALECT": b"1",
-    b"TIMEOUT": b"0",
-    b"ON_TIMEOUT": b"fail",
-    b"MINPREFIX": b"1",
-    b"MAXEXPANSIONS": b"unlimited",
-    b"MAXPREFIXEXPANSIONS": b"unlimited",
-}
 
 
 @manual("""
@@ -62,7 +48,7 @@ _SETTINGS: Final = {
 """)
 @reading("ft._list", arity=1)
 def ft_list(call: Call) -> Reply:
-    return Members([one.name for one in read_catalog(call.view).of_generation(call.db.generation)])
+    return Members([one.name for one in read_catalog(call.view).of_generation(call.db.generation) if one.name])
 
 
 @manual("""
@@ -99,7 +85,7 @@ def ft_info(call: Call) -> Reply:
         b"index_name": index.listing.name,
         b"index_options": sorted(definition.options - {b"SKIPINITIALSCAN"}),
         b"index_definition": _shown_definition(definition),
-        b"attributes": [_shown_field(field, wants_maps(call)) for field in definition.fields],
+        b"attributes": [_shown_field(field, wants_maps(call)) for field in definition.by_name.values()],
         b"num_docs": head.documents,
         b"max_doc_id": head.next_number - 1,
         b"num_terms": 0,
@@ -123,7 +109,7 @@ def ft_info(call: Call) -> Reply:
     }
     if definition.stop_words != STOP_WORDS:
         info[b"stopwords_list"] = sorted(definition.stop_words)
-    statistics = [_field_statistics(field) for field in definition.fields]
+    statistics = [_field_statistics(field) for field in definition.by_name.values()]
     info |= {
         b"dialect_stats": {b"dialect_%d" % dialect: 0 for dialect in range(1, 5)},
         b"Index Errors": errors,
@@ -134,6 +120,10 @@ def ft_info(call: Call) -> Reply:
         b"outdated_segments": sum(entry.version < segment_version(call.view) for entry in manifest.segments),
         b"unsealed_rows": head.next_number - manifest.first_unsealed,
     }
+    if definition.max_idle_seconds:
+        info[b"temporary_seconds"] = definition.max_idle_seconds
+    if phonetic := {field.name: field.phonetic for field in definition.fields if field.phonetic}:
+        info[b"phonetic"] = phonetic
     return info if wants_maps(call) else _flat(info)
 
 
@@ -153,9 +143,16 @@ def _shown_definition(definition: Definition) -> dict[bytes, object]:
         b"key_type": b"JSON" if definition.on_json else b"HASH",
         b"prefixes": list(definition.prefixes),
     }
+    if definition.filter:
+        shown[b"filter"] = definition.filter
     if definition.language != b"english":
         shown[b"default_language"] = definition.language
-    return shown | {b"default_score": definition.score}
+    if definition.language_field is not None:
+        shown[b"language_field"] = definition.language_field.identifier
+    shown[b"default_score"] = definition.score
+    if definition.score_field is not None:
+        shown[b"score_field"] = definition.score_field.identifier
+    return shown
 
 
 def _shown_field(field: Field, as_map: bool) -> object:
@@ -164,6 +161,8 @@ def _shown_field(field: Field, as_map: bool) -> object:
         shown[b"WEIGHT"] = field.weight
     elif field.type == TAG:
         shown[b"SEPARATOR"] = field.separator
+    elif field.coordinate_system:
+        shown[b"coord_system"] = field.coordinate_system
     elif field.type == VECTOR:
         shown |= {b"algorithm": field.algorithm, b"data_type": field.number_type}
         shown |= {b"dim": field.dimensions, b"distance_metric": field.metric}
@@ -174,21 +173,3 @@ def _shown_field(field: Field, as_map: bool) -> object:
                 shown[b"ef_runtime"] = field.tuning[b"EF_RUNTIME"]
     flags = [flag for flag in _FLAGS if flag in field.flags]
     return shown | {b"flags": flags} if as_map else _flat(shown) + flags
-
-
-@manual("""
-    FT.CONFIG <GET> option
-    Returns the settings of search, which are fixed.
-    since: 8.0.0, complexity: O(1)
-    example: FT.CONFIG GET MAXSEARCHRESULTS
-""")
-@command("ft.config", arity=-3, flags=Flag.LOCAL)
-def ft_config(call: Call) -> Reply:
-    arguments = Arguments(call.argv, 1)
-    if arguments.peek() == b"SET":
-        raise not_supported(b"FT.CONFIG SET", b"give DIALECT and TIMEOUT with each query")
-    if not arguments.accept(b"GET") or len(call.argv) != 3:
-        raise RedisError(b"ERR FT.CONFIG needs GET and the name of one option, or *")
-    matches = glob.matcher(arguments.keyword())
-    found = {name: value for name, value in _SETTINGS.items() if matches(name)}
-    return found if call.protocol == 3 else list(found.items())

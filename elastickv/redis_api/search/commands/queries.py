@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.search.commands.access import find_index, reading, run_query, wants_maps
+from elastickv.redis_api.search.commands.access import RunQuery, find_index, reading, run_query, wants_maps
+from elastickv.redis_api.search.query.excerpts import Excerpts
 from elastickv.redis_api.search.query.options import MAX_RESULTS, QueryOptions
-from elastickv.redis_api.search.rows.properties import read_property
+from elastickv.redis_api.search.rows.catalog import Index
+from elastickv.redis_api.search.rows.properties import KEY, read_property
 from elastickv.redis_api.search.schema.arguments import Arguments
 from elastickv.redis_api.search.schema.definition import NUMERIC
 from elastickv.redis_api.table.documentation import manual
@@ -36,10 +39,11 @@ class _Request:
     descending: bool = False
     returned: dict[bytes, bytes] | None = None
     """What to return, by the names in the reply."""
+    excerpts: Excerpts | None = None
 
 
-def _parse(arguments: Arguments) -> _Request:
-    request = _Request()
+def _parse(call: Call, index: Index, arguments: Arguments) -> _Request:
+    request = _Request(call.state.query_defaults.options())
     while arguments:
         option = arguments.keyword()
         if option in _FLAGS:
@@ -55,11 +59,20 @@ def _parse(arguments: Arguments) -> _Request:
             request.descending = not arguments.accept(b"ASC") and arguments.accept(b"DESC")
         elif option in _FILTER_WORDS:
             request.options.ranges.append([arguments.value(option) for _ in range(_FILTER_WORDS[option])])
+        elif option in (b"HIGHLIGHT", b"SUMMARIZE"):
+            request.excerpts = request.excerpts or Excerpts(index.definition)
+            request.excerpts.read(option, arguments)
+            call.view.step(len(index.definition.fields))
         elif not request.options.read(option, arguments):
             raise arguments.unknown(b"in FT.SEARCH")
     if request.returned == {}:
         request.flags.add(b"NOCONTENT")
     return request
+
+
+def query_options(call: Call, index: Index, arguments: Arguments) -> QueryOptions:
+    """Check all arguments of FT.SEARCH after the query, and return those that say which documents match."""
+    return _parse(call, index, arguments).options
 
 
 def _returned(arguments: Arguments) -> dict[bytes, bytes]:
@@ -75,6 +88,9 @@ def _returned(arguments: Arguments) -> dict[bytes, bytes]:
         [filter: FILTER field min:double max:double]...
         [geofilter: GEOFILTER field longitude latitude radius <unit: M | KM | MI | FT>]...
         [inkeys: INKEYS count name...] [infields: INFIELDS count field...] [return: RETURN count identifier...]
+        [summarize: SUMMARIZE [fields: FIELDS count field...] [FRAGS fragments:integer] [LEN words:integer]
+        [SEPARATOR separator]] [highlight: HIGHLIGHT [fields: FIELDS count field...] [tags: TAGS open close]]
+        [EXPANDER <expander: SBSTEM | SYNONYM | PHONETIC>]
         [SLOP slop:integer] [TIMEOUT milliseconds] [INORDER] [LANGUAGE language] [SCORER scorer]
         [sortby: SORTBY field [order: ASC | DESC]] [limit: LIMIT offset count]
         [params: PARAMS count <parameter: name value>...] [DIALECT dialect:integer]
@@ -88,9 +104,13 @@ def _returned(arguments: Arguments) -> dict[bytes, bytes]:
 """)
 @reading("ft.search", arity=-3)
 def ft_search(call: Call) -> Reply:
-    index = find_index(call, call.argv[1])
-    request = _parse(Arguments(call.argv, 3))
-    searcher = run_query(call, index, call.argv[2], request.options)
+    return search(call, find_index(call, call.argv[1]), call.argv[2], Arguments(call.argv, 3), run_query)
+
+
+def search(call: Call, index: Index, query: bytes, arguments: Arguments, run: RunQuery) -> Reply:
+    request = _parse(call, index, arguments)
+    searcher = run(call, index, query, request.options)
+    values_of = _values if request.excerpts is None else _with_excerpts(call, searcher, request.excerpts, request)
     with_scores, as_maps = b"WITHSCORES" in request.flags, wants_maps(call)
     results: list[object] = [] if as_maps else [searcher.total]
     size = 0
@@ -101,7 +121,7 @@ def ft_search(call: Call) -> Reply:
         if b"WITHSORTKEYS" in request.flags:
             result[b"sortkey"] = _sort_key(searcher, hit, request)
         if b"NOCONTENT" not in request.flags:
-            values = _values(searcher, hit, request)
+            values = values_of(searcher, hit, request)
             result[b"extra_attributes"] = values if as_maps else [one for pair in values.items() for one in pair]
             size += sum(map(len, values)) + sum(map(len, values.values()))
         size += _HIT_BYTES + len(hit.key)
@@ -118,12 +138,32 @@ def ft_search(call: Call) -> Reply:
     }
 
 
+def _with_excerpts(
+    call: Call, searcher: Searcher, excerpts: Excerpts, request: _Request
+) -> Callable[[Searcher, Hit, _Request], dict[bytes, bytes]]:
+    """Return a function like `_values` that also applies HIGHLIGHT and SUMMARIZE."""
+    from elastickv.redis_api.search.execution.highlighting import Highlighter
+
+    if searcher.context.definition.on_json and request.returned is None and b"NOCONTENT" not in request.flags:
+        raise RedisError(b"ERR HIGHLIGHT and SUMMARIZE on JSON need RETURN with the names of the fields")
+    highlighter = Highlighter(searcher.context, searcher.query.root, excerpts, call.will_reply)
+
+    def values_of(searcher: Searcher, hit: Hit, request: _Request) -> dict[bytes, bytes]:
+        content, sources = searcher.content(hit), request.returned or {}
+        values = call.view.paced(_values(searcher, hit, request).items())
+        return {name: highlighter.apply(content, sources.get(name, name), value) for name, value in values}
+
+    return values_of
+
+
 def _values(searcher: Searcher, hit: Hit, request: _Request) -> dict[bytes, bytes]:
     distances = {name: b"%.12g" % distance for name, distance in searcher.distances(hit).items()}
     if request.returned is None:
         content, sort_by = searcher.content(hit), request.sort_by
         if sort_by is not None and sort_by not in distances and (value := content.value(sort_by)) is not None:
             distances[sort_by] = value
+        if request.options.returns_all_values and content.definition.on_json:
+            return distances | {b"$": b"[%b]" % content.everything()[b"$"]}
         return distances | content.everything() | distances
     searcher.context.work(len(request.returned))
     values, opened = {}, None
@@ -132,7 +172,8 @@ def _values(searcher: Searcher, hit: Hit, request: _Request) -> dict[bytes, byte
             value = distances.get(source.removeprefix(b"@"))
         else:
             opened = opened or searcher.content(hit)
-            value = read_property(opened, hit.key, source)
+            is_array = request.options.returns_all_values and source != KEY
+            value = opened.all_values(source) if is_array else read_property(opened, hit.key, source)
         if value is not None:
             values[name] = value
     return values

@@ -38,13 +38,13 @@ class SearchContext:
         self.definition = index.definition
         self.options = options
         self.segments: list[Segment] = []
-        self._stopwatch_ns = stopwatch_ns
+        self.stopwatch_ns = stopwatch_ns
         self._ends_at = ends_at
 
     def work(self, steps: int) -> None:
         """Count work. This interrupts a long query that is executed at once, lets a job pause, and checks TIMEOUT."""
         self.view.step(steps)
-        if self._ends_at and self._stopwatch_ns() > self._ends_at:
+        if self._ends_at and self.stopwatch_ns() > self._ends_at:
             raise _TIMED_OUT
 
     def content(self, key: bytes) -> Content | None:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 import numpy as np
 
 from elastickv.marks import reached
 from elastickv.redis_api.search.execution.context import Matches, SearchContext
-from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES
+from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, NotIndexable
 from elastickv.redis_api.search.rows.layout import segment_version
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
 from elastickv.redis_api.search.rows.writing import body_of, expired_large_rows
@@ -56,6 +58,7 @@ def _present_rows(context: SearchContext, segment: Segment, doc_ids: Array) -> l
     for number, key in zip(numbers, segment.keys(doc_ids.tolist()), strict=True):
         content = context.content(key)
         if content is not None:
-            record = LINK.pack(0, 0) + body_of(content, key, MAX_ROW_BYTES)
-            rows.append(decode_row(number, record, len(context.definition.fields)))
+            with suppress(NotIndexable):  # the FILTER may fail without the expired field
+                record = LINK.pack(0, 0) + body_of(content, key, MAX_ROW_BYTES)
+                rows.append(decode_row(number, record, len(context.definition.fields)))
     return [row for row in rows if row is not None]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from typing import Final
 
 import numpy as np
@@ -23,6 +24,7 @@ from elastickv.redis_api.search.query.nodes import (
     Not,
     Or,
     Range,
+    Spatial,
     StopPhrase,
     Tags,
     Word,
@@ -33,7 +35,18 @@ from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting,
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.thresholds import THRESHOLDS
 
-_COSTS: Final[dict[type, int]] = {Keys: 0, Tags: 0, Word: 1, And: 2, Or: 2, Range: 3, Circle: 4, Near: 6, StopPhrase: 7}
+_COSTS: Final[dict[type, int]] = {
+    Keys: 0,
+    Tags: 0,
+    Word: 1,
+    And: 2,
+    Or: 2,
+    Range: 3,
+    Circle: 4,
+    Near: 6,
+    Spatial: 6,
+    StopPhrase: 7,
+}
 _OTHER_COST: Final = 5
 """The children of an intersection are evaluated in this order, each for the matches of those before."""
 
@@ -69,6 +82,7 @@ class Matcher:
         self._context = context
         self.terms = TermLookup(context)
         self._distances: dict[Near, Distances] = {}
+        self._shapes: dict[Spatial, Callable[[Segment, Array], Array]] = {}
         self._numbers: dict[Keys, Array] = {}
         self._in_order: dict[And, list[Node]] = {}
 
@@ -76,6 +90,12 @@ class Matcher:
         if near not in self._distances:
             self._distances[near] = Distances(self._context, near)
         return self._distances[near]
+
+    def prepare_shape(self, node: Spatial) -> None:
+        """Call this before `matches`. Raises RedisError for an invalid shape."""
+        from elastickv.redis_api.search.execution.geometry import ShapeMatcher
+
+        self._shapes[node] = ShapeMatcher(self._context, node).matches
 
     def matches(self, node: Node, segment: Segment, within: Array | None = None) -> Array:
         """Return the matching doc IDs among `within`, in order. Without `within`, deleted documents may be included."""
@@ -99,6 +119,8 @@ class Matcher:
             return _common(within, segment.doc_ids_of(self._numbers_of(node)), segment.size)
         if isinstance(node, Near):
             return self.distances(node).within_radius(segment, segment.live(within))
+        if isinstance(node, Spatial):
+            return self._shapes[node](segment, segment.live(within))
         if isinstance(node, StopPhrase):
             return having_phrase(self._context, segment, node, segment.live(within))
         return counting(segment.size) if within is None else within

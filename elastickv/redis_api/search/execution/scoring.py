@@ -24,12 +24,13 @@ from elastickv.redis_api.search.query.nodes import (
     Pattern,
     Query,
     Range,
+    Spatial,
     Tags,
     Word,
 )
 from elastickv.redis_api.search.schema.definition import Field
 from elastickv.redis_api.search.segments.arrays import Array, steps_for
-from elastickv.redis_api.search.segments.segment import Column, Segment
+from elastickv.redis_api.search.segments.segment import Column, Component, Segment
 from elastickv.redis_api.search.segments.statistics import weighted_lengths
 from elastickv.thresholds import THRESHOLDS
 
@@ -69,7 +70,7 @@ class Scorer(ABC):
         self.root = query.root
         self.matches = matches
         self.is_constant = not (context.definition.text_fields and (query.has_terms or self.scores_filters))
-        """Then each document has the SCORE of the index."""
+        """Then the query adds nothing to the score that a document has by itself."""
         self._terms: dict[Node, list[_Term]] = {}
 
     @abstractmethod
@@ -87,13 +88,23 @@ class Scorer(ABC):
     def scores(self, segment: Segment, doc_ids: Array) -> Array:
         """Return the scores of documents that match the query."""
         if self.is_constant:
-            return np.full(len(doc_ids), self.context.definition.score)
+            return np.full(len(doc_ids), self._document_scores(segment, doc_ids))
         return self.of_terms(segment, doc_ids)
+
+    def _document_scores(self, segment: Segment, doc_ids: Array) -> Array | float:
+        """Return the values of the SCORE_FIELD, and the SCORE of the index where there is no such value."""
+        definition = self.context.definition
+        if definition.score_field is None:
+            return definition.score
+        has_score, values = segment.column(Component.VALUES, definition.score_field).first_values(doc_ids)
+        scores = np.full(len(doc_ids), definition.score)
+        scores[has_score] = values
+        return scores
 
     def of_terms(self, segment: Segment, doc_ids: Array) -> Array:
         with np.errstate(over="ignore", invalid="ignore"):  # nested weights may exceed all floats
             scores = self._of(self.root, segment, doc_ids, self.norms(segment, doc_ids))
-            return np.asarray(np.fmin(scores * self.context.definition.score, 1e308))
+            return np.asarray(np.fmin(scores * self._document_scores(segment, doc_ids), 1e308))
 
     def _of(self, node: Node, segment: Segment, doc_ids: Array, norms: Array) -> Array:
         """The documents match the node, unless it is a word or has tags."""
@@ -123,7 +134,8 @@ class Scorer(ABC):
     def _terms_of(self, node: Word | Tags) -> list[_Term]:
         if node not in self._terms:
             if isinstance(node, Tags):
-                terms = [_Term(pattern, [node.field], [node.field]) for pattern in dict.fromkeys(node.patterns)]
+                patterns = dict.fromkeys(node.patterns if self.context.options.scores_tags else ())
+                terms = [_Term(pattern, [node.field], [node.field]) for pattern in patterns]
             else:
                 forms = (Form.EXACT, *_RELATIVES) if node.pattern.form is Form.STEM else (node.pattern.form,)
                 terms = [_Term(replace(node.pattern, form=form), node.fields, self._text_fields) for form in forms]
@@ -180,4 +192,4 @@ class Scorer(ABC):
 
 
 def _is_filter(node: Node) -> bool:
-    return isinstance(node, Range | Circle | Missing | Near) or (isinstance(node, And) and not node.children)
+    return isinstance(node, Range | Circle | Missing | Near | Spatial) or (isinstance(node, And) and not node.children)

@@ -36,22 +36,40 @@ class Hit:
 
 
 class Searcher:
-    def __init__(self, context: SearchContext, manifest: Manifest, query: Query) -> None:
+    matcher_type = Matcher
+
+    def __init__(
+        self, context: SearchContext, manifest: Manifest, query: Query, beside: Searcher | None = None
+    ) -> None:
+        """`beside` is another searcher of the same request, which has opened the segments of the context."""
         self.context = context
         self.query = query
-        context.segments = open_segments(context.view, context.cache, context.index, manifest)
-        self._matcher = matcher = Matcher(context)
-        self._expired = hide_expired(context)
+        self._expired: Matches = self._open(manifest) if beside is None else beside._expired
+        self._matcher = matcher = self.matcher_type(context)
+        for node in query.shapes:
+            matcher.prepare_shape(node)
         if self._expired and (context.view.writable or self._expired_may_match()):
             context.view.confirm_expiry()
-        found = ((segment, segment.live(matcher.matches(query.root, segment))) for segment in context.segments)
-        self._matches: Matches = [one for one in found if len(one[1])]
+        self._matches = self._find_matches()
         self._nearest: list[DocAddress] | None = None
         if query.nearest is not None:
             self._nearest = self._find_nearest(query.nearest)
             self._matches = self._as_matches(self._nearest)
         self.total = sum([len(doc_ids) for _, doc_ids in self._matches])
         self._scorer = SCORERS[context.options.scorer](context, matcher, query, self._matches)
+
+    def _open(self, manifest: Manifest) -> Matches:
+        """Open the segments, and return the documents that have expired."""
+        context = self.context
+        context.segments = open_segments(context.view, context.cache, context.index, manifest)
+        return hide_expired(context)
+
+    def _find_matches(self) -> Matches:
+        return [
+            (segment, doc_ids)
+            for segment in self.context.segments
+            if len(doc_ids := segment.live(self._matcher.matches(self.query.root, segment)))
+        ]
 
     def _expired_may_match(self) -> bool:
         """If none does, a follower can answer, although only the leader knows whether they have been renewed."""
@@ -108,7 +126,7 @@ class Searcher:
             return ordering.first_by_value(context, ordering.addresses_in(matches), count, distances.exact, descending)
         if sort_by is not None:
             return ordering.first_by_field(context, matches, count, context.definition.by_name[sort_by], descending)
-        if self._scorer.is_constant or self.total == 1:
+        if (self._scorer.is_constant and context.definition.score_field is None) or self.total == 1:
             return ordering.first_in_order(context, matches, count)
         self._confirm_statistics()
         return ordering.first_by_score(context, matches, count, self._scorer.scores)

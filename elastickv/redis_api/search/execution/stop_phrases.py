@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from elastickv.marks import reached
-from elastickv.redis_api.search.analysis.tokenizer import words_in_pieces
+from elastickv.redis_api.search.analysis.tokenizer import words_in_language
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.query.nodes import StopPhrase
 from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
@@ -27,7 +27,7 @@ def having_phrase(context: SearchContext, segment: Segment, node: StopPhrase, do
             texts = (
                 text for part in parts for text in (part.split(BETWEEN_TEXTS) if context.definition.on_json else [part])
             )
-            if any(_has_phrase(context, text, phrase) for text in texts):
+            if content is not None and any(_has_phrase(context, text, content.language(), phrase) for text in texts):
                 found.append(doc_id)
     return np.array(found, np.intp)
 
@@ -37,9 +37,9 @@ def _joined(words: list[bytes]) -> bytes:
     return folded(b"\0".join([b"", *words, b""]))
 
 
-def _has_phrase(context: SearchContext, text: bytes, phrase: bytes) -> bool:
+def _has_phrase(context: SearchContext, text: bytes, language: bytes, phrase: bytes) -> bool:
     seen = b"\0"
-    for size, words in words_in_pieces(text):
+    for size, words in words_in_language(text, language):
         context.work(2 + (size >> 6))
         seen = seen[-len(phrase) :] + _joined(words)[1:]
         if phrase in seen:

@@ -31,7 +31,8 @@ Postings = tuple[Page, slice | Array]
 
 LONGEST_FOR_WILDCARDS: Final = 64 << 10
 """One comparison cannot pause, and may take the product of both lengths."""
-_SINGLE: Final = (Form.EXACT, Form.STEM)
+_SINGLE: Final = (Form.EXACT, Form.STEM, Form.PHONETIC)
+_COMPARISONS: Final = {Form.PREFIX: "startswith", Form.SUFFIX: "endswith", Form.INFIX: "__contains__"}
 _BRACKET_OR_ESCAPE: Final = re.compile(r"\\.|\[", re.DOTALL)
 _STEPS_PER_LOOKUP: Final = 8
 
@@ -120,10 +121,15 @@ class TermLookup:
         if pattern.form is Form.BARE_STEM:
             return _NO_FREQS if stem == word else freqs_of(Component.TERMS, stem)
         with_stem = freqs_of(Component.STEMS, stem) if field.has_stems else _NO_FREQS
-        if not len(with_stem.doc_ids) or self._stem(stem) != stem:
+        has_languages = self._context.definition.language_field is not None
+        if not len(with_stem.doc_ids) or not (has_languages or self._stem(stem) == stem):
             return with_stem
         bare, inflected = freqs_of(Component.TERMS, stem), with_stem.freqs.copy()
-        if len(bare.doc_ids) == len(with_stem.doc_ids):
+        if has_languages:  # in some languages, the bare stem has another stem
+            bare_freqs = np.bincount(bare.doc_ids, bare.freqs, segment.size)
+            inflected = np.maximum(inflected - bare_freqs[with_stem.doc_ids], 0)
+            self._context.work(steps_for(bare_freqs))
+        elif len(bare.doc_ids) == len(with_stem.doc_ids):
             inflected -= bare.freqs
         elif len(bare.doc_ids):
             inflected[with_stem.doc_ids.searchsorted(bare.doc_ids)] -= bare.freqs
@@ -134,6 +140,9 @@ class TermLookup:
     def postings(self, segment: Segment, field: Field, pattern: Pattern) -> Iterator[Postings]:
         """The pattern is one of a query, so it is neither INFLECTED nor a BARE_STEM."""
         text = _in_segment(segment, field, pattern.text)
+        if pattern.form is Form.PHONETIC:
+            yield from self._sounding_like(segment, field, text)
+            return
         if pattern.form in _SINGLE:
             terms = [(Component.TERMS, text)] if pattern.form is Form.EXACT else self._relatives(field, text)
             yield from filter(None, [self._find(segment, field, *term) for term in terms])
@@ -143,12 +152,20 @@ class TermLookup:
         if pattern.form is Form.PREFIX:
             yield from self._with_prefix(dictionary, text)
         else:
-            yield from self._walk(dictionary, _selector(replace(pattern, text=text)))
+            yield from self._walk(dictionary, selector(replace(pattern, text=text)))
+
+    def _sounding_like(self, segment: Segment, field: Field, word: bytes) -> Iterator[Postings]:
+        from elastickv.redis_api.search.analysis.phonetics import phonetic_codes
+
+        code = phonetic_codes([word])[0] if field.phonetic else b""
+        if code and (found := self._find(segment, field, Component.SOUNDS, code)):
+            yield found
 
     def _relatives(self, field: Field, word: bytes) -> list[tuple[Component, bytes]]:
         """Return the terms that hold the word, its stem as a word, and the inflected forms of this stem."""
         stem = self._stem(word, self._context.options.language)
-        others = [term for term in dict.fromkeys((word, stem)) if not field.has_stems or self._stem(term) != stem]
+        has_own_stems = field.has_stems and self._context.definition.language_field is None
+        others = [term for term in dict.fromkeys((word, stem)) if not has_own_stems or self._stem(term) != stem]
         return [(Component.STEMS, stem)] * field.has_stems + [(Component.TERMS, term) for term in others]
 
     def _find(self, segment: Segment, field: Field, component: Component, term: bytes) -> tuple[Page, slice] | None:
@@ -183,17 +200,18 @@ class TermLookup:
     def _walk(self, dictionary: TermDictionary, select: Callable[[list[bytes]], Array]) -> Iterator[Postings]:
         for number in range(len(dictionary.firsts)):
             terms = dictionary.terms(number)
-            selected = self._selected(terms, select)
+            selected = self.selected(terms, select)
             if len(selected):
                 page = dictionary.page(number)
                 self._context.work(steps_for(page.doc_ids))
                 yield page, runs(page.starts[selected], page.starts[selected + 1] - page.starts[selected])
 
-    def _selected(self, terms: list[bytes], select: Callable[[list[bytes]], Array]) -> Array:
+    def selected(self, terms: list[bytes], select: Callable[[list[bytes]], Array]) -> Array:
+        """Apply a `selector` in pieces, between which the search may pause."""
         size = sum(map(len, terms))
         if size > THRESHOLDS.text_piece_bytes and len(terms) > 1:
             half = len(terms) // 2
-            return np.concatenate([self._selected(terms[:half], select), self._selected(terms[half:], select) + half])
+            return np.concatenate([self.selected(terms[:half], select), self.selected(terms[half:], select) + half])
         self._context.work(_STEPS_PER_LOOKUP + len(terms) // 4 + size // 256)
         return select(terms)
 
@@ -211,14 +229,14 @@ def _freqs_in(page: Page, postings: slice | Array) -> TermFreqs:
 
 
 @lru_cache(256)
-def _selector(pattern: Pattern) -> Callable[[list[bytes]], Array]:
+def selector(pattern: Pattern) -> Callable[[list[bytes]], Array]:
     """A function that returns the indexes of the matching terms."""
     if pattern.form is Form.FUZZY:
         return partial(_similar, pattern.text.decode(errors="replace"), pattern.distance)
     if pattern.form is Form.WILDCARD:
         matches = re.compile(fnmatch.translate(_BRACKET_OR_ESCAPE.sub(_as_literal, _letters(pattern.text)))).match
         return partial(_matching, lambda term: 0 < len(term) <= LONGEST_FOR_WILDCARDS and matches(_letters(term)))
-    return partial(_matching, methodcaller("endswith" if pattern.form is Form.SUFFIX else "__contains__", pattern.text))
+    return partial(_matching, methodcaller(_COMPARISONS[pattern.form], pattern.text))
 
 
 def _letters(text: bytes) -> str:

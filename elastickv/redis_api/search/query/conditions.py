@@ -10,15 +10,16 @@ from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT
 from elastickv.redis_api.search.analysis.tokenizer import as_tag, unescaped
-from elastickv.redis_api.search.query.nodes import Circle, Form, Near, Node, Not, Or, Pattern, Range, Tags
+from elastickv.redis_api.search.query.nodes import Circle, Form, Near, Node, Not, Or, Pattern, Range, Spatial, Tags
 from elastickv.redis_api.search.query.options import MAX_RESULTS
 from elastickv.redis_api.search.query.scanner import Scanner, form_with_stars, without_escapes
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
-from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, VECTOR, Field
+from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, VECTOR, Field
 
 MAX_TAG_BYTES: Final = 64 << 10
 """The size of a tag in the text of a query, where it is parsed without a pause."""
 _EXPECTED_TAG: Final = b"a tag of up to %d bytes, and then | or }; escape these signs with a backslash" % MAX_TAG_BYTES
+_RELATIONS: Final = (b"WITHIN", b"CONTAINS", b"INTERSECTS", b"DISJOINT")
 _METERS: Final = {b"M": 1.0, b"KM": 1000.0, b"MI": 1609.34, b"FT": 0.3048}
 _TAG: Final = re.compile(
     rb"""\s*+(?:
@@ -85,6 +86,8 @@ def in_brackets(scanner: Scanner, name: bytes, words: list[bytes]) -> Node:
         near = _near(scanner, name, words[2])
         near.radius = real_number(scanner.value(words[1]), b"VECTOR_RANGE", 0, math.inf)
         return near
+    if words and words[0].upper() in _RELATIONS:
+        return _spatial(scanner, name, words)
     if len(words) == 4:
         return _circle(scanner, name, [scanner.value(word) for word in words])
     if not 0 < len(words) <= 2:
@@ -116,6 +119,13 @@ def comparison(scanner: Scanner, name: bytes, operator: bytes) -> Node:
     return Not(node) if operator == b"!=" else node
 
 
+def _spatial(scanner: Scanner, name: bytes, words: list[bytes]) -> Node:
+    if len(words) != 2 or not words[1].startswith(b"$"):
+        raise scanner.error(b"the shape must be a parameter, such as $shape with PARAMS")
+    field = scanner.field(name, GEOSHAPE)
+    return Or() if field is None else scanner.add_shape(Spatial(field, words[0].upper(), scanner.value(words[1])))
+
+
 def _circle(scanner: Scanner, name: bytes, words: list[bytes]) -> Node:
     arguments = Arguments(words)
     longitude = arguments.real(b"the longitude", -180, 180)
@@ -131,11 +141,14 @@ def _near(scanner: Scanner, name: bytes, parameter: bytes) -> Near:
         raise scanner.unusable(name, VECTOR)
     if not parameter.startswith(b"$"):
         raise scanner.error(b"the vector must be a parameter, such as $vector with PARAMS")
-    vector = scanner.value(parameter)
+    return near_vector(field, scanner.value(parameter))
+
+
+def near_vector(field: Field, vector: bytes) -> Near:
     if len(vector) != field.vector_bytes:
         raise RedisError(
             b"ERR the query vector has %d bytes, but the field %b needs %d: %d numbers of type %b"
-            % (len(vector), shown(name), field.vector_bytes, field.dimensions, field.number_type)
+            % (len(vector), shown(field.name), field.vector_bytes, field.dimensions, field.number_type)
         )
     return Near(field, vector, effort=int(field.tuning.get(b"EF_RUNTIME", 0)))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
@@ -30,6 +31,8 @@ class Form(Enum):
     INFIX = auto()
     WILDCARD = auto()
     FUZZY = auto()
+    PHONETIC = auto()
+    """The words that have the same phonetic code."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +79,16 @@ class Circle(Node):
     longitude: float
     latitude: float
     meters: float
+
+
+@dataclass(eq=False)
+class Spatial(Node):
+    """A condition for a GEOSHAPE field."""
+
+    field: Field
+    relation: bytes
+    """WITHIN, CONTAINS, INTERSECTS or DISJOINT."""
+    wkt: bytes
 
 
 @dataclass(eq=False)
@@ -142,3 +155,19 @@ class Query:
     """The distances that the query returns, by their names."""
     has_terms: bool
     """Whether it has a word or a tag."""
+    shapes: Sequence[Spatial] = ()
+
+
+def children_of(node: Node) -> list[Node]:
+    if isinstance(node, And | Or):
+        return node.children
+    return [node.child] if isinstance(node, Not | Optional) else []
+
+
+def nodes_in(node: Node, *, negated: bool = True) -> Iterator[Node]:
+    """Yield the node and its descendants in the order of the query. `negated` includes the nodes below a negation."""
+    waiting = [node]
+    while waiting:
+        yield (node := waiting.pop())
+        if negated or not isinstance(node, Not):
+            waiting += reversed(children_of(node))

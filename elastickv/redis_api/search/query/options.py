@@ -22,7 +22,22 @@ SCORERS: Final = (
     b"DISMAX",
     b"DOCSCORE",
 )
-_REFUSED: Final = (b"HIGHLIGHT", b"SUMMARIZE", b"WITHPAYLOADS", b"PAYLOAD", b"EXPANDER", b"EXPLAINSCORE")
+_REFUSED: Final = (b"WITHPAYLOADS", b"PAYLOAD", b"EXPLAINSCORE")
+STEMS: Final = b"SBSTEM"
+SYNONYMS: Final = b"SYNONYM"
+SOUNDS: Final = b"PHONETIC"
+_EXPANDERS: Final = (STEMS, SYNONYMS, SOUNDS)
+
+
+@dataclass(slots=True)
+class QueryDefaults:
+    """The cluster's settings search-default-dialect and search-timeout."""
+
+    dialect: int = 1
+    timeout_ms: int = 0
+
+    def options(self) -> QueryOptions:
+        return QueryOptions(self.dialect, timeout_ms=self.timeout_ms)
 
 
 @dataclass(slots=True)
@@ -42,6 +57,14 @@ class QueryOptions:
     scorer: bytes = b"BM25STD"
     tanh_factor: int = 4
     timeout_ms: int = 0
+    expanders: tuple[bytes, ...] = _EXPANDERS
+    """The kinds of other words that a word of the query also finds, unless the query is `verbatim`."""
+    scores_tags: bool = True
+
+    @property
+    def returns_all_values(self) -> bool:
+        """Whether a JSON path is returned as an array of all its matches."""
+        return self.dialect >= 3
 
     def read(self, option: bytes, arguments: Arguments) -> bool:
         """Read the values of an option that was just passed. Returns False if it is none of these."""
@@ -49,8 +72,6 @@ class QueryOptions:
             raise not_supported(option)
         if option == b"DIALECT":
             self.dialect = arguments.integer(option, 1, 4)
-            if self.dialect > 2:
-                raise not_supported(b"DIALECT %d" % self.dialect, b"use DIALECT 2")
         elif option == b"PARAMS":
             self._read_parameters(arguments.counted(option, 2 * MAX_PARAMETERS))
         elif option == b"TIMEOUT":
@@ -68,6 +89,9 @@ class QueryOptions:
     def _read_for_words(self, option: bytes, arguments: Arguments) -> bool:
         if option == b"VERBATIM":
             self.verbatim = True
+        elif option == b"EXPANDER":
+            expander = arguments.choice(option, (*_EXPANDERS, b"DEFAULT"))
+            self.expanders = (expander,) if expander in _EXPANDERS else _EXPANDERS
         elif option == b"NOSTOPWORDS":
             self.keeps_stop_words = True
         elif option == b"LANGUAGE":

@@ -9,6 +9,8 @@ The dialects differ in how far operators reach:
     @title:a | b     @title:(a | b)       (@title:a) | b
     'a b'            a b                  "a b"
 
+Dialects 3 and 4 have the syntax of dialect 2.
+
 A part that consists of bare stop words is None, and its parent leaves it out. No other condition may vanish.
 """
 
@@ -19,7 +21,12 @@ from collections.abc import Callable
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.analysis.tokenizer import WORD, unescaped, words_in_pieces, words_of
+from elastickv.redis_api.search.analysis.tokenizer import (
+    WORD,
+    split_word,
+    unescaped,
+    words_in_language,
+)
 from elastickv.redis_api.search.query import conditions
 from elastickv.redis_api.search.query.nodes import (
     And,
@@ -34,11 +41,12 @@ from elastickv.redis_api.search.query.nodes import (
     Query,
     StopPhrase,
     Word,
+    nodes_in,
 )
-from elastickv.redis_api.search.query.options import QueryOptions
+from elastickv.redis_api.search.query.options import SOUNDS, STEMS, SYNONYMS, QueryOptions
 from elastickv.redis_api.search.query.scanner import MAX_TERMS, Scanner, form_with_stars
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
-from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.definition import CHINESE, GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.search.schema.letters import lowered
 from elastickv.redis_api.search.schema.syntax import MAX_WEIGHT
 
@@ -64,15 +72,27 @@ _ATTRIBUTE: Final = re.compile(rb"\s*+(?:\$(\w+)\s*:\s*([^;}\s]+)\s*+;?|\})")
 _ENDS_OF_SEQUENCE: Final = (b"", b")", b"|", b"=")
 
 
-def parse_query(text: bytes, definition: Definition, options: QueryOptions, work: Callable[[int], None]) -> Query:
+Synonyms = Callable[[bytes], list[bytes]]
+
+
+def parse_query(
+    text: bytes,
+    definition: Definition,
+    options: QueryOptions,
+    work: Callable[[int], None],
+    synonyms: Synonyms = lambda word: [],
+) -> Query:
     """`work` counts the steps of parsing. Raises RedisError."""
-    return _Parser(Scanner(text, definition, options, work)).query()
+    return _Parser(Scanner(text, definition, options, work), synonyms).query()
 
 
 class _Parser:
-    def __init__(self, scanner: Scanner) -> None:
+    def __init__(self, scanner: Scanner, synonyms: Synonyms) -> None:
+        self._synonyms = synonyms
         self._scanner = scanner
         self._options = options = scanner.options
+        self._language = options.language or scanner.definition.language
+        self._expanders = () if options.verbatim else options.expanders
         self._is_old = options.dialect == 1
         self._stop_words = frozenset() if options.keeps_stop_words else scanner.definition.stop_words
         self._default_fields = [
@@ -98,7 +118,9 @@ class _Parser:
         filters = [conditions.in_brackets(scanner, name, words) for name, *words in options.ranges]
         if options.in_keys is not None:
             filters.append(Keys(options.in_keys))
-        return Query(And([root, *filters]) if filters else root, nearest, self._distances(), scanner.has_terms)
+        return Query(
+            And([root, *filters]) if filters else root, nearest, self._distances(), scanner.has_terms, scanner.shapes
+        )
 
     def _distances(self) -> dict[bytes, Near]:
         named: dict[bytes, Near] = {}
@@ -177,9 +199,11 @@ class _Parser:
         while (found := scanner.expect(_ATTRIBUTE, b"$name: value, or }"))[1]:
             name, value = found[1].upper(), scanner.value(found[2])
             if name == b"WEIGHT":
-                weight = real_number(value, b"$weight", 0, MAX_WEIGHT)
-                if node is not None:
-                    node.weight *= weight
+                (node or Or()).weight *= real_number(value, b"$weight", 0, MAX_WEIGHT)
+            elif name == b"PHONETIC":
+                self._set_phonetic(
+                    node or Or(), Arguments([value]).choice(b"$phonetic", (b"TRUE", b"FALSE")) == b"TRUE"
+                )
             elif name == b"SLOP":
                 slop = whole_number(value, b"$slop", -1)
                 if isinstance(node, And):
@@ -193,6 +217,19 @@ class _Parser:
             else:
                 raise RedisError(b"ERR the attribute %b is not supported here" % shown(b"$" + found[1]))
         return node
+
+    def _set_phonetic(self, root: Node, is_wanted: bool) -> None:
+        """The words have been expanded already, because an attribute follows them."""
+        for node in nodes_in(root):
+            self._scanner.work(1)
+            if is_wanted and isinstance(node, Word) and not any(field.phonetic for field in node.fields):
+                raise RedisError(b"ERR $phonetic needs a field with PHONETIC")
+            if not is_wanted and isinstance(node, Or):
+                node.children = [
+                    child
+                    for child in node.children
+                    if not (isinstance(child, Word) and child.pattern.form is Form.PHONETIC)
+                ]
 
     # fields
 
@@ -261,7 +298,7 @@ class _Parser:
         raise scanner.error(b"expected a word, a phrase, ( or @field; escape punctuation with a backslash")
 
     def _word_form(self) -> Form:
-        has_stems = not self._options.verbatim and any(field.has_stems for field in self._fields)
+        has_stems = STEMS in self._expanders and any(field.has_stems for field in self._fields)
         return Form.STEM if has_stems else Form.EXACT
 
     def _word(self, form: Form, text: bytes, distance: int = 0, fields: list[Field] | None = None) -> Word:
@@ -271,11 +308,40 @@ class _Parser:
         texts = [lowered(text) for text in (self._scanner.spellings(word) if is_parameter else [unescaped(word)])]
         if form in (Form.EXACT, Form.STEM) and texts[0] in self._stop_words:
             return self._stop_phrase(texts[:1]) if is_parameter else None
-        return self._joined(Or, [self._word(form, text, distance) for text in texts])
+        read_word = self._chinese if self._language == CHINESE else self._expanded
+        return self._joined(Or, [read_word(form, text, distance) for text in texts])
+
+    def _chinese(self, form: Form, text: bytes, distance: int) -> Node:
+        """A document must have all words of the text. Only the last word is a prefix."""
+        if form not in (Form.EXACT, Form.STEM, Form.PREFIX):
+            return self._word(form, text, distance)
+        words: list[bytes] = []
+        for pieces in split_word(text, CHINESE):
+            self._scanner.work(2 * len(pieces))
+            words += pieces[: MAX_TERMS + 1 - len(words)]
+        forms = [self._word_form()] * (len(words) - 1) + [form]
+        kept = [pair for pair in zip(forms, words, strict=False) if pair[1] not in self._stop_words]
+        whole = self._joined(And, [self._expanded(*pair, 0) for pair in kept]) or Or()
+        synonyms = self._synonyms_of(text) if len(words) > 1 and form is not Form.PREFIX else []
+        return Or([whole, *synonyms]) if synonyms else whole
+
+    def _expanded(self, form: Form, text: bytes, distance: int) -> Node:
+        """Return a word, or its union with its synonyms and the words that sound like it."""
+        word = self._word(form, text, distance)
+        if form is not Form.STEM and form is not Form.EXACT:
+            return word
+        others = self._synonyms_of(text)
+        if SOUNDS in self._expanders and (fields := [field for field in self._fields if field.phonetic]):
+            others.append(self._word(Form.PHONETIC, text, fields=fields))
+        return Or([word, *others]) if others else word
+
+    def _synonyms_of(self, text: bytes) -> list[Node]:
+        synonyms = self._synonyms(text) if SYNONYMS in self._expanders else ()
+        return [self._phrase(synonym) for synonym in synonyms if synonym not in self._stop_words]
 
     def _with_number(self, text: bytes, is_prefix: bool) -> Node:
         """Documents have the words of such a text one after the other, or as one word if they escape its signs."""
-        whole, (*words, last) = lowered(unescaped(text)), words_of(text)
+        whole, (*words, last) = lowered(unescaped(text)), self._words_of(text)
         if not is_prefix:
             return Or([self._successive([*words, last]), self._word(Form.EXACT, whole)])
         before: list[Node] = [self._word(Form.EXACT, word) for word in words if word not in self._stop_words]
@@ -287,11 +353,15 @@ class _Parser:
             for field in () if fields else self._fields:
                 conditions.check_empty(field)
             return self._word(Form.EXACT, b"", fields=fields)
+        words = self._words_of(text)
+        return self._successive(words) if words else Or()
+
+    def _words_of(self, text: bytes) -> list[bytes]:
         words: list[bytes] = []
-        for size, piece in words_in_pieces(text):
+        for size, piece in words_in_language(text, self._language):
             self._scanner.work(size >> 4)
             words += piece[: MAX_TERMS + 1 - len(words)]
-        return self._successive(words) if words else Or()
+        return words
 
     def _successive(self, words: list[bytes]) -> Node:
         """As in Redis, a stop word between other words is skipped. At either end, that would drop a condition."""

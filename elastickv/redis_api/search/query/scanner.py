@@ -8,10 +8,10 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.analysis.tokenizer import WORD, unescaped
-from elastickv.redis_api.search.query.nodes import Form, Pattern
+from elastickv.redis_api.search.query.nodes import Form, Pattern, Spatial
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import shown
-from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 
 MAX_BYTES: Final = 1 << 20
 MAX_TERMS: Final = 16_384
@@ -20,6 +20,7 @@ MAX_WALKS: Final = 64
 """Terms that are compared with all words or tags of a field."""
 MAX_PATTERN_BYTES: Final = 256
 """The size of such a term."""
+MAX_SHAPES: Final = 64
 MAX_ESCAPED_BYTES: Final = 64 << 10
 """Escapes are removed without a pause, so a longer parameter keeps them."""
 _WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
@@ -29,6 +30,7 @@ _FORMS: Final = {
     TAG: b"{tag}",
     NUMERIC: b"[min max]",
     GEO: b"[longitude latitude radius km]",
+    GEOSHAPE: b"[WITHIN $shape]",
     VECTOR: b"[VECTOR_RANGE radius $vector]",
 }
 
@@ -51,6 +53,7 @@ class Scanner:
         self.work = work
         self.has_terms = False
         self._terms = self._walks = 0
+        self.shapes: list[Spatial] = []
 
     def peek(self) -> bytes:
         """Pass what is ignored, and return the next byte; empty at the end."""
@@ -140,6 +143,12 @@ class Scanner:
         self._terms += 1
         if self._terms > MAX_TERMS:
             raise RedisError(b"ERR a query may have %d words, tags and other conditions at most" % MAX_TERMS)
+
+    def add_shape(self, node: Spatial) -> Spatial:
+        self.shapes.append(node)
+        if len(self.shapes) > MAX_SHAPES:
+            raise RedisError(b"ERR a query may have %d conditions for shapes at most" % MAX_SHAPES)
+        return node
 
     def count_walk(self, size: int) -> None:
         self._walks += 1

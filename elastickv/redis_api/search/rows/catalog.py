@@ -26,6 +26,7 @@ class Listing(NamedTuple):
 
     generation: int
     name: bytes
+    """Empty if the index has expired."""
     incarnation: int
     digest: int
     """The digest of the stored definition."""
@@ -38,12 +39,14 @@ class Index:
     prefix: bytes
     """The keys of all records of the index begin with this."""
     definition: Definition
+    has_expired: bool = False
+    """The documents of this TEMPORARY index are being deleted. A key that is written meanwhile leaves the index."""
 
 
 class Catalog:
     def __init__(self, listings: list[Listing]) -> None:
         self.listings = listings
-        self._named = {(one.generation, name): one for one in listings for name in (one.name, *one.aliases)}
+        self._named = {(one.generation, name): one for one in listings for name in (one.name, *one.aliases) if name}
 
     def find(self, generation: int, name: bytes) -> Listing | None:
         """Return the index with this name or alias."""
@@ -93,7 +96,7 @@ def open_index(view: View, listing: Listing) -> Index:
         if len(_DEFINITIONS) >= THRESHOLDS.cached_definitions:
             del _DEFINITIONS[next(iter(_DEFINITIONS))]
         _DEFINITIONS[listing.digest] = definition
-    return Index(listing, prefix, definition)
+    return Index(listing, prefix, definition, not listing.name)
 
 
 def incarnations_of(view: View, listing: Listing) -> list[int]:

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import math
 import struct
 from abc import abstractmethod
+from itertools import islice
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT
+from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import (
     BFLOAT16,
     GEO,
+    GEOSHAPE,
+    LANGUAGES,
     NUMBER_FORMATS,
     NUMERIC,
     TAG,
@@ -30,10 +35,13 @@ from elastickv.redis_api.values.json.stored import ARRAY, BOOLEAN, INTEGER, MISS
 from elastickv.redis_api.values.records import NEVER, Record, RecordType, has_expired, parse, summary_of
 
 MAX_ROW_BYTES: Final = 4 << 20
+MAX_RETURNED_BYTES: Final = 16 << 20
+"""All matches of one path together. The matches of `$..*` are many times as large as their document."""
 BETWEEN_TEXTS: Final = b"\xff"
 """Joins the strings of a JSON field that has several. UTF-8 never has this byte."""
 _NUMBER: Final = struct.Struct("<d")
 _POINT: Final = struct.Struct("<dd")
+_BOX: Final = struct.Struct("<dddd")
 
 
 class NotIndexable(Exception):
@@ -52,6 +60,10 @@ def _unfit(field: Field, reason: bytes) -> NotIndexable:
     return NotIndexable(b"the %b field %b %b" % (field.type, shown(field.name), reason))
 
 
+def _unreadable(field: Field, error: RedisError) -> NotIndexable:
+    return _unfit(field, b"cannot be read: " + error.text.removeprefix(b"ERR "))
+
+
 class Content:
     def __init__(self, db: Database, definition: Definition, record: Record) -> None:
         self.db = db
@@ -60,7 +72,26 @@ class Content:
 
     @abstractmethod
     def part(self, field: Field) -> bytes | None:
-        """The values of a field as a row has them: texts, or packed numbers. None if it has none. Raises Unfit."""
+        """The values of a field as a row has them: texts, or packed numbers. None if the field has no value.
+
+        Raises NotIndexable."""
+
+    def score_part(self, field: Field) -> bytes | None:
+        """The `part` of the SCORE_FIELD. Without a finite number there, the document has the SCORE of the index."""
+        part = self._part_if_valid(field)[: _NUMBER.size]
+        return part if part and math.isfinite(_NUMBER.unpack(part)[0]) else None
+
+    def language(self) -> bytes:
+        """Without a known language in the LANGUAGE_FIELD, the document has the LANGUAGE of the index."""
+        field = self.definition.language_field
+        name = b"" if field is None else self._part_if_valid(field)[:64].strip().lower()
+        return name if name in LANGUAGES else self.definition.language
+
+    def _part_if_valid(self, field: Field) -> bytes:
+        try:
+            return self.part(field) or b""
+        except NotIndexable:
+            return b""
 
     def deadlines(self) -> tuple[int, int]:
         """When the document expires, and when the first of its indexed fields does; 0 for never."""
@@ -69,6 +100,10 @@ class Content:
     @abstractmethod
     def value(self, name: bytes) -> bytes | None:
         """What RETURN shows for a field of the index, a field of the hash or a JSON path."""
+
+    def all_values(self, name: bytes) -> bytes | None:
+        """What RETURN shows from dialect 3 on: in a JSON document, an array of all matches of the path."""
+        return self.value(name)
 
     def has_number_at(self, path: bytes) -> bool:
         """Whether a JSON path, for which `value` has returned a text, selects a number."""
@@ -102,6 +137,17 @@ def _point(field: Field, text: bytes) -> bytes:
     raise _unfit(field, b"needs a valid longitude,latitude, not %b" % shown(text))
 
 
+def _bounding_box(field: Field, text: bytes) -> bytes:
+    """A row has only this box. A search reads the shape itself from the document."""
+    try:
+        loading.load()
+        from elastickv.redis_api.search.analysis import shapes
+
+        return _BOX.pack(*shapes.parse_shape(text, field.coordinate_system).bounds)
+    except RedisError as error:
+        raise _unreadable(field, error) from None
+
+
 class _OfHash(Content):
     def __init__(self, db: Database, definition: Definition, record: Record) -> None:
         super().__init__(db, definition, record)
@@ -118,14 +164,17 @@ class _OfHash(Content):
             return _NUMBER.pack(number)
         if field.type == VECTOR and len(text) != field.vector_bytes:
             raise _unfit(field, b"needs %d bytes, not %d" % (field.vector_bytes, len(text)))
+        if field.coordinate_system:
+            return _bounding_box(field, text)
         return _point(field, text) if field.type == GEO else text
 
     def deadlines(self) -> tuple[int, int]:
         found, expires = self._hash, self.record.deadline
         if not isinstance(found, ExpiringHash):
             return expires, 0
-        last = summary_of(self.record.raw)[2]
-        changes = min([found.deadline(field.identifier) or NEVER for field in self.definition.fields])
+        _, changes, last = summary_of(self.record.raw)
+        if not self.definition.filter:  # a filter may read any field
+            changes = min([found.deadline(field.identifier) or NEVER for field in self.definition.fields])
         return min(expires or NEVER, last) % NEVER, changes % NEVER
 
     def value(self, name: bytes) -> bytes | None:
@@ -156,7 +205,16 @@ class _OfJson(Content):
                     return self._packed(field, value)
             elif field.type in (TAG, TEXT) and value and all(isinstance(one, str) for one in value):
                 return BETWEEN_TEXTS.join([one.encode() for one in value])
-        return self._joined(field, query)
+        return self._only_shape(field, query) if field.type == GEOSHAPE else self._joined(field, query)
+
+    def _only_shape(self, field: Field, query: Query) -> bytes | None:
+        try:
+            values = [value for _, value in islice(select(self._document, query), 2)]
+        except RedisError as error:
+            raise _unreadable(field, error) from None
+        if len(values) > 1:
+            raise _unfit(field, b"cannot have several values")
+        return self._packed(field, values[0]) if values and values[0] is not None else None
 
     def _joined(self, field: Field, query: Query) -> bytes | None:
         """The values of all matches, and the elements of those that are arrays."""
@@ -176,7 +234,7 @@ class _OfJson(Content):
                 if size > MAX_ROW_BYTES:
                     raise too_large(MAX_ROW_BYTES)
         except RedisError as error:
-            raise _unfit(field, b"cannot be read: " + error.text.removeprefix(b"ERR ")) from None
+            raise _unreadable(field, error) from None
         return (b"" if field.type in (NUMERIC, GEO, VECTOR) else BETWEEN_TEXTS).join(parts) if parts else None
 
     def _has_arrays(self, array: Any) -> bool:
@@ -194,6 +252,8 @@ class _OfJson(Content):
             if len(value) > MAX_ROW_BYTES:
                 raise too_large(MAX_ROW_BYTES)
             text = self._document.values.whole_string(value).encode()
+            if field.coordinate_system:
+                return _bounding_box(field, text)
             return _point(field, text) if field.type == GEO else text
         elif kind == BOOLEAN and field.type == TAG:
             return b"true" if value else b"false"
@@ -212,13 +272,30 @@ class _OfJson(Content):
         except (struct.error, OverflowError):
             raise _unfit(field, b"needs numbers of type %b" % field.number_type) from None
 
-    def value(self, name: bytes) -> bytes | None:
+    def _path_of(self, name: bytes) -> Query | None:
         field = self.definition.by_name.get(name)
-        if field is not None and field.path is not None:
-            query = field.path
-        elif name.startswith(b"$"):
-            query = parse_path(name).query
-        else:
+        if field is not None:
+            return field.path
+        return parse_path(name).query if name.startswith(b"$") else None
+
+    def all_values(self, name: bytes) -> bytes | None:
+        query = self._path_of(name)
+        if query is None:
+            return None
+        if not query.steps:
+            return b"[%b]" % self._whole()
+        texts: list[bytes] = []
+        size = 0
+        for _, value in select(self._document, query):
+            texts.append(self._document.text_of(value))
+            size += len(texts[-1])
+            if size > MAX_RETURNED_BYTES:
+                raise RedisError(b"ERR the matches of %b have more than %d bytes" % (shown(name), MAX_RETURNED_BYTES))
+        return b"[%b]" % b",".join(texts) if texts else None
+
+    def value(self, name: bytes) -> bytes | None:
+        query = self._path_of(name)
+        if query is None:
             return None
         if not query.steps:
             return self._whole()

@@ -18,6 +18,7 @@ from elastickv.redis_api.search.rows.catalog import (
     write_catalog,
     write_definition,
 )
+from elastickv.redis_api.search.rows.dictionaries import drop_dictionaries
 from elastickv.redis_api.search.rows.layout import HEAD, HEAD_FORMAT, Head, Manifest, prefix_of
 from elastickv.redis_api.search.rows.prefixes import Prefixes
 from elastickv.redis_api.search.rows.tallies import Tallies
@@ -55,6 +56,8 @@ class Indexes(Indexing):
         """Returns the prefixes of the indexes that cannot be sealed or merged now."""
         self.building_bytes = 0
         """What has been written of the incomplete segments."""
+        self.used: set[bytes] = set()
+        """The prefixes of the TEMPORARY indexes that were used since `upkeep.temporary` has last looked."""
         databases.indexing = self
 
     def reload(self) -> None:
@@ -69,6 +72,8 @@ class Indexes(Indexing):
         grouped: dict[int, list[Index]] = {}
         for index in self.all:
             grouped.setdefault(index.listing.generation, []).append(index)
+            if index.definition.max_idle_seconds and index.listing not in known:
+                self.used.add(index.prefix)  # a new leader does not know when the index was last searched
         self._by_generation = {generation: Prefixes(indexes) for generation, indexes in grouped.items()}
         self._of_all = Prefixes(self.all)
         self.prefixes = {generation: prefixes.few for generation, prefixes in self._by_generation.items()}
@@ -105,6 +110,8 @@ class Indexes(Indexing):
         for physical, db in changed:
             covering = self.covering(db, physical)
             for index in covering:
+                if index.definition.max_idle_seconds:
+                    self.used.add(index.prefix)
                 if edited is not None and index_edit(db, index, physical, edited):
                     continue
                 self.tallies.changed[index.prefix] = None
@@ -153,7 +160,9 @@ class Indexes(Indexing):
         self._change([one for one in read_catalog(self._view).listings if one not in dropped])
 
     def drop_generation(self, generation: int) -> None:
-        self.drop(read_catalog(self._view).of_generation(generation))
+        drop_dictionaries(self._databases, generation)
+        if generation in self.prefixes:
+            self.drop(read_catalog(self._view).of_generation(generation))
 
     def _change(self, listings: list[Listing]) -> None:
         write_catalog(self._view, listings)

@@ -8,6 +8,8 @@
     E <index:8> k <key>       the number of the document's row, a digest of that row, and for a large row the deadline
     E <index:8> t <deadline:8> <number:8>   empty; a large row whose key has a deadline
     E <index:8> a             empty; exists once the index has had a `t` record
+    E <index:8> s <term>      the IDs of the synonym groups that have the term (`synonyms`)
+    E <index:8> g <ID>        the terms of a synonym group
     E <segment:8> c <n:4>     a chunk of a segment (`segments.stored`)
     E <segment:8> d           the bitmap of its deleted documents
 
@@ -38,6 +40,8 @@ ROW: Final = b"r"
 KEY: Final = b"k"
 DEADLINE: Final = b"t"
 HAS_DEADLINES: Final = b"a"
+SYNONYM: Final = b"s"
+SYNONYM_GROUP: Final = b"g"
 CHUNK: Final = b"c"
 DELETED: Final = b"d"
 

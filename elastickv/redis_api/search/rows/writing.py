@@ -12,6 +12,7 @@ from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, Content, NotIndexable, open_content, too_large
+from elastickv.redis_api.search.rows.filtering import parse_filter
 from elastickv.redis_api.search.rows.layout import (
     DEADLINE,
     FAILURE,
@@ -42,10 +43,17 @@ def key_record(index: Index, physical: bytes) -> bytes:
 
 
 def body_of(content: Content, key: bytes, most_bytes: int) -> bytes:
-    """The row of a document without its LINK. Raises Unfit."""
+    """Return the row of a document without its LINK, or b"" if the FILTER rejects it. Raises NotIndexable."""
+    definition = content.definition
+    if definition.filter and not parse_filter(definition.filter).accepts(content, key):
+        return b""
     parts: list[bytes | None] = [key]
     size = len(key)
-    for field in content.definition.fields:
+    if definition.score_field is not None:
+        parts.append(content.score_part(definition.score_field))
+    if definition.language_field is not None:
+        parts.append(content.language())
+    for field in definition.by_name.values():
         part = content.part(field)
         parts.append(part)
         if part is not None:
@@ -62,7 +70,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
     Returns whether a block was opened or closed."""
     view = db.view
     body = beside = b""
-    content = open_content(db, index.definition, physical)
+    content = None if index.has_expired else open_content(db, index.definition, physical)
     if content is not None:
         key = key_of(physical, content.record.raw)
         try:
@@ -98,7 +106,7 @@ def _may_keep_deadline_beside(view: View, raw: bytes) -> bool:
 def index_edit(db: Database, index: Index, physical: bytes, edited: object) -> bool:
     """Follow an edit without reading the document, if that is possible. `edited` is that of `Database.note_edit`."""
     view = db.view
-    if edited is not ONLY_DEADLINE and index.definition.depends_on(edited):
+    if index.has_expired or (edited is not ONLY_DEADLINE and index.definition.depends_on(edited)):
         return False
     record_key = key_record(index, physical)
     known, raw = view.get(record_key), view.get(physical)

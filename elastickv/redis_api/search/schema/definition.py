@@ -11,9 +11,11 @@ TEXT: Final = b"TEXT"
 TAG: Final = b"TAG"
 NUMERIC: Final = b"NUMERIC"
 GEO: Final = b"GEO"
+GEOSHAPE: Final = b"GEOSHAPE"
 VECTOR: Final = b"VECTOR"
 
 FLAT: Final = b"FLAT"
+SPHERICAL: Final = b"SPHERICAL"
 HNSW: Final = b"HNSW"
 L2: Final = b"L2"
 IP: Final = b"IP"
@@ -24,10 +26,11 @@ NUMBER_BYTES: Final = {b"FLOAT32": 4, b"FLOAT64": 8, b"FLOAT16": 2, BFLOAT16: 2,
 NUMBER_FORMATS: Final = {b"FLOAT32": "f", b"FLOAT64": "d", b"FLOAT16": "e", b"INT8": "b", b"UINT8": "B"}
 """The letters of `struct` and numpy, which both lack BFLOAT16: the upper half of a FLOAT32."""
 
+CHINESE: Final = b"chinese"
 LANGUAGES: Final = frozenset(
     b"arabic armenian basque catalan czech danish dutch english estonian finnish french german greek hindi hungarian "
     b"indonesian irish italian lithuanian nepali norwegian persian polish portuguese romanian russian serbian spanish "
-    b"swedish tamil turkish yiddish".split()
+    b"swedish tamil turkish yiddish chinese".split()
 )
 STOP_WORDS: Final = frozenset(
     b"a an and are as at be but by for if in into is it no not of on or such that the their then there these they this "
@@ -38,7 +41,7 @@ STOP_WORDS: Final = frozenset(
 @dataclass(slots=True, eq=False)
 class Field:
     number: int
-    """Its position in the schema, by which rows and segments know it."""
+    """The position in `Definition.fields`, by which rows and segments know the field."""
     identifier: bytes
     """The field of a hash, or the path in a JSON document."""
     name: bytes
@@ -57,6 +60,10 @@ class Field:
     metric: bytes = b""
     tuning: dict[bytes, float] = field(default_factory=dict)
     """M, EF_RUNTIME and the other optional attributes of a vector."""
+    phonetic: bytes = b""
+    """The argument of PHONETIC, such as `dm:en`."""
+    coordinate_system: bytes = b""
+    """FLAT or SPHERICAL, for a GEOSHAPE."""
 
     @property
     def vector_bytes(self) -> int:
@@ -92,7 +99,29 @@ class Definition:
     options: set[bytes] = field(default_factory=set)
     """NOOFFSETS and the other options without a value."""
     fields: list[Field] = field(default_factory=list)
+    """What a row has: `score_field` and `language_field` if they are set, and then the schema."""
     by_name: dict[bytes, Field] = field(default_factory=dict)
+    """The fields of the schema."""
+    filter: bytes = b""
+    """The expression that a document must satisfy to be indexed."""
+    score_field: Field | None = None
+    language_field: Field | None = None
+    max_idle_seconds: int = 0
+    """The argument of TEMPORARY; 0 for an index that never expires."""
+
+    @property
+    def extension(self) -> str:
+        """The name of an option of this index that needs `Since.EXTENDED_SEARCH`, or ""."""
+        used = {
+            "FILTER": self.filter,
+            "SCORE_FIELD": self.score_field,
+            "LANGUAGE_FIELD": self.language_field,
+            "TEMPORARY": self.max_idle_seconds,
+            "LANGUAGE chinese": self.language == CHINESE,
+            "PHONETIC": any(indexed.phonetic for indexed in self.fields),
+            "GEOSHAPE": any(indexed.type == GEOSHAPE for indexed in self.fields),
+        }
+        return next((option for option, value in used.items() if value), "")
 
     @property
     def text_fields(self) -> list[Field]:
@@ -105,6 +134,8 @@ class Definition:
     def depends_on(self, edited: object) -> bool:
         """Whether an edit may change an indexed value. `edited` is the path of a JSON command, or the list of the
         fields that a command has changed in a hash."""
+        if self.filter:
+            return True
         if isinstance(edited, Query):  # without a path, the document may replace an expired hash of this index
             return any(indexed.path is None or indexed.path.depends_on(edited) for indexed in self.fields)
         return not isinstance(edited, list) or any(indexed.identifier in edited for indexed in self.fields)

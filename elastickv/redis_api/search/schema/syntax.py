@@ -10,12 +10,14 @@ from elastickv.redis_api.search.schema.definition import (
     COSINE,
     FLAT,
     GEO,
+    GEOSHAPE,
     HNSW,
     IP,
     L2,
     LANGUAGES,
     NUMBER_BYTES,
     NUMERIC,
+    SPHERICAL,
     TAG,
     TEXT,
     VECTOR,
@@ -32,14 +34,11 @@ MAX_PREFIX_BYTES: Final = 256
 """Less than the part of a long key that its physical key has (`collections.folded`)."""
 MAX_DIMENSIONS: Final = 32_768
 MAX_WEIGHT: Final = 1e9
+MAX_FILTER_BYTES: Final = 4096
 
 _OPTIONS: Final = (b"MAXTEXTFIELDS", b"NOOFFSETS", b"NOHL", b"NOFIELDS", b"NOFREQS", b"SKIPINITIALSCAN")
 _REFUSED: Final = {
-    b"FILTER": b"use PREFIX, or filter in the query",
-    b"LANGUAGE_FIELD": b"create one index for each language",
-    b"SCORE_FIELD": b"use a NUMERIC field with SORTBY or APPLY",
     b"PAYLOAD_FIELD": b"use an ordinary field with RETURN",
-    b"TEMPORARY": b"give the keys a TTL, and drop the index with FT.DROPINDEX",
     b"INDEXALL": b"",
 }
 _OF_SCALARS: Final = (b"SORTABLE", b"UNF", b"NOINDEX", b"INDEXMISSING")
@@ -49,13 +48,16 @@ _FLAGS: Final[dict[bytes, tuple[bytes, ...]]] = {
     NUMERIC: _OF_SCALARS,
     GEO: _OF_SCALARS,
     VECTOR: (b"INDEXMISSING",),
+    GEOSHAPE: (b"NOINDEX", b"INDEXMISSING"),
 }
+_PHONETIC_MATCHERS: Final = (b"DM:EN", b"DM:FR", b"DM:PT", b"DM:ES")
 _TUNING: Final[dict[bytes, tuple[bytes, ...]]] = {
     FLAT: (b"INITIAL_CAP", b"BLOCK_SIZE"),
     HNSW: (b"INITIAL_CAP", b"BLOCK_SIZE", b"M", b"EF_CONSTRUCTION", b"EF_RUNTIME"),
 }
 _OPTION_NAMES: Final = frozenset(
-    b"ON PREFIX LANGUAGE SCORE STOPWORDS WEIGHT SEPARATOR TYPE DIM DISTANCE_METRIC EPSILON".split()
+    b"ON PREFIX LANGUAGE SCORE STOPWORDS WEIGHT SEPARATOR TYPE DIM DISTANCE_METRIC EPSILON FILTER SCORE_FIELD "
+    b"LANGUAGE_FIELD TEMPORARY PHONETIC".split()
 ).union(_OPTIONS, *_FLAGS.values(), *_TUNING.values())
 
 
@@ -64,15 +66,31 @@ def parse_definition(words: list[bytes]) -> Definition:
     if len(words) + sum(map(len, words)) > MAX_BYTES:
         raise RedisError(b"ERR the definition of an index may have %d bytes at most" % MAX_BYTES)
     definition, arguments = Definition(words), Arguments(words)
+    outside_schema: dict[bytes, bytes] = {}
     while not arguments.accept(b"SCHEMA"):
         if not arguments:
             raise RedisError(b"ERR No schema found: the fields must follow the word SCHEMA")
-        _read_option(definition, arguments)
+        if arguments.peek() in (b"SCORE_FIELD", b"LANGUAGE_FIELD"):
+            option = arguments.keyword()
+            outside_schema[option] = arguments.value(option)
+        else:
+            _read_option(definition, arguments)
+    definition.score_field = _add_unnamed_field(definition, outside_schema.get(b"SCORE_FIELD"), NUMERIC)
+    definition.language_field = _add_unnamed_field(definition, outside_schema.get(b"LANGUAGE_FIELD"), TAG)
     if not arguments:
         raise RedisError(b"ERR Fields arguments are missing: SCHEMA needs at least one field")
     while arguments:
         _read_field(definition, arguments)
     return definition
+
+
+def _add_unnamed_field(definition: Definition, identifier: bytes | None, type: bytes) -> Field | None:
+    """Add a field that rows have, but that no query can name."""
+    if not identifier:
+        return None
+    path = parse_path(identifier).query if definition.on_json else None
+    definition.fields.append(Field(len(definition.fields), identifier, identifier, type, path, flags={b"NOINDEX"}))
+    return definition.fields[-1]
 
 
 def with_fields(definition: Definition, words: list[bytes]) -> Definition:
@@ -105,6 +123,12 @@ def _read_option(definition: Definition, arguments: Arguments) -> None:
         definition.score = arguments.real(option, 0, 1)
     elif option == b"STOPWORDS":
         definition.stop_words = frozenset(map(lowered, arguments.counted(option)))
+    elif option == b"FILTER":
+        definition.filter = arguments.value(option)
+        if len(definition.filter) > MAX_FILTER_BYTES:
+            raise RedisError(b"ERR the FILTER of an index may have %d bytes at most" % MAX_FILTER_BYTES)
+    elif option == b"TEMPORARY":
+        definition.max_idle_seconds = arguments.integer(option, 1)
     elif option in _OPTIONS:
         definition.options.add(option)
     elif option in _REFUSED:
@@ -116,14 +140,12 @@ def _read_option(definition: Definition, arguments: Arguments) -> None:
 def _read_field(definition: Definition, arguments: Arguments) -> None:
     identifier = arguments.value(b"SCHEMA")
     name = arguments.value(b"AS") if arguments.accept(b"AS") else identifier
-    if arguments.peek() == b"GEOSHAPE":
-        raise not_supported(b"GEOSHAPE", b"GEO finds points within a radius")
     if arguments.peek() not in _FLAGS and (identifier.upper() in _OPTION_NAMES or not arguments):
         raise _without_type(identifier)
     type = arguments.choice(b"the type of the field %b" % shown(identifier), _FLAGS)
     if name in definition.by_name:
         raise RedisError(b"ERR Duplicate field in schema - %b" % name)
-    if len(definition.fields) == MAX_FIELDS:
+    if len(definition.by_name) == MAX_FIELDS:
         raise RedisError(b"ERR an index may have %d fields at most" % MAX_FIELDS)
     path = parse_path(identifier).query if definition.on_json else None
     field = Field(len(definition.fields), identifier, name, type, path, None if path is None else _members_in(path))
@@ -131,6 +153,8 @@ def _read_field(definition: Definition, arguments: Arguments) -> None:
         field.separator = b","
     if type == VECTOR:
         _read_vector(field, arguments)
+    if type == GEOSHAPE:
+        field.coordinate_system = SPHERICAL
     while _read_field_option(field, arguments):
         pass
     if b"SORTABLE" in field.flags and (definition.on_json or type == NUMERIC or b"CASESENSITIVE" in field.flags):
@@ -156,16 +180,29 @@ def _members_in(path: Query) -> list[str] | None:
     return names if len(names) == len(selectors) else None
 
 
+def _begins_field(field: Field, arguments: Arguments) -> bool:
+    """Whether the next word is a name, as in `weight NUMERIC`. In `area GEOSHAPE FLAT tag TAG`, FLAT is no name."""
+    rest, keywords = Arguments(arguments.words, arguments.at + 1), (*_FLAGS, b"AS")
+    if field.type != GEOSHAPE or rest.peek() == b"AS":
+        return rest.peek() in keywords
+    types = 0  # a field that has the name of a type adds two
+    while rest.peek() in _FLAGS:
+        types, rest.at = types + 1, rest.at + 1
+    return (types + (rest.peek() == b"AS")) % 2 == 1
+
+
 def _read_field_option(field: Field, arguments: Arguments) -> bool:
     """Return False at the beginning of the next field."""
     if arguments.peek() in _FLAGS[field.type]:
         field.flags.add(arguments.keyword())
-    elif Arguments(arguments.words, arguments.at + 1).peek() in (*_FLAGS, b"AS"):  # such as `weight NUMERIC`
+    elif _begins_field(field, arguments):
         return False
     elif field.type == TEXT and arguments.accept(b"WEIGHT"):
         field.weight = arguments.real(b"WEIGHT", 0, MAX_WEIGHT)
     elif field.type == TEXT and arguments.accept(b"PHONETIC"):
-        raise not_supported(b"PHONETIC", b"a fuzzy term such as %word% finds similar spellings")
+        field.phonetic = arguments.choice(b"PHONETIC", _PHONETIC_MATCHERS).lower()
+    elif field.type == GEOSHAPE and arguments.peek() in (FLAT, SPHERICAL):
+        field.coordinate_system = arguments.keyword()
     elif field.type == TAG and arguments.accept(b"SEPARATOR"):
         field.separator = arguments.value(b"SEPARATOR")
         if len(field.separator) != 1 or not field.separator.isascii():

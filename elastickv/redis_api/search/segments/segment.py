@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of
 from elastickv.redis_api.search.segments.postings import TermDictionary
 from elastickv.redis_api.search.segments.vectors import Codes, Signs
@@ -30,7 +30,7 @@ class Component(StrEnum):
     CHANGES = "changes"
     """The deadlines of `rows.row`, for the documents that have them."""
     VALUES = "values"
-    """The numbers or the points of a field, or the factors of its vectors."""
+    """The numbers, the points or the bounding boxes of a field, or the factors of its vectors."""
     ORDER = "order"
     """The first bytes of a SORTABLE text or tag, as ORDER_WORDS numbers."""
     PRESENT = "present"
@@ -38,6 +38,8 @@ class Component(StrEnum):
     TERMS = "terms"
     """A dictionary with the words or tags of a field."""
     STEMS = "stems"
+    SOUNDS = "sounds"
+    """A dictionary with the phonetic codes of a field's words."""
 
 
 def columns_of(definition: Definition) -> list[tuple[Component, Field | None]]:
@@ -49,7 +51,7 @@ def columns_of(definition: Definition) -> list[tuple[Component, Field | None]]:
     if definition.text_fields:
         found.append((Component.LENGTHS, None))
     for field in definition.fields:
-        if field.type in (NUMERIC, GEO, VECTOR):
+        if field.type in (NUMERIC, GEO, GEOSHAPE, VECTOR):
             found.append((Component.VALUES, field))
         elif b"SORTABLE" in field.flags:
             found.append((Component.ORDER, field))
@@ -61,7 +63,8 @@ def columns_of(definition: Definition) -> list[tuple[Component, Field | None]]:
 def dictionaries_of(definition: Definition) -> list[tuple[Component, Field]]:
     fields = [field for field in definition.fields if field.type in (TEXT, TAG) and field.is_searchable]
     stems = [(Component.STEMS, field) for field in fields if field.has_stems]
-    return [(Component.TERMS, field) for field in fields] + stems
+    sounds = [(Component.SOUNDS, field) for field in fields if field.phonetic]
+    return [(Component.TERMS, field) for field in fields] + stems + sounds
 
 
 @dataclass

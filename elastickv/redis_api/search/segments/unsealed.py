@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from itertools import count, filterfalse
+from itertools import compress, count, filterfalse
 from typing import Any, Final, TypeVar
 
 import numpy as np
@@ -14,15 +14,15 @@ import numpy as np
 from elastickv.kv.keyspace import u64
 from elastickv.kv.view import View
 from elastickv.redis_api.search.analysis.stemming import stems_of
-from elastickv.redis_api.search.analysis.tokenizer import as_tag, tags_of, words_in_pieces, words_of
+from elastickv.redis_api.search.analysis.tokenizer import as_tag, tags_of, words_in_language, words_of
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
 from elastickv.redis_api.search.rows.layout import ROW, existing
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
 from elastickv.redis_api.search.rows.sort_values import sort_head
-from elastickv.redis_api.search.schema.definition import GEO, TAG, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.definition import CHINESE, GEO, GEOSHAPE, TAG, VECTOR, Definition, Field
 from elastickv.redis_api.search.schema.letters import folded
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, runs, steps_for
+from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, mask_of, runs, steps_for
 from elastickv.redis_api.search.segments.postings import TermDictionary, inverted
 from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, ORDER_WORDS, Column, Component, Segment, column_of
 from elastickv.redis_api.search.segments.vectors import (
@@ -42,6 +42,7 @@ T = TypeVar("T")
 
 GAP: Final = 100
 """The positions between two strings of one JSON field, so that no phrase reaches from one into the other."""
+_COORDINATES: Final = {GEO: 2, GEOSHAPE: 4}
 _TERMS_PER_STEP: Final = 4
 _TEXT_START: Final = b"_0_"
 """A word that marks where each of several joined texts begins."""
@@ -190,7 +191,7 @@ class UnsealedSegment(Segment):
             words = np.frombuffer(b"".join(heads), ">u8").astype("<u8").reshape(-1, ORDER_WORDS)
             return column_of(words, doc_ids, self.size)
         values = np.frombuffer(b"".join(parts), "<f8")
-        values = values.reshape(-1, 2) if field.type == GEO else values
+        values = values.reshape(-1, _COORDINATES[field.type]) if field.type in _COORDINATES else values
         if len(values) > len(parts):
             doc_ids = np.repeat(doc_ids, [len(one) // values[0].nbytes for one in parts])
         return column_of(values, doc_ids, self.size)
@@ -239,8 +240,33 @@ class UnsealedSegment(Segment):
         if self.version and field.ignores_case and not all(map(bytes.isascii, terms)):
             terms, term_ids = self._mapped(terms, term_ids, lambda words: folded(b"\0".join(words)).split(b"\0"))
         if component is Component.STEMS:
-            terms, term_ids = self._mapped(terms, term_ids, partial(stems_of, self._definition.language))
+            terms, term_ids = self._stemmed(terms, term_ids, found.doc_ids)
+        elif component is Component.SOUNDS:
+            from elastickv.redis_api.search.analysis.phonetics import phonetic_codes
+
+            terms, term_ids = self._mapped(terms, term_ids, phonetic_codes)
         return inverted(self._view, terms, term_ids, found.doc_ids, None if field.type == TAG else found.positions)
+
+    def _languages(self) -> list[bytes]:
+        """Return the language of each document."""
+        field = self._definition.language_field
+        return [self._definition.language] * self.size if field is None else self._parts(field)[0]
+
+    def _stemmed(self, terms: list[bytes], term_ids: Array, doc_ids: Array) -> tuple[list[bytes], Array]:
+        """Replace each word by its stem in the language of its document."""
+        if self._definition.language_field is None:
+            return self._mapped(terms, term_ids, partial(stems_of, self._definition.language))
+        languages, stem_ids = self._languages(), np.empty_like(term_ids)
+        all_stems: list[bytes] = []
+        for language in dict.fromkeys(languages):
+            in_language = np.array([other == language for other in languages])[doc_ids]
+            is_used = mask_of(term_ids[in_language], len(terms))
+            words, word_ids = list(compress(terms, is_used.tolist())), is_used.cumsum()[term_ids[in_language]] - 1
+            stems, ids = self._mapped(words, word_ids, partial(stems_of, language))
+            stem_ids[in_language] = ids + len(all_stems)
+            all_stems += stems
+            self._view.step(4 * steps_for(term_ids))
+        return self._mapped(all_stems, stem_ids, list)  # two languages may have the same stem
 
     def _mapped(
         self, terms: list[bytes], term_ids: Array, convert: Callable[[list[bytes]], list[bytes]]
@@ -260,14 +286,15 @@ class UnsealedSegment(Segment):
     def _words(self, field: Field) -> _Occurrences:
         collector, is_stop_word = _Collector(self._view), self._definition.stop_words.__contains__
         parts, doc_ids = self._parts(field)
-        if (found := self._words_of_short_texts(field, parts, doc_ids)) is not None:
+        languages = self._languages()
+        if CHINESE not in languages and (found := self._words_of_short_texts(field, parts, doc_ids)) is not None:
             return found
         for part, doc_id in zip(parts, doc_ids.tolist(), strict=True):
             position = 0
             for text in self._texts(part):
                 if not text and b"INDEXEMPTY" in field.flags:
                     collector.add([b""], doc_id, position)
-                for size, all_words in words_in_pieces(text):
+                for size, all_words in words_in_language(text, languages[doc_id]):
                     words = list(filterfalse(is_stop_word, all_words))
                     collector.add(words, doc_id, position)
                     position += len(words)

@@ -6,5 +6,6 @@ backfill_job  indexes the keys that existed before their index, and the document
 compaction    seals rows, merges segments, and drops incomplete ones
 merge_policy  chooses the segments that are merged
 dropping      deletes the documents of a large index in steps, for FT.DROPINDEX with DD
+temporary     drops the TEMPORARY indexes that are idle, with their documents
 failures      the indexes on which work keeps failing
 """

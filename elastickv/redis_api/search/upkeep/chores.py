@@ -17,6 +17,7 @@ from elastickv.redis_api.search.rows.layout import Manifest, read_manifest, segm
 from elastickv.redis_api.search.rows.tallies import Tally
 from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
 from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
+from elastickv.redis_api.search.upkeep.temporary import TemporaryIndexes
 from elastickv.redis_api.search.upkeep.visits import Visits, Work
 from elastickv.thresholds import THRESHOLDS
 
@@ -48,6 +49,7 @@ class IndexUpkeep:
         self._add_chore(compaction.cleaning, compaction.count_incomplete, "segments")
         self._add_chore(compaction.merging, compaction.count_unmerged, "segments")
         self._segment_version = segment_version(state.view)
+        self._temporary = TemporaryIndexes(state)
         state.indexes.on_work = self._wake
         state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
 
@@ -83,6 +85,7 @@ class IndexUpkeep:
         return found
 
     def _wake(self, prefix: bytes) -> None:
+        self._temporary.notice(prefix)
         for task in self._tasks:
             task.add(prefix)
 

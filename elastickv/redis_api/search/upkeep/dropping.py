@@ -17,8 +17,10 @@ from elastickv.marks import reached
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
+from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.documents import delete_documents
 from elastickv.redis_api.search.rows.layout import read_head
+from elastickv.redis_api.values.database import Database
 from elastickv.thresholds import THRESHOLDS
 
 _PAUSED_SECONDS: Final = 0.1
@@ -75,14 +77,7 @@ class IndexDropping:
         if db is None:
             return None, []
         reached("a step deletes documents of an index that is dropped")
-        deleted, end_ns, last = 0, state.stopwatch_ns() + THRESHOLDS.slice_ns, b""
-        for record_key in delete_documents(db, index, self._last_deleted.get(prefix, b"")):
-            state.databases.update_indexes()
-            deleted += 1
-            if state.stopwatch_ns() >= end_ns or view.forming.size_bytes > view.most_bytes // SHARED:
-                last = record_key
-                break
-        self._last_deleted[prefix] = last
+        deleted, self._last_deleted[prefix] = delete_for_a_slice(state, db, index, self._last_deleted.get(prefix, b""))
         return deleted, state.take_outgoing()
 
     def _end(self, prefix: bytes, error: Exception | None) -> None:
@@ -94,6 +89,17 @@ class IndexDropping:
                 done.set_result(None)
             else:
                 done.set_exception(error)
+
+
+def delete_for_a_slice(state: ServerState, db: Database, index: Index, after: bytes) -> tuple[int, bytes]:
+    """Return the number of deleted documents, and the `after` of the next step, which is b"" at the end."""
+    view, deleted, end_ns = db.view, 0, state.stopwatch_ns() + THRESHOLDS.slice_ns
+    for record_key in delete_documents(db, index, after):
+        state.databases.update_indexes()
+        deleted += 1
+        if state.stopwatch_ns() >= end_ns or view.forming.size_bytes > view.most_bytes // SHARED:
+            return deleted, record_key
+    return deleted, b""
 
 
 def _reply_to(error: Exception) -> Exception:
