@@ -55,7 +55,7 @@ from elastickv.storage.engine import Applied
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
-from tests.formats import search_index
+from tests.formats import extended_search, search_index
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clients.examples import TURN_ON_MODULES, large_keys
@@ -426,6 +426,17 @@ def _read_documents(data: Data) -> Replies:
     return _read_redis(data, commands) if data else {}
 
 
+def _write_extended_search(version: int) -> tuple[Data, Replies]:
+    if version < Since.EXTENDED_SEARCH:
+        return {}, {}
+    data = extended_search.with_extended_index(version).store.engine.data
+    return dict(data), _read_extended_search(data)
+
+
+def _read_extended_search(data: Data) -> Replies:
+    return _read_redis(data, extended_search.READS) if data else {}
+
+
 def _write_index(version: int) -> tuple[Data, Replies]:
     if version < Since.SEARCH:
         return {}, {}
@@ -697,6 +708,7 @@ APIS = (
     Api("large strings", _write_large_strings, _read_large_strings),
     Api("documents", _write_documents, _read_documents),
     Api("index", _write_index, _read_index),
+    Api("extended search", _write_extended_search, _read_extended_search),
     Api("dynamodb", _write_dynamodb, _read_dynamodb),
     Api("rawkv", _write_raw, _read_raw),
     Api("transactions", _write_transactions, _read_transactions),

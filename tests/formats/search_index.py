@@ -33,7 +33,7 @@ READS = tuple(("FT.SEARCH", "alias", *query, "DIALECT", 2) for query in QUERIES)
 WITH_SIGNS = {"signed_vectors": 4, "candidates_per_result": 1}
 
 
-def _seal(redis):
+def seal(redis):
     loading.load()
     from elastickv.redis_api.search.segments.writer import SealingWriter
 
@@ -56,12 +56,12 @@ def with_index(version):
     for key, values in DOCUMENTS.items():
         pairs = zip(("text", "tags", "number", "place", "vector"), values, strict=True)
         redis.run("HSET", key, *(word for pair in pairs if pair[1] is not None for word in pair))
-    _seal(redis)
+    seal(redis)
     redis.run("DEL", "d:3")
     redis.run("HSET", "d:5", "text", "expires", "number", 0)
     redis.run("HPEXPIREAT", "d:5", 1_900_000_000_000, "FIELDS", 1, "number")
     redis.run("PEXPIREAT", "d:5", 1_900_000_000_001)
-    _seal(redis)
+    seal(redis)
     redis.run("HSET", "d:wrong", "number", "none")
     for number in range(4):
         redis.run("HSET", "d:6", "text", "ran, runs", "tags", "blue", "number", number, "vector", b"\x01\x02")
