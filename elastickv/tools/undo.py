@@ -113,7 +113,7 @@ def _undo(call: Call[UndoSettings]) -> None:
         finally:
             report.summarize()
     if refused := report.counts[Outcome.REFUSED]:
-        what = "items" if settings.table else "search indexes"
+        what = "items" if settings.table else "search indexes, synonyms and dictionaries"
         raise Failure(f"the cluster has refused {refused} of the {what}; the others are done")
     if incomplete := report.counts[Outcome.INCOMPLETE]:
         what = "writing their idempotent IDs, the times of consumers or the order of deliveries"

@@ -39,8 +39,12 @@ VECTOR = "v v VECTOR algorithm HNSW data_type FLOAT16 dim 3 distance_metric IP M
             "$.text AS text TEXT NOSTEM SORTABLE $.v AS v VECTOR HNSW 12 TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE "
             "M 8 EF_CONSTRUCTION 100 EF_RUNTIME 10",
         ),
+        (
+            of_redis("i", "s s GEOSHAPE coord_system FLAT", options="filter @n>1 language_field in score_field rank"),
+            'ON HASH PREFIX 1 book: FILTER "@n>1" LANGUAGE_FIELD in SCORE_FIELD rank SCHEMA s GEOSHAPE FLAT',
+        ),
     ],
-    ids=["hashes of Redis", "documents of Redis", "Valkey"],
+    ids=["hashes of Redis", "documents of Redis", "Valkey", "shapes and options"],
 )
 def test_the_replies_of_other_servers(reply, expected):
     index = index_in(0, b"i", reply)
@@ -50,9 +54,7 @@ def test_the_replies_of_other_servers(reply, expected):
 @pytest.mark.parametrize(
     ("reply", "cause"),
     [
-        (of_redis("i", "n n NUMERIC", options="filter @n>1"), "FILTER in FT.CREATE"),
-        (of_redis("i", "n n NUMERIC", options="score_field rank"), "SCORE_FIELD"),
-        (of_redis("i", "s s GEOSHAPE coord_system FLAT"), "GEOSHAPE"),
+        (of_redis("i", "n n NUMERIC", options="payload_field data"), "PAYLOAD_FIELD in FT.CREATE"),
         (of_redis("i", "v v VECTOR"), "the reply to FT.INFO lacks data_type"),
         ([b"index_name"], "the reply to FT.INFO has an unknown form"),
     ],
@@ -71,6 +73,8 @@ def info(client, name):
     "text",
     [
         "SKIPINITIALSCAN SCHEMA t TEXT WITHSUFFIXTRIE INDEXEMPTY g TAG SEPARATOR ; SORTABLE NOINDEX",
+        "FILTER @n>1 LANGUAGE chinese SCORE_FIELD __score LANGUAGE_FIELD in SCHEMA a TEXT PHONETIC dm:fr A TEXT "
+        "flat GEOSHAPE FLAT INDEXMISSING round GEOSHAPE",
         "ON JSON PREFIX 2 a b LANGUAGE dutch SCORE 0.25 NOFREQS STOPWORDS 2 X y SCHEMA $.t AS t TEXT WEIGHT 0.1 "
         "SORTABLE $.v AS v VECTOR HNSW 10 TYPE INT8 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME 50 EPSILON 0.5 INDEXMISSING",
     ],
@@ -85,6 +89,13 @@ async def test_an_index_of_the_cluster_keeps_its_meaning(text):
     assert (first.aliases, b"SKIPINITIALSCAN" in first.arguments) == ((b"alias",), False)
     client.run("FT.CREATE", "second", *first.arguments)
     assert index_in(0, b"second", info(client, "second")).arguments == first.arguments
+
+
+@pytest.mark.parametrize("text", ["SCHEMA t TEXT PHONETIC dm:en", "SCORE_FIELD __score SCHEMA t TEXT"])
+def test_what_redis_does_not_tell_differs_only_between_clusters(text):
+    index, plain = (index_of(0, b"i", parse_definition(words.encode().split())) for words in (text, "SCHEMA t TEXT"))
+    in_redis = index_in(0, b"i", of_redis("i", "t t TEXT WEIGHT 1", prefixes=[""], options="score_field __score"))
+    assert (index.is_like(in_redis), in_redis.is_like(index), index.is_like(plain)) == (True, True, False)
 
 
 def test_a_command_line_has_only_printable_characters():

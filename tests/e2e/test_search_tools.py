@@ -1,11 +1,13 @@
 """Search indexes in backups, `undo`, `import`, `export`, `compare` and the metrics. Other servers are imitations."""
 
 import json
+import re
+import shlex
 import subprocess
-from pathlib import Path
 
 import pytest
 
+from elastickv.tools.migration.index_definitions import command_line
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Running, elastickv
 from tests.kit.references.json_servers import REDIS_8, REDIS_STACK, document, running_primary, string
@@ -18,6 +20,8 @@ ROWS = 600
 """Two blocks, and some rows that stay unsealed."""
 VALUES = {b"book:1": document(b'{"title":"Machines"}'), b"book:2": document(b'{"title":1}'), b"plain": string(b"x")}
 TITLES = of_redis("titles", "$.title title TEXT WEIGHT 1", on="JSON")
+PEOPLE = 'PREFIX 1 book: FILTER "@rank>0" SCORE_FIELD rank SCHEMA name TEXT PHONETIC dm:en area GEOSHAPE FLAT'
+WITHOUT_TEMPORARY = 'warning: TEMPORARY 3600 is left out of the search index "people"'
 
 
 @pytest.fixture(scope="module")
@@ -58,31 +62,52 @@ def add_books(client):
     wait_until(lambda: client.info("search")["search_unsealed_rows"] == ROWS - 512, "two blocks are sealed")
 
 
+def add_people(client):
+    client.execute_command("FT.CREATE people TEMPORARY 3600", *shlex.split(PEOPLE))
+    client.execute_command("FT.SYNUPDATE people short philip pip")
+    client.execute_command("FT.DICTADD names", *range(150))
+
+
 def back_up(node, file):
     elastickv("backup", file, "--address", node.address, "--raftDataDir", node.data_dir, check=True)
     return file
 
 
-def test_only_a_node_with_an_index_loads_numpy(make_cluster):
-    (node,) = make_cluster(1, forks=False).nodes
+def test_a_node_loads_only_the_libraries_that_its_indexes_need(make_cluster):
+    (node,) = make_cluster(1, forks=False, environment={"PYTHONPROFILEIMPORTTIME": "1"}).nodes  # logs each import
 
-    def has_numpy():
-        return "numpy" in Path(f"/proc/{node.pid}/maps").read_text()
+    def libraries():
+        return set(re.findall(r"\| +(numpy|shapely|rjieba|whoosh)\b", node.log_text()))
 
     with node.redis(protocol=2) as client:
         client.hset("book:0", "year", "unknown")
         assert (client.info("everything")["search_number_of_indexes"], names(client)) == (0, [])
         assert (node.metric("elastickv_search_indexes"), node.http("/console/search.js")[0]) == (0, 200)
-        assert not has_numpy()
+        assert not libraries()
 
         add_books(client)
         client.hset("book:0", "title", "Failures")
-        assert (count(client, "books"), has_numpy()) == (ROWS, True)
+        assert (count(client, "books"), libraries()) == (ROWS, {"numpy"})
         expected = {"indexes": 1, "documents": ROWS, "unsealed_rows": ROWS - 512, "indexing_failures": 1}
         expected |= {"filling_indexes": 0, "unsealed_blocks": 0, "writes_wait": 0}
         assert {name: node.metric(f"elastickv_search_{name}") for name in expected} == expected
         assert all(node.metric(f"elastickv_search_{name}") for name in ("segments", "index_bytes", "cache_bytes"))
         assert client.info("modules")["search_total_num_docs_in_indexes"] == ROWS
+
+        client.execute_command("FT.SEARCH books machine HIGHLIGHT SUMMARIZE")
+        client.execute_command("FT.SPELLCHECK books mashines")
+        client.execute_command("FT.PROFILE books SEARCH QUERY machine")
+        loaded = {"numpy"}
+        for library, definition, value, query in (
+            ("whoosh", "SCHEMA a TEXT PHONETIC dm:en", "Philip", "filip"),
+            ("shapely", "SCHEMA a GEOSHAPE", "POINT(1 2)", "*"),
+            ("rjieba", "LANGUAGE chinese SCHEMA a TEXT", "学习数学", "数学"),
+        ):
+            assert libraries() == loaded
+            client.execute_command(f"FT.CREATE {library} PREFIX 1 {library} {definition}")
+            client.hset(library, "a", value)
+            loaded.add(library)
+            assert (count(client, library, query), libraries()) == (1, loaded)
 
 
 def test_a_restored_or_recovered_index_is_not_built_again(client, node, make_cluster, tmp_path):
@@ -140,6 +165,55 @@ def test_undo_creates_the_indexes_of_the_selected_keys(client, node, run, tmp_pa
     assert ("json-and-search yes" in said, "refused 1 of the search indexes" in said) == (True, True)
 
 
+def test_undo_restores_synonyms_and_dictionaries_but_not_temporary(client, node, run, tmp_path):
+    def vocabulary():
+        return client.execute_command("FT.SYNDUMP people"), client.execute_command("FT.DICTDUMP names")
+
+    add_people(client)
+    client.hset("book:1", mapping={"name": "Philip", "rank": 1, "area": "POINT(500 500)"})
+    client.hset("book:2", mapping={"name": "Philip", "rank": 0})
+    before, undo = vocabulary(), ("undo", back_up(node, tmp_path / "backup"), "--scratch", tmp_path, "--database", 0)
+    client.flushdb()
+    assert 'dictionaries of database 0:\n  1 would be restored: "names"' in run(*undo, "--dryRun")
+    said = run(*undo, "--match", "book:*")
+    assert (WITHOUT_TEMPORARY in said, "dictionaries are restored only with all keys" in said) == (True, True)
+    assert b"temporary_seconds" not in client.execute_command("FT.INFO people")
+    assert (count(client, "people", "filip pip"), vocabulary()) == (1, (before[0], []))
+
+    client.execute_command("FT.DROPINDEX people")
+    client.execute_command("FT.CREATE people", *shlex.split(PEOPLE))
+    client.execute_command("FT.SYNUPDATE people wrong philip zoe")
+    client.execute_command("FT.DICTADD names wrong")
+    run(*undo)
+    assert (count(client, "people", "zoe pip"), len(vocabulary()[1])) == (1, 151)
+    run(*undo, "--replace")
+    assert vocabulary() == before
+    client.config_set("json-and-search", "no")
+    assert 'the spelling dictionary "names" of database 0 cannot be restored' in run(*undo, code=1)
+
+
+def test_an_import_follows_synonyms_and_names_what_it_leaves_out(client, node):
+    changes = ["FT.SYNUPDATE titles g engine machines", "FT.DICTADD brands a b", "_FT.DICTDEL names a"]
+    with running_primary(REDIS_8, VALUES, changes) as primary:
+        primary.indexes = {b"titles": TITLES, b"secret": TITLES, b"of-valkey": TITLES}
+        primary.synonyms = {
+            b"titles": [b"engine", [b"g"], b"machines", [b"g"], b"x" * 300, [b"a long one"]],
+            b"secret": ValueError("NOPERM no FT.SYNDUMP"),
+            b"of-valkey": ValueError("ERR unknown command 'FT.SYNDUMP'"),
+        }
+        with Running("import", primary.url, "--redisAddress", node.redis_address) as importing:
+            importing.until("now following the changes")
+            assert count(client, "titles", "engine") == 1
+            primary.synonyms[b"titles"] = [b"motor", [b"g"], b"machines", [b"g"]]
+            importing.terminate()
+            said = importing.ends(0)
+    assert (count(client, "titles", "engine"), count(client, "titles", "motor")) == (0, 1)
+    assert re.findall(r'dictionary "(\w+)" is not copied', said) == ["brands", "names"]
+    assert re.findall(r'synonyms of the search index "(.+)" of database 0 are left out', said) == ["secret"]
+    assert ('cannot be created, such as "a long one"' in said, "PHONETIC or TEMPORARY" in said) == (True, True)
+    assert client.info("search")["search_dictionaries"] == 0
+
+
 def test_an_import_creates_the_indexes_and_follows_their_changes(client, node):
     changes = ["FT._CREATEIFNX titles SCHEMA a TEXT", "FT._ALIASADDIFNX all titles", "FT._DROPINDEXIFX older"]
     with running_primary(REDIS_8, VALUES, changes) as primary:
@@ -159,12 +233,12 @@ def test_an_import_names_the_indexes_that_it_cannot_create(client, node, run):
     with running_primary(REDIS_8, VALUES) as primary:
         primary.indexes = {
             b"titles": TITLES,
-            b"adults": of_redis("adults", "age age NUMERIC", options="filter @age>17"),
+            b"adults": of_redis("adults", "age age NUMERIC", options="payload_field data"),
         }
         client.execute_command("FT.CREATE", "titles", "SCHEMA", "other", "TAG")
         for said in (run("import", primary.url, "--dryRun", code=1), run("import", primary.url, code=1)):
             assert 'index "adults" of database 0 does not fit (FT.CREATE adults ON HASH' in said
-            assert "FILTER in FT.CREATE is not supported" in said
+            assert "PAYLOAD_FIELD in FT.CREATE is not supported" in said
             assert 'index "titles" of database 0 exists in the cluster with another definition' in said
         assert client.dbsize() == 0
         assert "ft_index0 has search indexes" in run("import", primary.url, "--dryRun", "--indexes=false")
@@ -223,3 +297,25 @@ def test_compare_creates_the_indexes_that_the_target_lacks(client, run):
         assert "is missing in the target: FT.CREATE titles ON JSON" in run("compare", target.url, code=1)
         assert '"titles" of database 0 was created' in run("compare", target.url, "--cleanUp")
         assert b"FT.CREATE titles ON JSON PREFIX 1 book: SCHEMA $.title AS title TEXT".split() in target.received
+
+
+def test_the_way_out_has_synonyms_and_names_what_it_leaves_out(client, run, tmp_path):
+    add_people(client)
+    client.set("plain", "x")
+    commands = [f"FT.CREATE people ON HASH {PEOPLE}", "FT.SYNUPDATE people short philip pip"]
+    said = run("export", tmp_path / "out.rdb")
+    for text in (*commands, WITHOUT_TEMPORARY, "1 spelling dictionaries are left out"):
+        assert text in said
+
+    with running_primary(REDIS_8, {b"plain": string(b"x")}) as target:
+        target.indexes = {b"other": TITLES}
+        assert WITHOUT_TEMPORARY in run("compare", target.url, "--cleanUp")
+        assert set(commands) <= set(map(command_line, target.received))
+        fields = ("name name TEXT WEIGHT 1", "area area GEOSHAPE coord_system FLAT")
+        target.indexes = {b"people": of_redis("people", *fields, options="filter @rank>0 score_field rank")}
+        target.synonyms = {b"people": [b"philip", [b"short"]]}
+        assert "lacks synonyms in the target: FT.SYNUPDATE people short pip" in run("compare", target.url, code=1)
+        run("compare", target.url, "--cleanUp")
+        assert b"FT.SYNUPDATE people short pip".split() in target.received
+        target.synonyms[b"people"] += [b"pip", [b"short"]]
+        run("compare", target.url)

@@ -28,6 +28,7 @@ from elastickv.redis_api.execution.topology import run_id
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.search.commands.figures import search_figures
+from elastickv.redis_api.search.rows.dictionaries import read_dictionaries
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -373,8 +374,8 @@ def _modules(call: Call) -> Lines:
 
 def _search(call: Call) -> Lines:
     """The first four names are those of Redis 8."""
-    figures = search_figures(call.view)
-    if not (call.state.routes.has_modules or figures.indexes):
+    figures, dictionaries = search_figures(call.view), call.view.peek(read_dictionaries)
+    if not (call.state.routes.has_modules or figures.indexes or dictionaries):
         return
     yield "search_number_of_indexes", figures.indexes
     yield "search_total_num_docs_in_indexes", figures.documents
@@ -385,6 +386,7 @@ def _search(call: Call) -> Lines:
     yield "search_unsealed_rows", figures.unsealed_rows
     yield "search_writes_wait", int(call.state.sealing_is_behind)
     yield "search_cache_bytes", call.state.search_cache.size_bytes
+    yield "search_dictionaries", len(dictionaries)
 
 
 def _used(call: Call) -> list[CommandStats]:

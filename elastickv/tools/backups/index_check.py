@@ -1,4 +1,4 @@
-"""Checks that the search indexes in restored data have all their records (`redis_api.search.rows.layout`)."""
+"""Checks that restored search indexes and spelling dictionaries have all their records (`redis_api.search.rows`)."""
 
 from __future__ import annotations
 
@@ -11,19 +11,34 @@ from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.rows import layout
 from elastickv.redis_api.search.rows.catalog import Listing, open_index, read_catalog
+from elastickv.redis_api.search.rows.dictionaries import read_dictionaries
 from elastickv.storage.codec import Corruption
 from elastickv.tools.migration.errors import key_text
 
 
 def check_indexes(view: View) -> int:
-    """Return their number. Raises Corruption."""
+    """Return their number, without the expired ones, whose records a node needs only to delete their keys.
+
+    Raises Corruption."""
     listings = read_catalog(view).listings
     for listing in listings:
         try:
             _check_index(view, listing)
         except (ValueError, RedisError, zlib.error) as error:
             raise Corruption(f"the search index {key_text(listing.name)} is damaged: {error}") from error
-    return len(listings)
+    return sum(1 for listing in listings if listing.name)
+
+
+def check_dictionaries(view: View) -> None:
+    """Raises Corruption."""
+    try:
+        dictionaries = read_dictionaries(view)
+    except ValueError as error:
+        raise Corruption(f"the list of spelling dictionaries is damaged: {error}") from error
+    for dictionary in dictionaries:
+        if (size := sum(1 for _ in dictionary.terms(view))) != dictionary.size:
+            name = key_text(dictionary.name)
+            raise Corruption(f"the spelling dictionary {name} is damaged: it has {size} of {dictionary.size} terms")
 
 
 def _record(view: View, key: bytes, what: str) -> bytes:
@@ -54,6 +69,14 @@ def _check_index(view: View, listing: Listing) -> None:
     _require(keys == head.documents, "the number of its documents")
     for entry in manifest.segments:
         _check_segment(view, entry)
+    by_terms = {(group, term) for term, group in _list_members(view, prefix + layout.SYNONYM)}
+    _require(by_terms == _list_members(view, prefix + layout.SYNONYM_GROUP), "a synonym group")
+
+
+def _list_members(view: View, prefix: bytes) -> set[tuple[bytes, bytes]]:
+    """Return each member of the lists under a prefix, after the name of its list."""
+    records = view.scan(prefix, prefix_end(prefix))
+    return {(key[len(prefix) :], member) for key, record in records for member in record.split(b"\0")}
 
 
 def _check_segment(view: View, entry: layout.SegmentEntry) -> None:

@@ -35,7 +35,7 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.tools.backups.directories import restore
-from elastickv.tools.backups.index_check import check_indexes
+from elastickv.tools.backups.index_check import check_dictionaries, check_indexes
 
 _START_SECONDS: Final = 120.0
 _KEYS_OF_EACH_TYPE: Final = 3
@@ -65,7 +65,9 @@ def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]]
     if not later and _digest(scratch) != reader.end.digest:
         raise Corruption("the restored data differs from the backup")
     with closing(LmdbEngine(scratch / "state")) as engine:
-        indexes = check_indexes(View(engine, HybridClock(SystemClock())))
+        view = View(engine, HybridClock(SystemClock()))
+        indexes = check_indexes(view)
+        check_dictionaries(view)
     _remove_credentials(scratch)
     password = secrets.token_hex(16)
     password_file, key_file = scratch / "password", scratch / "access-key"

@@ -1,4 +1,4 @@
-"""The search indexes of a cluster that is exported. No RDB file can hold them."""
+"""The search indexes and spelling dictionaries of a cluster that is exported. No RDB file can hold them."""
 
 from __future__ import annotations
 
@@ -13,26 +13,36 @@ from elastickv.tools.migration.comparison import Comparison
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.index_definitions import SearchIndex, command_line
-from elastickv.tools.migration.indexes import create, has_search, read_indexes
+from elastickv.tools.migration.indexes import add_synonyms, create, has_search, read_indexes
 
 
 def _indexes_of(cluster: redis.Redis, show: Show) -> list[SearchIndex]:
+    """Also says what is left out."""
+    info: Any = {}
+    with suppress(redis.exceptions.NoPermissionError):
+        info = cluster.info("search")
+    if count := info.get("search_dictionaries"):
+        show(f"warning: {count} spelling dictionaries are left out; copy them with FT.DICTDUMP and FT.DICTADD")
+    indexes = []
     try:
         if has_search(cluster):
-            return list(read_indexes(cluster).values())
-        with suppress(redis.exceptions.NoPermissionError):
-            info: Any = cluster.info("search")
-            if count := info.get("search_number_of_indexes"):
-                show(f"warning: {count} search indexes are left out; their definitions are hidden while search is off")
+            indexes = list(read_indexes(cluster).values())
+        elif count := info.get("search_number_of_indexes"):
+            show(f"warning: {count} search indexes are left out; their definitions are hidden while search is off")
     except redis.exceptions.NoPermissionError as error:
         show(f"warning: search indexes are left out, if the cluster has any, because it does not show them: {error}")
-    return []
+    if indexes and not info:
+        show("warning: spelling dictionaries are left out, if the cluster has any; counting them needs INFO")
+    for index in indexes:
+        for omission in index.omissions():
+            show(f"warning: {omission}")
+    return indexes
 
 
 def _show_commands(indexes: list[SearchIndex], show: Show) -> None:
     for database, some in groupby(indexes, lambda index: index.database):
         show(f"  SELECT {database}")
-        for words in (words for index in some for words in index.commands()):
+        for words in (words for index in some for words in index.commands() + index.synonym_commands()):
             show(f"  {command_line(words)}")
 
 
@@ -43,7 +53,7 @@ def show_indexes(cluster: redis.Redis, show: Show) -> None:
 
 
 def compare_indexes(cluster: redis.Redis, target: redis.Redis, comparison: Comparison, *, creates: bool) -> None:
-    """With `creates`, the target gets the indexes that it lacks."""
+    """With `creates`, the target gets the indexes and synonyms that it lacks."""
     indexes = _indexes_of(cluster, comparison.note)
     if not indexes:
         return
@@ -59,6 +69,23 @@ def compare_indexes(cluster: redis.Redis, target: redis.Redis, comparison: Compa
         elif copy is None or not copy.is_like(index):
             what = "is missing" if copy is None else "has another definition"
             comparison.differs(f"{index} {what} in the target: {command_line(index.commands()[0])}")
+        elif copy.synonyms_problem:
+            comparison.note(f"warning: the synonyms of {index} are not compared: {copy.synonyms_problem}")
+        elif creates:
+            _add_synonyms(target, index, copy, comparison)
+        else:
+            for words in index.synonym_commands(copy):
+                comparison.differs(f"{index} lacks synonyms in the target: {command_line(words)}")
+
+
+def _add_synonyms(target: redis.Redis, index: SearchIndex, copy: SearchIndex | None, comparison: Comparison) -> None:
+    try:
+        add_synonyms(target, index, copy)
+    except TransferError as error:
+        comparison.differs(str(error))
+        return
+    if groups := len(index.synonym_commands(copy)):
+        comparison.note(f"{groups} synonym groups were added to {index}")
 
 
 def _create(target: redis.Redis, index: SearchIndex, comparison: Comparison) -> None:
@@ -68,6 +95,7 @@ def _create(target: redis.Redis, index: SearchIndex, comparison: Comparison) -> 
         comparison.differs(f"{error}: {command_line(index.commands()[0])}")
         return
     comparison.note(f"{index} was created; FT.INFO shows when the target has filled it")
+    _add_synonyms(target, index, None, comparison)
     answers = ask(target, index.database, index.commands()[1:], strict=False)
     for alias, answer in zip(index.aliases, answers, strict=True):
         if isinstance(answer, Exception):

@@ -29,7 +29,8 @@ _OF_NEW_TYPES: Final = {
 }
 _IN_PROGRESS: Final = 10_000
 _OF_INDEXES: Final = re.compile(
-    rb"_?FT\._?(CREATE|ALTER|DROP|DROPINDEX|ALIASADD|ALIASUPDATE|ALIASDEL|INTERNAL_UPDATE)(?:IFN?X)?"
+    rb"_?FT\._?(CREATE|ALTER|DROP|DROPINDEX|ALIASADD|ALIASUPDATE|ALIASDEL|SYNUPDATE|DICTADD|DICTDEL|INTERNAL_UPDATE)"
+    rb"(?:IFN?X)?"
 )
 """Replicas may get an internal form, such as FT._CREATEIFNX."""
 
@@ -55,7 +56,7 @@ class Forwarding:
         self._changed = threading.Condition()
         self._database = 0
         self.index_changes: deque[IndexChange] = deque()
-        """The commands that have changed search indexes in the source. Another thread takes them."""
+        """The commands that have changed search indexes or dictionaries in the source. Another thread takes them."""
         self.stale = StaleKeys()
         self.failure = ""
         """Why a command has failed. The data differ from then on."""

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
@@ -33,8 +34,12 @@ _OPTIONS: Final = {
     b"PAYLOAD_FIELD": (b"PAYLOAD_FIELD", b"__payload"),
 }
 """By their names in FT.INFO, and with the value that some servers show if the option was not given."""
+_UNSET: Final = dict(_OPTIONS.values())
 _TUNING: Final = (b"M", b"EF_CONSTRUCTION", b"EF_RUNTIME")
 _ESCAPED: Final = re.compile(rb'[^ -~]|["\\]')
+
+Synonyms = frozenset[tuple[bytes, bytes]]
+"""Pairs of a group's ID and a term."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,12 +47,18 @@ class SearchIndex:
     database: int
     name: bytes
     arguments: tuple[bytes, ...]
-    """Those of FT.CREATE after the name."""
+    """Those of FT.CREATE after the name, but never TEMPORARY: a copy that is not in use yet would delete its keys."""
     aliases: tuple[bytes, ...] = ()
     problem: str = ""
     """Why Elastickv cannot have this index."""
     meaning: tuple[bytes, ...] = ()
-    """The arguments without those that only tune the index. Two indexes with the same ones find the same."""
+    """The arguments without those that only tune the index, and without the `details`."""
+    details: tuple[bytes, ...] | None = None
+    """The rest of the meaning, such as PHONETIC. It is None for other servers, whose FT.INFO does not tell it."""
+    temporary_seconds: int = 0
+    synonyms: Synonyms = frozenset()
+    synonyms_problem: str = ""
+    """Why the server does not show the synonyms."""
 
     def __str__(self) -> str:
         return f"the search index {key_text(self.name)} of database {self.database}"
@@ -57,11 +68,32 @@ class SearchIndex:
         return self.database, self.name
 
     def is_like(self, other: SearchIndex) -> bool:
-        return bool(self.meaning) and self.meaning == other.meaning
+        """Whether both definitions find the same, as far as their servers tell."""
+        same_details = self.details is None or other.details is None or self.details == other.details
+        return bool(self.meaning) and self.meaning == other.meaning and same_details
 
     def commands(self) -> list[tuple[bytes, ...]]:
         aliases = [(b"FT.ALIASADD", alias, self.name) for alias in self.aliases]
         return [(b"FT.CREATE", self.name, *self.arguments), *aliases]
+
+    def synonym_commands(self, copy: SearchIndex | None = None) -> list[tuple[bytes, ...]]:
+        """Return the commands that add the synonyms which `copy` lacks."""
+        missing = sorted(self.synonyms if copy is None else self.synonyms - copy.synonyms)
+        return [
+            (b"FT.SYNUPDATE", self.name, group, *[term for _, term in pairs])
+            for group, pairs in groupby(missing, lambda pair: pair[0])
+        ]
+
+    def with_synonyms(self, groups_of_terms: Iterable[tuple[bytes, list[bytes]]]) -> SearchIndex:
+        pairs = frozenset((_word(group), term) for term, groups in groups_of_terms for group in groups)
+        return replace(self, synonyms=pairs)
+
+    def omissions(self) -> Iterator[str]:
+        """Say what a copy of this index lacks."""
+        if self.temporary_seconds:
+            yield f"TEMPORARY {self.temporary_seconds} is left out of {self}, because its expiry would delete the keys"
+        if self.synonyms_problem:
+            yield f"the synonyms of {self} are left out, if it has any: {self.synonyms_problem}"
 
 
 def command_line(words: Sequence[bytes]) -> str:
@@ -81,7 +113,23 @@ def command_line(words: Sequence[bytes]) -> str:
 def index_of(database: int, name: bytes, definition: Definition, aliases: Sequence[bytes] = ()) -> SearchIndex:
     """The arguments lack SKIPINITIALSCAN, and all that has its default value, which not every server accepts."""
     arguments, meaning = (tuple(_arguments(definition, tuned=tuned)) for tuned in (True, False))
-    return SearchIndex(database, name, arguments, tuple(aliases), meaning=meaning)
+    details = [option for option, _ in _document_fields(definition)]
+    details += [field.phonetic for field in definition.by_name.values()]
+    return SearchIndex(
+        database,
+        name,
+        arguments,
+        tuple(aliases),
+        meaning=meaning,
+        details=tuple(details),
+        temporary_seconds=definition.max_idle_seconds,
+    )
+
+
+def _document_fields(definition: Definition) -> list[tuple[bytes, bytes]]:
+    """Return the options that name a field of the documents, each with its argument."""
+    fields = {b"LANGUAGE_FIELD": definition.language_field, b"SCORE_FIELD": definition.score_field}
+    return [(option, field.identifier) for option, field in fields.items() if field is not None]
 
 
 def _counted(option: bytes, words: Sequence[bytes]) -> list[bytes]:
@@ -98,11 +146,9 @@ def _arguments(definition: Definition, *, tuned: bool) -> Iterator[bytes]:
         yield from (b"SCORE", b"%r" % definition.score)
     if definition.filter:
         yield from (b"FILTER", definition.filter)
-    for option, source in ((b"LANGUAGE_FIELD", definition.language_field), (b"SCORE_FIELD", definition.score_field)):
-        if source is not None:
-            yield from (option, source.identifier)
-    if definition.max_idle_seconds:
-        yield from (b"TEMPORARY", b"%d" % definition.max_idle_seconds)
+    for option, identifier in _document_fields(definition):
+        if tuned or identifier != _UNSET[option]:
+            yield from (option, identifier)
     if tuned:
         yield from sorted(definition.options - {b"SKIPINITIALSCAN"})
     if definition.stop_words != STOP_WORDS:
@@ -119,7 +165,7 @@ def _field_arguments(field: Field, *, on_json: bool, tuned: bool) -> Iterator[by
     yield field.type
     if field.coordinate_system:
         yield field.coordinate_system
-    if field.phonetic:
+    if field.phonetic and tuned:
         yield from (b"PHONETIC", field.phonetic)
     if field.weight != 1:
         yield from (b"WEIGHT", b"%r" % field.weight)
@@ -147,15 +193,26 @@ def index_in(database: int, name: bytes, reply: Any) -> SearchIndex:
         lacking = f" lacks {error.args[0].decode().lower()}" if isinstance(error, KeyError) else " has an unknown form"
         return SearchIndex(database, name, (), problem=f"the reply to FT.INFO{lacking}")
     try:
-        return index_of(database, name, parse_definition(arguments), info.get(b"ALIASES", ()))
+        index = index_of(database, name, parse_definition(arguments), info.get(b"ALIASES", ()))
     except RedisError as error:
         problem = error.text.removeprefix(b"ERR ").decode(errors="replace")
         return SearchIndex(database, name, tuple(arguments), problem=problem)
+    if _is_of_elastickv(info):
+        return replace(index, temporary_seconds=info.get(b"TEMPORARY_SECONDS", 0))
+    return replace(index, details=None)
+
+
+def _is_of_elastickv(info: dict[bytes, Any]) -> bool:
+    return b"UNSEALED_ROWS" in info
 
 
 def named(reply: list[Any]) -> dict[bytes, Any]:
     """The values of a flat list of pairs, by their names in upper case."""
-    return {name.upper(): value for name, value in zip(reply[::2], reply[1::2], strict=True)}
+    return {name.upper(): value for name, value in pairs_in(reply)}
+
+
+def pairs_in(reply: list[Any]) -> Iterator[tuple[bytes, Any]]:
+    return zip(reply[::2], reply[1::2], strict=True)
 
 
 def _word(value: Any) -> bytes:
@@ -169,18 +226,20 @@ def _arguments_in(info: dict[bytes, Any]) -> Iterator[bytes]:
     yield from (b"ON", options[b"KEY_TYPE"])
     yield from _counted(b"PREFIX", options[b"PREFIXES"])
     for name, (option, unset) in _OPTIONS.items():
-        if options.get(name, b"") not in (b"", unset):
-            yield from (option, _word(options[name]))
+        value = options.get(name, b"")
+        if value != b"" and (value != unset or _is_of_elastickv(info)):
+            yield from (option, _word(value))
     yield from info.get(b"INDEX_OPTIONS", ())
     stop_words = info.get(b"STOPWORDS_LIST", info.get(b"STOP_WORDS"))
     if stop_words is not None:
         yield from _counted(b"STOPWORDS", stop_words)
     yield b"SCHEMA"
+    phonetic = dict(pairs_in(info.get(b"PHONETIC", [])))
     for attribute in info[b"ATTRIBUTES"]:
-        yield from _field_in(attribute)
+        yield from _field_in(attribute, phonetic)
 
 
-def _field_in(attribute: list[Any]) -> Iterator[bytes]:
+def _field_in(attribute: list[Any], phonetic: dict[bytes, bytes]) -> Iterator[bytes]:
     """Redis lists the flags that a field has. Valkey lists all, each followed by 0 or 1."""
     values: dict[bytes, Any] = {}
     rest = attribute[::-1]
@@ -190,6 +249,10 @@ def _field_in(attribute: list[Any]) -> Iterator[bytes]:
         has_value = bool(rest) and (name not in _FLAGS or rest[-1] in (b"0", b"1", 0, 1))
         values[name] = rest.pop() if has_value else 1
     yield from (values[b"IDENTIFIER"], b"AS", values[b"ATTRIBUTE"], values[b"TYPE"])
+    if b"COORD_SYSTEM" in values:
+        yield values[b"COORD_SYSTEM"]
+    if matcher := phonetic.get(values[b"ATTRIBUTE"]):
+        yield from (b"PHONETIC", matcher)
     for option in (b"WEIGHT", b"SEPARATOR"):
         if values.get(option, b"") != b"":
             yield from (option, _word(values[option]))

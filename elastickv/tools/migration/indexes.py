@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final
 
 import redis
@@ -12,7 +13,7 @@ import redis
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
-from elastickv.tools.migration.index_definitions import SearchIndex, index_in, named
+from elastickv.tools.migration.index_definitions import SearchIndex, index_in, named, pairs_in
 from elastickv.tools.migration.progress import Progress
 
 Indexes = dict[tuple[int, bytes], SearchIndex]
@@ -21,6 +22,8 @@ Indexes = dict[tuple[int, bytes], SearchIndex]
 _MOST_DATABASES: Final = 1 << 14
 _DATABASES_AT_ONCE: Final = 32
 _PAUSE_SECONDS: Final = 0.1
+_WITHOUT_SYNONYMS: Final = ("unknown command", "needs format version")
+"""In the replies to FT.SYNDUMP of valkey-search, of release 0.4.0, and of a cluster that is not finalized."""
 
 
 def has_search(client: redis.Redis) -> bool:
@@ -41,10 +44,21 @@ def read_indexes(client: redis.Redis, databases: Iterable[int] | None = None) ->
         replies = ask(client, database, [("FT.INFO", name) for name in names], strict=False) if names else []
         for name, reply in zip(names, replies, strict=True):
             if not isinstance(reply, Exception):
-                found[database, name] = index_in(database, name, reply)
+                found[database, name] = _with_synonyms(client, index_in(database, name, reply))
             elif name in ask(client, database, [("FT._LIST",)])[0]:  # otherwise it was dropped meanwhile
                 raise reply
     return dict(sorted(found.items()))
+
+
+def _with_synonyms(client: redis.Redis, index: SearchIndex) -> SearchIndex:
+    (reply,) = ask(client, index.database, [("FT.SYNDUMP", index.name)], strict=False)
+    if not isinstance(reply, Exception):
+        return index.with_synonyms(pairs_in(reply))
+    if isinstance(reply, redis.exceptions.ClusterDownError):
+        raise reply
+    if any(text in str(reply) for text in _WITHOUT_SYNONYMS):
+        return index
+    return replace(index, synonyms_problem=str(reply))
 
 
 def _listed(client: Any) -> Iterator[tuple[int, list[bytes]]]:
@@ -70,7 +84,7 @@ def _listed(client: Any) -> Iterator[tuple[int, list[bytes]]]:
 
 
 def create(client: redis.Redis, index: SearchIndex, replaced: SearchIndex | None = None) -> None:
-    """Without the aliases of `index`; those of `replaced` stay. Raises TransferError."""
+    """Without the aliases and synonyms of `index`; the aliases of `replaced` stay. Raises TransferError."""
     commands = index.commands()[:1]
     if replaced is not None:
         commands = [(b"MULTI",), (b"FT.DROPINDEX", index.name), *commands, *replaced.commands()[1:], (b"EXEC",)]
@@ -78,6 +92,20 @@ def create(client: redis.Redis, index: SearchIndex, replaced: SearchIndex | None
     for answer in answers + (answers[-1] if isinstance(answers[-1], list) else []):
         if isinstance(answer, Exception):
             raise TransferError(f"{index} cannot be created: {answer}") from answer
+
+
+def add_synonyms(client: redis.Redis, index: SearchIndex, copy: SearchIndex | None) -> None:
+    """Add those that `copy` lacks. Raises TransferError after all groups have been tried."""
+    commands = index.synonym_commands(copy)
+    answers = ask(client, index.database, commands, strict=False) if commands else []
+    refused = {
+        words[2]: answer for words, answer in zip(commands, answers, strict=True) if isinstance(answer, Exception)
+    }
+    if refused:
+        group, error = next(iter(refused.items()))
+        raise TransferError(
+            f"{len(refused)} synonym groups of {index} cannot be created, such as {key_text(group)}: {error}"
+        ) from error
 
 
 def wait_until_filled(cluster: redis.Redis, indexes: Iterable[SearchIndex], show: Show) -> None:

@@ -1,7 +1,7 @@
 """Gives the cluster the search indexes that the source of a live import has.
 
 The commands for indexes are not forwarded, because each server has its own forms of them in the replication stream.
-When one of them has come, the definitions are read again.
+When one of them has come, the definitions and synonyms are read again.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.forwarding import IndexChange
 from elastickv.tools.migration.index_definitions import SearchIndex, command_line
-from elastickv.tools.migration.indexes import Indexes, create, has_search, read_indexes, wait_until_filled
+from elastickv.tools.migration.indexes import Indexes, add_synonyms, create, has_search, read_indexes, wait_until_filled
 from elastickv.tools.migration.source import Server
 
 
@@ -51,7 +51,11 @@ class SourceIndexes:
                     self._servers = ()
                     return {}
         if found:
-            self._warn("FT.INFO shows no aliases, synonyms or PHONETIC, so the copies of the search indexes lack them")
+            self._warn("FT.INFO shows no aliases, PHONETIC or TEMPORARY, so the copies of the search indexes lack them")
+            self._warn("no command lists spelling dictionaries, so they are not copied")
+        for index in found.values():
+            for omission in index.omissions():
+                self._warn(omission)
         return found
 
     def _present(self) -> Indexes:
@@ -81,9 +85,10 @@ class SourceIndexes:
 
     def update(self, changes: Iterable[IndexChange] = ()) -> None:
         """Create, replace and drop indexes, and wait until the new ones are filled."""
+        former = self.wanted
         if self.are_copied:
             self.wanted = self._read()
-        changes = list(changes)
+        changes = list(self._without_dictionaries(changes))
         if not self.are_copied:
             if any(change.arguments for change in changes):
                 self._warn("search indexes of the source have changed, which is not copied")
@@ -100,12 +105,33 @@ class SourceIndexes:
             if index.problem:
                 continue
             self._own.add(place)
-            if place not in present or not present[place].is_like(index):
-                create(self._cluster, index, present.get(place))
+            if self._copy(index, former.get(place, index), present.get(place)):
                 created.append(index)
         for change in changes:
             self._follow_alias(change)
         self._report(created)
+
+    def _without_dictionaries(self, changes: Iterable[IndexChange]) -> Iterator[IndexChange]:
+        """The changes alone would make a dictionary that lacks its older terms."""
+        for change in changes:
+            if change.command.startswith(b"DICT"):
+                name = key_text(change.arguments[0])
+                self._warn(f"the spelling dictionary {name} is not copied; copy it with FT.DICTDUMP and FT.DICTADD")
+            else:
+                yield change
+
+    def _copy(self, index: SearchIndex, former: SearchIndex, copy: SearchIndex | None) -> bool:
+        """Report whether the index was created. `former` is how the source had it before."""
+        # No command removes a synonym, so the source has then dropped the index and created it again.
+        has_lost_synonyms = not index.synonyms_problem and not former.synonyms <= index.synonyms
+        creates = copy is None or not copy.is_like(index) or has_lost_synonyms
+        if creates:
+            create(self._cluster, index, copy)
+        try:
+            add_synonyms(self._cluster, index, None if creates else copy)
+        except TransferError as error:
+            self._warn(str(error))
+        return creates
 
     def _follow_alias(self, change: IndexChange) -> None:
         if change.command == b"ALIASDEL":  # the cluster lacks an alias that is older than the import

@@ -10,29 +10,32 @@ import redis
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.glob import Matcher
 from elastickv.redis_api.search.rows.catalog import open_index, read_catalog
+from elastickv.redis_api.search.rows.synonyms import all_synonyms
 from elastickv.redis_api.values import key_scans, rdb_saving
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.index_definitions import SearchIndex, index_of
-from elastickv.tools.migration.indexes import create, read_indexes, wait_until_filled
+from elastickv.tools.migration.indexes import add_synonyms, create, read_indexes, wait_until_filled
 from elastickv.tools.undoing.patience import is_temporary, patiently
 from elastickv.tools.undoing.report import Outcome, Report
 
 
 def selected_indexes(view: View, database: int | None, matches: Matcher | None) -> list[SearchIndex]:
-    """With `matches`, only those that have the prefix of a matching key."""
+    """With `matches`, only those that have the prefix of a matching key. Expired indexes are left out."""
     catalog, found = read_catalog(view), []
     for db in rdb_saving.databases_of(view, {listing.generation for listing in catalog.listings}):
         if database not in (None, db.number):
             continue
-        indexes = [open_index(view, listing) for listing in catalog.of_generation(db.generation)]
+        indexes = [open_index(view, listing) for listing in catalog.of_generation(db.generation) if listing.name]
         unmatched = [] if matches is None else list(indexes)
         for name, _ in key_scans.records(db, matches=matches) if matches else ():
             unmatched = [index for index in unmatched if not name.startswith(index.definition.prefixes)]
             if not unmatched:
                 break
         found += [
-            index_of(db.number, index.listing.name, index.definition, index.listing.aliases)
+            index_of(db.number, index.listing.name, index.definition, index.listing.aliases).with_synonyms(
+                all_synonyms(view, index)
+            )
             for index in indexes
             if index not in unmatched
         ]
@@ -52,8 +55,11 @@ def undo_indexes(
             report.show(str(error) if isinstance(error, TransferError) else f"{index} cannot be created: {error}")
             outcome = Outcome.REFUSED
         report.note(f"search indexes of database {index.database}", outcome, partial(key_text, index.name))
-        if outcome in (Outcome.RESTORED, Outcome.REPLACED) and not report.dry_run:
-            written.append(index)
+        if outcome in (Outcome.RESTORED, Outcome.REPLACED):
+            for omission in index.omissions():
+                report.show(f"warning: {omission}")
+            if not report.dry_run:
+                written.append(index)
     patiently(partial(wait_until_filled, cluster, written, report.show), is_temporary)
 
 
@@ -62,12 +68,17 @@ def _restore(cluster: redis.Redis, index: SearchIndex, report: Report, *, replac
     present = read_indexes(cluster, [index.database])
     same_name = present.get(index.place)
     owners = {name: one.name for one in present.values() for name in (one.name, *one.aliases)}
-    if index.name in owners and (not replace or same_name is None or same_name.is_like(index)):
+    # Newer synonyms can only be removed together with their index.
+    differs = same_name is not None and not (same_name.is_like(index) and same_name.synonyms <= index.synonyms)
+    if index.name in owners and not (replace and differs):
         outcome = Outcome.KEPT
+        if same_name is not None:
+            _restore_synonyms(cluster, index, same_name, report)
     else:
         outcome = Outcome.RESTORED if same_name is None else Outcome.REPLACED
         if not report.dry_run:
             create(cluster, index, same_name)
+        _restore_synonyms(cluster, index, None, report)
     for alias in index.aliases:
         if alias not in owners or (replace and owners[alias] not in (index.name, alias)):
             if not report.dry_run:
@@ -77,3 +88,17 @@ def _restore(cluster: redis.Redis, index: SearchIndex, report: Report, *, replac
             of_alias = Outcome.KEPT
         report.note(f"aliases of search indexes of database {index.database}", of_alias, partial(key_text, alias))
     return outcome
+
+
+def _restore_synonyms(cluster: redis.Redis, index: SearchIndex, kept: SearchIndex | None, report: Report) -> None:
+    """An index that is kept gets its missing synonyms, too, so that a second run completes an interrupted one."""
+    if not index.synonym_commands(kept):
+        return
+    outcome = Outcome.RESTORED
+    try:
+        if not report.dry_run:
+            patiently(partial(add_synonyms, cluster, index, kept), is_temporary)
+    except TransferError as error:
+        report.show(str(error))
+        outcome = Outcome.REFUSED
+    report.note(f"synonyms of search indexes of database {index.database}", outcome, partial(key_text, index.name))

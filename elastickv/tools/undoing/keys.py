@@ -1,4 +1,4 @@
-"""Gives Redis keys the values of an earlier time, and then their search indexes.
+"""Gives Redis keys the values of an earlier time, and then their search indexes and spelling dictionaries.
 
 Whether a key exists is decided by the command that writes it. A value that needs several commands is written under
 another name, as a *draft*, and then renamed, so that no client sees a part of it.
@@ -28,6 +28,7 @@ from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey
 from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import KeyWriter, not_written
+from elastickv.tools.undoing.dictionaries import selected_dictionaries, undo_dictionary
 from elastickv.tools.undoing.indexes import selected_indexes, undo_indexes
 from elastickv.tools.undoing.past import Past
 from elastickv.tools.undoing.patience import is_temporary, patiently
@@ -59,7 +60,11 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
     numbers = sorted(then) if selection.database is None else [selection.database]
     chosen = [number for number in numbers if number in then and any(key_scans.records(then[number], matches=matches))]
     indexes = selected_indexes(past.view, selection.database, None if selection.pattern == b"*" else matches)
-    if not chosen and (not indexes or selection.prefix):
+    dictionaries = selected_dictionaries(past.view, selection.database)
+    if dictionaries and (selection.pattern != b"*" or selection.prefix):
+        report.show("spelling dictionaries are restored only with all keys of their database, and without --prefix")
+        dictionaries = []
+    if not chosen and not dictionaries and (not indexes or selection.prefix):
         where = "" if selection.database is None else f" in database {selection.database}"
         what = "" if selection.pattern == b"*" else f" that matches {key_text(selection.pattern)}"
         others = ", ".join(map(str, then)) or "none"
@@ -82,6 +87,9 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
         report.show("search indexes are not restored with --prefix, because they would not cover the new names")
     elif indexes:
         undo_indexes(cluster, indexes, selection.into_database, report, replace=replace)
+    for number, dictionary in dictionaries:
+        database = number if selection.into_database is None else selection.into_database
+        undo_dictionary(cluster, database, dictionary.name, set(dictionary.terms(past.view)), report, replace=replace)
 
 
 class _Target:

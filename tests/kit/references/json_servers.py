@@ -125,6 +125,8 @@ class Primary(socketserver.ThreadingTCPServer):
         self.received = []
         self.indexes = {}
         """The replies to FT.INFO by name. Without any, the server has no search."""
+        self.synonyms = {}
+        """The replies to FT.SYNDUMP by name."""
         self.url = f"redis://127.0.0.1:{self.server_address[1]}"
 
     def answer(self, words):
@@ -153,6 +155,8 @@ class Primary(socketserver.ThreadingTCPServer):
                 return list(self.indexes) or ValueError("ERR unknown command 'FT._LIST'")
             case [b"FT.INFO", name]:
                 return self.indexes.get(name, ValueError("Unknown index name"))
+            case [b"FT.SYNDUMP", name]:
+                return self.synonyms.get(name, [])
         return None
 
 
