@@ -345,11 +345,47 @@ def test_a_document_is_a_tree_that_is_read_in_parts(page: Page, cluster: LocalCl
         client.delete("document")
 
 
-def test_search_indexes_and_their_queries(page: Page, cluster: LocalCluster) -> None:
-    def search(text: str) -> None:
-        page.get_by_label("Query").fill(text)
-        page.keyboard.press("Enter")
+def search(page: Page, text: str) -> None:
+    page.get_by_label("Query").fill(text)
+    page.keyboard.press("Enter")
 
+
+def test_matches_are_marked_and_documents_stay_text(page: Page, cluster: LocalCluster) -> None:
+    def refuse_highlights(route: Route) -> None:
+        if '"highlight"' in (route.request.post_data or ""):
+            route.fulfill(json=[{"error": "ERR HIGHLIGHT is not supported"}])
+        else:
+            route.continue_()
+
+    title = f"<b>Machines</b> <mark>and</mark> {HOSTILE}"
+    schema = "SCHEMA $.title AS title TEXT $.body AS body TEXT $.by AS by TEXT PHONETIC dm:en"
+    document = {"title": title, "body": f"{'é' * 300} machine {'é' * 300}", "by": ["Philip", "Zoë"], "year": 1895}
+    results = page.locator(".results")
+    with cluster.nodes[0].redis(password=PASSWORD, db=5) as client:
+        client.execute_command(f"FT.CREATE marked ON JSON FILTER @year>1800 TEMPORARY 3600 {schema}")
+        client.execute_command(f"FT.CREATE plain ON JSON NOHL {schema}")
+        client.execute_command("JSON.SET", "book", "$", json.dumps(document))
+        open_page(page, "search/5/marked")
+        search(page, "machine img filip")
+        expect(results.locator("mark")).to_have_text(["Machines", "img", "machine", "Philip"])
+        expect(results.locator(".data")).to_have_text([title, re.compile("^… é+ machine é+ …$"), '["Philip","Zoë"]'])
+        for text in ("@year>1800", "after 3,600 seconds", "PHONETIC dm:en"):
+            expect(page.get_by_text(text)).to_be_visible()
+
+        for name in ("plain", "marked"):
+            open_page(page, f"search/5/{name}")
+            expect(page.get_by_role("heading", name=name)).to_be_visible()
+            if name == "marked":
+                page.route("**/api/redis", refuse_highlights)
+            search(page, "absent")
+            expect(results).to_contain_text("0 documents")
+            search(page, "machine")
+            expect(results).to_contain_text(title)
+            expect(results.locator("mark")).to_have_count(0)
+        client.flushdb()
+
+
+def test_search_indexes_and_their_queries(page: Page, cluster: LocalCluster) -> None:
     page.get_by_role("link", name="Search", exact=True).click()
     expect(page.get_by_text("This database has no index.")).to_be_visible()
     open_page(page, "search/4")
@@ -362,10 +398,10 @@ def test_search_indexes_and_their_queries(page: Page, cluster: LocalCluster) -> 
     expect(page.get_by_text("could not be indexed")).to_contain_text("book:wrong")
     results.get_by_role("button", name="Next").click()
     expect(results).to_contain_text("21 to 26 of 26 documents")
-    search("zoë | (machine @year:[2003 2003])")
+    search(page, "zoë | (machine @year:[2003 2003])")
     for text in ("2 documents", "Machines, part 3", f"{HOSTILE} {HOSTILE}", "éé …"):
         expect(results).to_contain_text(text)
-    search("@nothing:{a}")
+    search(page, "@nothing:{a}")
     expect(results.get_by_role("alert")).to_contain_text("nothing")
 
     with cluster.nodes[0].redis(password=PASSWORD) as client:

@@ -3,12 +3,15 @@
 import {html, nothing} from "./vendor/lit-html.js";
 import {ask, redis} from "./api.js";
 import {failure, loader, table, waiting} from "./parts.js";
-import {count, decoded, encoded, plural, readable, size} from "./format.js";
+import {count, encoded, plural, readable, size} from "./format.js";
 
 const PAGE = 20;            // results
 const LONGEST = 300;        // bytes of a value in the results; the page of the key has all
+const CONTEXT = 60;         // bytes before the first match, if the beginning of a value is cut off
 const INFOS = 100;          // FT.INFO in one request
 const FLAGS = new Set(["CASESENSITIVE", "SORTABLE", "UNF", "NOSTEM", "NOINDEX", "WITHSUFFIXTRIE", "INDEXEMPTY", "INDEXMISSING"]);
+// It stands before and after each match. It is random, so no document has it, and JSON does not escape it.
+const MARKER = `~${crypto.getRandomValues(new BigUint64Array(1))[0].toString(36)}`;
 
 let indexes = null;
 let results = null;
@@ -50,13 +53,14 @@ async function load(database) {
   return names.map((name, at) => {
     if (replies[at].error) return {name, error: encoded(replies[at].error)};
     const info = named(replies[at]);
-    return {name, info, covered: named(info.index_definition), fields: info.attributes.map(field)};
+    const phonetic = new Map(pairs(info.phonetic ?? []));
+    return {name, info, covered: named(info.index_definition), fields: info.attributes.map((attribute) => field(attribute, phonetic))};
   });
 }
 
 /** An attribute of FT.INFO consists of pairs, and then of flags. */
-function field([, identifier, , name, , type, ...rest]) {
-  const options = [];
+function field([, identifier, , name, , type, ...rest], phonetic) {
+  const options = phonetic.has(name) ? [`PHONETIC ${phonetic.get(name)}`] : [];
   while (rest.length) {
     const option = rest.shift();
     const value = FLAGS.has(option) ? null : String(rest.shift());
@@ -87,6 +91,9 @@ function definition({name, info, covered, fields}) {
   return html`<section><h2 class="key">${text(name)}</h2>
     <dl class="facts">${fact("Language", covered.default_language ?? "english")}${fact("Segments", count(info.segments))}
       ${fact("Rows that are not sealed", count(info.unsealed_rows))}
+      ${[["Filter", covered.filter], ["Score field", covered.score_field], ["Language field", covered.language_field]]
+        .map(([title, value]) => (value ? fact(title, html`<code>${text(value)}</code>`) : nothing))}
+      ${info.temporary_seconds ? fact("Expires with its documents", `after ${plural(info.temporary_seconds, "second")} without use`) : nothing}
       ${info.aliases.length ? fact("Aliases", text(info.aliases.join(", "))) : nothing}</dl>
     ${info.hash_indexing_failures ? html`<p class="error">The last document that could not be indexed was
       <code>${text(errors["last indexing error key"])}</code>: ${text(errors["last indexing error"])}</p>` : nothing}
@@ -98,9 +105,14 @@ function definition({name, info, covered, fields}) {
 // ---- queries --------------------------------------------------------------------------------------------------------
 
 /** Only the fields of the index are read, and no vectors. */
-async function search(database, name, typed, offset, returned) {
-  const [total, ...found] = await ask(database, "ft.search", name, encoded(typed), "withscores", "return", returned.length, ...returned,
-    "limit", offset, PAGE, "timeout", 10000, "dialect", 2);
+async function search(database, name, typed, offset, returned, highlights) {
+  const send = (...options) => ask(database, "ft.search", name, encoded(typed), "withscores", "return", returned.length, ...returned,
+    "limit", offset, PAGE, "timeout", 10000, "dialect", 2, ...options);
+  const withoutHighlights = (error) => {      // release 0.4.0 refuses them, and the markers make a reply larger
+    if (!/HIGHLIGHT|the value has more than/.test(error.message)) throw error;
+    return send();
+  };
+  const [total, ...found] = await (highlights ? send("highlight", "tags", MARKER, MARKER).catch(withoutHighlights) : send());
   const documents = [];
   while (found.length) {
     documents.push({key: found.shift(), score: found.shift(), values: returned.length ? pairs(found.shift() ?? []) : []});
@@ -108,16 +120,32 @@ async function search(database, name, typed, offset, returned) {
   return {total, documents};
 }
 
-function shortened(data) {
-  if (data.length <= LONGEST) return text(data);
-  const cuts = [0, 1, 2, 3].map((less) => data.slice(0, LONGEST - less));     // one of them ends with a whole character
-  return html`${text(cuts.find((cut) => decoded(cut) !== null) ?? cuts[0])} …`;
+/** The offset at which the UTF-8 character with this byte begins. */
+function characterStart(data, offset) {
+  return [0, 1, 2, 3].map((less) => offset - less).find((at) => (data.charCodeAt(at) & 0xc0) !== 0x80) ?? offset;
 }
 
-function queries(app, database, {name, fields}) {
+/** The part of a value that has its first match. All of it becomes text nodes, and never HTML. */
+function excerpt(value) {
+  const pieces = value.split(MARKER);         // every second piece is a match
+  const data = pieces.join("");
+  const isLate = pieces.length > 1 && pieces[0].length + pieces[1].length > LONGEST;
+  const start = isLate ? Math.max(0, characterStart(data, pieces[0].length - CONTEXT)) : 0;
+  const end = characterStart(data, start + LONGEST);
+  const shown = [];
+  for (let at = 0, offset = 0; at < pieces.length && offset < end; offset += pieces[at++].length) {
+    const piece = readable(pieces[at].slice(Math.max(0, start - offset), end - offset));
+    shown.push(at % 2 ? html`<mark>${piece}</mark>` : piece);
+  }
+  return html`${start ? "… " : ""}<bdi>${shown}</bdi>${end < data.length ? " …" : ""}`;
+}
+
+function queries(app, database, {name, info, fields}) {
   if (query?.database !== database || query.name !== name) query = {database, name, text: "*", offset: 0, run: 0};
   const returned = fields.filter(({type}) => type !== "VECTOR").map((one) => one.name);
-  const {data, error} = results.get(database, name, query.text, query.offset, returned, query.run);
+  const highlights = query.text !== "*" && fields.some(({type}) => type === "TEXT")
+    && !info.index_options.some((option) => option === "NOHL" || option === "NOOFFSETS");
+  const {data, error} = results.get(database, name, query.text, query.offset, returned, highlights, query.run);
   const change = (changes) => {
     Object.assign(query, changes, {run: query.run + 1});
     app.redraw();
@@ -133,7 +161,7 @@ function queries(app, database, {name, fields}) {
     ${error ? failure(error) : !data ? waiting : html`
       ${data.documents.length ? table(["Key", ["Score", "number"], ["Values", "long"]], data.documents.map(({key, score, values}) => [
         html`<a href="#/redis/${database}/${encodeURIComponent(key)}">${text(key)}</a>`, Number(score).toPrecision(3),
-        values.map(([field, value]) => html`<div><span class="soft">${text(field)}</span> <span class="data">${shortened(value ?? "")}</span></div>`)])) : nothing}
+        values.map(([field, value]) => html`<div><span class="soft">${text(field)}</span> <span class="data">${excerpt(value ?? "")}</span></div>`)])) : nothing}
       <div class="actions left"><span class="soft">${data.total > data.documents.length && data.documents.length
         ? `${count(query.offset + 1)} to ${count(query.offset + data.documents.length)} of ` : ""}${plural(data.total, "document")}</span>
         ${query.offset ? html`<button @click=${() => change({offset: query.offset - PAGE})}>Previous</button>` : nothing}
