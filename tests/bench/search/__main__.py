@@ -7,6 +7,7 @@ texts      BM25 among 100,000 texts, beside SQLite's FTS5
 pauses     how long the largest documents and queries hold the event loop
 vectors    KNN among 100,000 embeddings, beside numpy; GET beside searches
 distributions  recall and time of KNN among vectors that are far from the origin or in clusters
+hybrid     FT.HYBRID among 100,000 synthetic documents, beside its two searches together
 pgvector   the same vectors in PostgreSQL
 memory     a million vectors on a node with 1 GB; needs root
 """
@@ -19,12 +20,12 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as in a node
 
 def main(names):
     from elastickv import is_compiled
-    from tests.bench.search import million, pauses, texts, vectors, writes
+    from tests.bench.search import hybrid, million, pauses, texts, vectors, writes
 
     parts = [writes.indexed, writes.uncovered, million.million, texts.texts, pauses.pauses]
     by_name = {
         part.__name__: part
-        for part in [*parts, vectors.vectors, vectors.distributions, vectors.pgvector, vectors.memory]
+        for part in [*parts, vectors.vectors, vectors.distributions, hybrid.hybrid, vectors.pgvector, vectors.memory]
     }
     if not by_name.keys() >= set(names):
         sys.exit(__doc__)
