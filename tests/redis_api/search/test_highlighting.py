@@ -92,3 +92,9 @@ def test_json_stays_valid(client):
 )
 def test_wrong_options_are_refused(client, options, reason):
     assert reason in client.refusal(f"FT.SEARCH index run {options}")
+
+
+def test_the_key_is_not_mistaken_for_a_field_of_the_same_name(client):
+    client.do("FT.DROPINDEX index DD", "FT.CREATE index ON JSON SCHEMA $.a AS __key TEXT")
+    client.run("JSON.SET", "k", "$", '{"a": "red"}')
+    assert values(client, "red", "RETURN 1 __key HIGHLIGHT DIALECT 3") == {"__key": "k"}

@@ -30,6 +30,21 @@ async def test_a_hash_leaves_the_index_when_the_field_of_the_filter_expires(seal
     assert sealing.keys() == ""
 
 
+@pytest.mark.parametrize("condition", ["exists(@lease)", "'@lease + 1 > 0'"])
+def test_dd_keeps_a_hash_that_the_filter_rejects_since_a_field_has_expired(condition):
+    client = SearchClient.alone()
+    client.do(f"FT.CREATE index FILTER {condition} SCHEMA n NUMERIC", "HSET a n 1 lease 1", "HSET b n 1 lease 1")
+    client.do("HPEXPIRE a 50 FIELDS 1 lease", "HPEXPIRE b 50 FIELDS 1 n")
+    client.sleep(51)
+    assert (client.keys(), client.do("FT.DROPINDEX index DD", "KEYS *")) == ("b", [b"a"])
+
+
+def test_normalized_scores_keep_the_order_of_negative_scores():
+    client = SearchClient.alone()
+    client.do("FT.CREATE index SCORE_FIELD rank SCHEMA t TEXT", "HSET low t x rank -2", "HSET high t x rank -1")
+    assert client.keys("x") == client.keys("x", "SCORER", "BM25STD.NORM") == "high low"
+
+
 def test_a_filter_reads_json_by_alias_and_by_member():
     client = SearchClient.alone()
     client.do("FT.CREATE index ON JSON FILTER '@n < @stock.max && @active' SCHEMA $.count AS n NUMERIC")

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 import shapely
 
+from elastickv.redis_api.search.rows.content import open_content
 from tests.kit.clients.searching import SearchClient
 
 
@@ -81,3 +82,13 @@ def test_an_invalid_shape_is_refused_in_a_query_and_reported_for_a_document(wkt,
     client.do("FT.CREATE index SCHEMA g GEOSHAPE SPHERICAL", f"HSET k g '{wkt}'")
     assert reason in client.info("Index Errors")[b"last indexing error"].decode()
     assert reason in client.refusal(f"FT.SEARCH index '@g:[WITHIN $s]' PARAMS 2 s '{wkt}'")
+
+
+def test_a_job_can_pause_between_the_shapes_of_a_document():
+    client, pauses = SearchClient.alone(), []
+    client.do("FT.CREATE index SCHEMA g GEOSHAPE", "HSET k g 'POLYGON((0 0, 170 0, 170 60, 0 60, 0 0))'")
+    db, definition = client.databases.numbered[0], client.state.indexes.all[0].definition
+    content = open_content(db, definition, db.physical(b"k"))
+    db.view.pause_with(lambda: pauses.append(True))
+    assert content.part(definition.by_name[b"g"])
+    assert pauses

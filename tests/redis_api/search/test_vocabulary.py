@@ -123,3 +123,25 @@ def test_the_stored_output_of_the_libraries_stays_the_same():
     text = "".join(rng.choices("的一是不了人我在有他这中大来上国个到说们为子和你地出道也时年学生数据", k=5000)).encode()
     outputs = (phonetic_codes(words), [word for run in split_chinese(text) for word in run])
     assert [xxh3_64_hexdigest(b" ".join(output)) for output in outputs] == ["8a60c3baed718d1d", "87116d5549c4337e"]
+
+
+def test_a_chinese_query_ignores_punctuation_and_keeps_a_prefix_that_is_a_stop_word():
+    client, comma = SearchClient.alone(), "\N{FULLWIDTH COMMA}"
+    client.do("FT.CREATE index LANGUAGE chinese SCHEMA t TEXT", "HSET a t 学习数学theory")
+    assert client.keys(f"学习 {comma} 数学") == client.keys("the*") == client.keys("数学the*") == "a"
+    assert client.keys("数学in*") == client.keys("数学 $p", "PARAMS", 2, "p", comma) == ""
+
+
+def test_spellcheck_accepts_a_code_whose_words_a_document_has():
+    client = SearchClient.alone()
+    client.do("FT.CREATE index SCHEMA t TEXT", "HSET a t XJ-900")
+    assert client.do("FT.SPELLCHECK index XJ-900") == []
+    assert client.do("FT.SPELLCHECK index XJ-901") == [[b"TERM", b"901", [[b"1", b"900"]]]]
+
+
+def test_synonyms_without_a_word_do_not_enlarge_a_query():
+    """No limit of a query would count them."""
+    client = SearchClient.alone()
+    client.do("FT.CREATE index SCHEMA t TEXT")
+    plan = client.do("FT.EXPLAIN index smile")
+    assert client.do("FT.SYNUPDATE index g smile :-) ;-)", "FT.EXPLAIN index smile") == plan

@@ -10,6 +10,7 @@ from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.kv.interruptions import NotReady
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import Denial, refused_prefix
 from elastickv.redis_api.acl.rules import READ
 from elastickv.redis_api.codecs.errors import RedisError
@@ -107,6 +108,7 @@ def begin_search(call: Call, index: Index, options: QueryOptions) -> tuple[Searc
     view, state = call.view, call.state
     if index.definition.max_idle_seconds:
         if not view.writable:
+            reached("a follower forwards the search of a temporary index")
             raise NotServing("the leader must know that a temporary index is in use")
         state.indexes.used.add(index.prefix)
     manifest = read_manifest(view, index.prefix)

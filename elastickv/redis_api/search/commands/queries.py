@@ -151,7 +151,10 @@ def _with_excerpts(
     def values_of(searcher: Searcher, hit: Hit, request: _Request) -> dict[bytes, bytes]:
         content, sources = searcher.content(hit), request.returned or {}
         values = call.view.paced(_values(searcher, hit, request).items())
-        return {name: highlighter.apply(content, sources.get(name, name), value) for name, value in values}
+        return {
+            name: value if (source := sources.get(name, name)) == KEY else highlighter.apply(content, source, value)
+            for name, value in values
+        }
 
     return values_of
 

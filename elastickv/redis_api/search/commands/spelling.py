@@ -54,7 +54,7 @@ def _read_request(call: Call, arguments: Arguments) -> _Request:
 def _checked_words(query: Query) -> dict[bytes, Word]:
     words: dict[bytes, Word] = {}
     for node in nodes_in(query.root):
-        if isinstance(node, Word) and node.pattern.form is Form.EXACT and node.pattern.text:
+        if isinstance(node, Word) and node.pattern.form is Form.EXACT and node.pattern.text and not node.is_implied:
             words.setdefault(node.pattern.text, node)
             if len(words) > MAX_WALKS or len(node.pattern.text) > MAX_PATTERN_BYTES:
                 raise RedisError(
@@ -69,7 +69,7 @@ def _checked_words(query: Query) -> dict[bytes, Word]:
     Suggests similar words for each word of a query that no document has.
     since: 8.0.0, complexity: O(N) for N distinct words in the index and the dictionaries
     example (linear): FT.SPELLCHECK index x{i}
-    large: FT.DICTADD checked [d{j}] => FT.SPELLCHECK index x1 DISTANCE 4 [TERMS INCLUDE checked]*2
+    large: FT.DICTADD checked [d{j}] ; FT.SPELLCHECK index x1 DISTANCE 4 [TERMS INCLUDE checked]*2
 """)
 @extended_reading("ft.spellcheck", arity=-3)
 def ft_spellcheck(call: Call) -> Reply:
@@ -108,7 +108,7 @@ def ft_dictadd(call: Call) -> Reply:
     Deletes terms from a dictionary, and returns their number.
     since: 8.0.0, complexity: O(N) for N terms
     example: FT.DICTADD deleted d{i} ; FT.DICTDEL deleted d{i}
-    large: FT.DICTADD deleted [d{j}] => FT.DICTDEL deleted [d{j}]
+    large: FT.DICTADD deleted [d{j}] ; FT.DICTDEL deleted [d{j}]
 """)
 @extended_command("ft.dictdel", arity=-3, flags=Flag.WRITE)
 def ft_dictdel(call: Call) -> Reply:
@@ -121,7 +121,7 @@ def ft_dictdel(call: Call) -> Reply:
     Returns the terms of a dictionary.
     since: 8.0.0, complexity: O(N) for N terms
     example: FT.DICTADD small a b => FT.DICTDUMP small
-    large: FT.DICTADD dumped [d{j}] => FT.DICTDUMP dumped
+    large: FT.DICTADD dumped [d{j}] ; FT.DICTDUMP dumped
 """)
 @extended_reading("ft.dictdump", arity=2)
 def ft_dictdump(call: Call) -> Reply:

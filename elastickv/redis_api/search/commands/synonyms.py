@@ -20,6 +20,7 @@ from elastickv.redis_api.table.registry import Flag, Reply
     since: 8.0.0, complexity: O(N) for N terms in the group
     example: FT.SYNUPDATE index group{i} sofa{i} couch{i}
     large: FT.SYNUPDATE index large [s{j}]*{min(n,256)}
+    many: FT.CREATE many SCHEMA text TEXT => FT.SYNUPDATE many group [s{j}]*{min(n,256)}
 """)
 @extended_command("ft.synupdate", arity=-4, flags=Flag.WRITE | Flag.DENYOOM)
 def ft_synupdate(call: Call) -> Reply:
@@ -36,7 +37,7 @@ def ft_synupdate(call: Call) -> Reply:
     Returns each synonym of a search index with the IDs of its groups.
     since: 8.0.0, complexity: O(N) for N synonyms
     example: FT.SYNDUMP index
-    large: [FT.SYNUPDATE index g{j} s{j}] => FT.SYNDUMP index
+    large: [FT.SYNUPDATE index g{j} s{j}] ; FT.SYNDUMP index
 """)
 @extended_reading("ft.syndump", arity=2)
 def ft_syndump(call: Call) -> Reply:

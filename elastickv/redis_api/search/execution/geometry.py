@@ -10,6 +10,7 @@ from typing import Final
 import numpy as np
 import shapely
 
+from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.shapes import parse_shape
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.query.nodes import Spatial
@@ -75,6 +76,7 @@ class ShapeMatcher:
         wkt = None if content is None else content.value(field.name)
         if wkt is None:  # it has expired
             return False
+        reached("a search reads a polygon, because its box leaves a doubt")
         shape = parse_shape(wkt, field.coordinate_system)
         self._context.work(_STEPS_PER_SHAPE + int(shapely.get_num_coordinates(shape)))
         return bool(self._predicate(self._shape, shape))

@@ -37,7 +37,9 @@ class Bm25(Scorer):
 
 class Bm25Norm(Bm25):
     def of_terms(self, segment: Segment, doc_ids: Array) -> Array:
-        return super().of_terms(segment, doc_ids) / (self._highest or 1)
+        # A SCORE_FIELD may be negative, and a negative divisor would reverse the order.
+        with np.errstate(over="ignore", invalid="ignore"):
+            return np.asarray(np.fmax(super().of_terms(segment, doc_ids) / (abs(self._highest) or 1), -1e308))
 
     @cached_property
     def _highest(self) -> float:

@@ -48,6 +48,8 @@ class Pattern:
 class Word(Node):
     fields: list[Field]
     pattern: Pattern
+    is_implied: bool = False
+    """The parser has added this word: `XJ-900` is two words, but also finds the one word `xj-900`."""
 
 
 @dataclass(eq=False)

@@ -309,10 +309,11 @@ class _Parser:
         if form in (Form.EXACT, Form.STEM) and texts[0] in self._stop_words:
             return self._stop_phrase(texts[:1]) if is_parameter else None
         read_word = self._chinese if self._language == CHINESE else self._expanded
-        return self._joined(Or, [read_word(form, text, distance) for text in texts])
+        node = self._joined(Or, [read_word(form, text, distance) for text in texts])
+        return Or() if node is None and is_parameter else node
 
-    def _chinese(self, form: Form, text: bytes, distance: int) -> Node:
-        """A document must have all words of the text. Only the last word is a prefix."""
+    def _chinese(self, form: Form, text: bytes, distance: int) -> Node | None:
+        """A document must have all words of the text. Only the last word is a prefix. Mere punctuation is None."""
         if form not in (Form.EXACT, Form.STEM, Form.PREFIX):
             return self._word(form, text, distance)
         words: list[bytes] = []
@@ -320,10 +321,13 @@ class _Parser:
             self._scanner.work(2 * len(pieces))
             words += pieces[: MAX_TERMS + 1 - len(words)]
         forms = [self._word_form()] * (len(words) - 1) + [form]
-        kept = [pair for pair in zip(forms, words, strict=False) if pair[1] not in self._stop_words]
-        whole = self._joined(And, [self._expanded(*pair, 0) for pair in kept]) or Or()
+        parts: list[Node | None] = [
+            self._expanded(word_form, word, 0)
+            for word_form, word in zip(forms, words, strict=False)
+            if word_form is Form.PREFIX or word not in self._stop_words
+        ]
         synonyms = self._synonyms_of(text) if len(words) > 1 and form is not Form.PREFIX else []
-        return Or([whole, *synonyms]) if synonyms else whole
+        return self._joined(Or, [self._joined(And, parts), *synonyms])
 
     def _expanded(self, form: Form, text: bytes, distance: int) -> Node:
         """Return a word, or its union with its synonyms and the words that sound like it."""
@@ -337,13 +341,19 @@ class _Parser:
 
     def _synonyms_of(self, text: bytes) -> list[Node]:
         synonyms = self._synonyms(text) if SYNONYMS in self._expanders else ()
-        return [self._phrase(synonym) for synonym in synonyms if synonym not in self._stop_words]
+        phrases = []
+        for synonym in synonyms:
+            self._scanner.work(4)
+            if synonym not in self._stop_words and (words := self._words_of(synonym)):
+                phrases.append(self._successive(words))
+        return phrases
 
     def _with_number(self, text: bytes, is_prefix: bool) -> Node:
         """Documents have the words of such a text one after the other, or as one word if they escape its signs."""
         whole, (*words, last) = lowered(unescaped(text)), self._words_of(text)
         if not is_prefix:
-            return Or([self._successive([*words, last]), self._word(Form.EXACT, whole)])
+            escaped = Word(self._fields, self._scanner.pattern(Form.EXACT, whole, 0), is_implied=True)
+            return Or([self._successive([*words, last]), escaped])
         before: list[Node] = [self._word(Form.EXACT, word) for word in words if word not in self._stop_words]
         return Or([And([*before, self._word(Form.PREFIX, last)], 0, True), self._word(Form.PREFIX, whole)])
 

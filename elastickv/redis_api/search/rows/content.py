@@ -137,8 +137,9 @@ def _point(field: Field, text: bytes) -> bytes:
     raise _unfit(field, b"needs a valid longitude,latitude, not %b" % shown(text))
 
 
-def _bounding_box(field: Field, text: bytes) -> bytes:
+def _bounding_box(db: Database, field: Field, text: bytes) -> bytes:
     """A row has only this box. A search reads the shape itself from the document."""
+    db.view.pause()  # even a short text may take milliseconds, because a long edge becomes many points
     try:
         loading.load()
         from elastickv.redis_api.search.analysis import shapes
@@ -165,7 +166,7 @@ class _OfHash(Content):
         if field.type == VECTOR and len(text) != field.vector_bytes:
             raise _unfit(field, b"needs %d bytes, not %d" % (field.vector_bytes, len(text)))
         if field.coordinate_system:
-            return _bounding_box(field, text)
+            return _bounding_box(self.db, field, text)
         return _point(field, text) if field.type == GEO else text
 
     def deadlines(self) -> tuple[int, int]:
@@ -253,7 +254,7 @@ class _OfJson(Content):
                 raise too_large(MAX_ROW_BYTES)
             text = self._document.values.whole_string(value).encode()
             if field.coordinate_system:
-                return _bounding_box(field, text)
+                return _bounding_box(self.db, field, text)
             return _point(field, text) if field.type == GEO else text
         elif kind == BOOLEAN and field.type == TAG:
             return b"true" if value else b"false"

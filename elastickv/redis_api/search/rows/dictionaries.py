@@ -13,6 +13,7 @@ import orjson
 
 from elastickv.kv.keyspace import META, prefix_end, read_u64, u64
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.rows.layout import prefix_of
 from elastickv.redis_api.values.database import Database, Databases
@@ -98,4 +99,5 @@ def drop_dictionaries(databases: Databases, generation: int) -> None:
     for dictionary in dropped:
         databases.clearing.drop(u64(dictionary.incarnation))
     if dropped:
+        reached("a flush drops a dictionary")
         _write_dictionaries(databases.view, [kept for kept in dictionaries if kept.generation != generation])

@@ -106,7 +106,10 @@ def _may_keep_deadline_beside(view: View, raw: bytes) -> bool:
 def index_edit(db: Database, index: Index, physical: bytes, edited: object) -> bool:
     """Follow an edit without reading the document, if that is possible. `edited` is that of `Database.note_edit`."""
     view = db.view
-    if index.has_expired or (edited is not ONLY_DEADLINE and index.definition.depends_on(edited)):
+    if index.has_expired:
+        reached("an edit saves a key from its expired index")
+        return False
+    if edited is not ONLY_DEADLINE and index.definition.depends_on(edited):
         return False
     record_key = key_record(index, physical)
     known, raw = view.get(record_key), view.get(physical)

@@ -11,6 +11,7 @@ from typing import Final
 from elastickv.kv.keyspace import REDIS
 from elastickv.kv.scheduler import WHEN_WOKEN, Chore
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.search.rows.catalog import Index
@@ -76,8 +77,11 @@ class TemporaryIndexes:
             state.indexes.used.add(index.prefix)
             return self._position, []
         if not index.has_expired:
+            reached("a temporary index expires")
             state.indexes.replace(index.listing, index.listing._replace(name=b"", aliases=()))
             index = state.indexes.by_prefix[index.prefix]
+        elif self._position[0] != index.prefix:
+            reached("the deletion of an expired index is resumed without its position")
         db = next(db for db in state.databases.numbered if db.generation == index.listing.generation)
         prefix, after = self._position
         deleted, after = delete_for_a_slice(state, db, index, after if prefix == index.prefix else b"")
