@@ -25,7 +25,7 @@ class Cache:
         return min(self.share_bytes, THRESHOLDS.search_cache_bytes)
 
     def get(self, key: Hashable, version: object = None) -> Any:
-        """Return None if the value is unknown."""
+        """Return the cached value, or None if the cache lacks this version of the key."""
         entry = self._entries.get(key)
         if entry is None or entry[2] != version:
             return None
@@ -41,7 +41,7 @@ class Cache:
         self.size_bytes = 0
 
     def put(self, key: Hashable, value: object, size_bytes: int, version: object = None) -> None:
-        """This replaces another version of the same key."""
+        """Store a value in place of any other version of the key, and evict the least recently used values."""
         former = self._entries.pop(key, None)
         self._entries[key] = (value, size_bytes + _ENTRY_BYTES, version)
         self.size_bytes += size_bytes + _ENTRY_BYTES - (0 if former is None else former[1])

@@ -23,7 +23,7 @@ _CURSOR_BYTES: Final = 2048
 _ROW_BYTES: Final = 112
 
 EncodedRow = tuple[bytes, bytes]
-"""The array of its names and values in RESP2 and in RESP3. Both are one object, unless a value is null."""
+"""A row's array of names and values, in RESP2 and in RESP3. Both are the same object, unless a value is null."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ def size_of(row: EncodedRow) -> int:
 
 
 class Cursor:
-    """A holder for the budget of clients."""
+    """The remaining rows of an aggregation. Their memory counts towards the budget of clients."""
 
     def __init__(
         self, user: bytes, database: int, index_names: Collection[bytes], prefixes: Sequence[bytes], paging: Paging
@@ -64,7 +64,7 @@ class Cursor:
         self.total = 0
         self.used_at = 0.0
         self.is_unconfirmed = False
-        """A page was sent to another member, which has not said that it has arrived."""
+        """A page was sent to another member, which has not confirmed the page yet."""
         self.is_open = True
         """As in Redis, the cursor ends with the first page that is not full, which may be empty."""
         self._rows: deque[EncodedRow] = deque()

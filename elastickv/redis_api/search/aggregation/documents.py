@@ -36,7 +36,7 @@ def rows_of(searcher: Searcher, hits: Iterable[Hit], with_scores: bool) -> Itera
 
 
 def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) -> Iterator[Row]:
-    """The rows must be those of `rows_of`."""
+    """Add the properties of a LOAD step to rows that come from `rows_of`."""
     distances = searcher.query.distances
     readers = {
         name: _reader(source, searcher.context.definition, name in load.implied)
@@ -73,7 +73,7 @@ def with_all_values(rows: Iterable[Row], sources: dict[bytes, bytes], searcher: 
 
 
 def _reader(source: bytes, definition: Definition, is_implied: bool) -> Callable[[Content, bytes], Value]:
-    """The value is a number in a NUMERIC field, or where a JSON path selects one, and otherwise a text."""
+    """Return a function that reads a property: a number for a NUMERIC field or a JSON number, and otherwise a text."""
     field = definition.by_name.get(source)
     is_numeric = field is not None and field.type == NUMERIC
 

@@ -31,7 +31,7 @@ SORTED_BY_DEFAULT: Final = 10
 
 
 class Pipeline:
-    """Nothing is read before `rows` is iterated. `total` is right after that."""
+    """The chained steps of an aggregation. Iterating over `rows` executes them, and only then is `total` final."""
 
     def __init__(self, request: Request, searcher: Searcher, effort: Effort, random: Random) -> None:
         self.total = steps.Total(searcher.total)
@@ -43,7 +43,7 @@ class Pipeline:
         self._hits = partial(searcher.each, request.adds_scores)
         self._stages: list[Load | Callable[[Iterable[Row]], Iterator[Row]]] = []
         self._names: dict[bytes, Field | None] = dict.fromkeys(searcher.query.distances)
-        """What the rows have after the steps so far, each with the field whose unchanged value it is."""
+        """The properties after the steps so far, each with its field if it has that field's unchanged value."""
         if request.adds_scores:
             self._names[SCORE] = None
         self._sources: dict[bytes, bytes] = {}
@@ -156,7 +156,9 @@ class Pipeline:
         self._stages.append(partial(steps.ordered, sort=sort, values=values, view=view, effort=self._effort))
 
     def _index_can_sort(self, field: Field) -> bool:
-        """Then only the first documents are read. After a KNN, equal rows must stay in the order of their distances."""
+        """Whether the searcher can sort, so that only the first documents are read.
+
+        It cannot after a KNN, because equal rows must stay in the order of their distances."""
         has_column = field.type == NUMERIC or (field.type in (TEXT, TAG) and b"SORTABLE" in field.flags)
         is_first = all(isinstance(stage, Load) for stage in self._stages)
         query = self._searcher.query

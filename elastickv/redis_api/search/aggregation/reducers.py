@@ -24,7 +24,7 @@ class Reduction:
 
     make: Callable[[Reduction, Tools], Reducer]
     name: bytes
-    """The name of its result."""
+    """The name of the property that gets the result."""
     property: bytes | None = None
     by: bytes | None = None
     descending: bool = False
@@ -57,7 +57,7 @@ class Reducer(ABC):
 
 
 class _OfValues(Reducer):
-    """Takes each element of an array as a value, and passes over null."""
+    """A reducer that takes each element of an array as a value, and skips null."""
 
     def add(self, row: Row) -> None:
         assert self.reduction.property is not None
@@ -217,12 +217,12 @@ class _Sample(_OfValues):
 
 
 def grouped_as(value: Single) -> Single:
-    """All nan are one value, because a dict finds an identical object without comparing it."""
+    """Return a dict key for a value. Each nan becomes the same object, which a dict finds by its identity."""
     return value if value == value else math.nan
 
 
 def ordered_as(value: Value) -> Single | None:
-    """An array is ordered by its first element. None for what has no place in any order."""
+    """Return the sort key of a value: for an array its first element, and None for null, nan or an empty array."""
     first = next(iter(elements_of(value)), None)
     return first if first == first else None
 

@@ -37,7 +37,7 @@ def flattened(row: Row, effort: Effort) -> tuple[list[object], int]:
 
 
 def as_result(flat: list[object], effort: Effort) -> dict[bytes, object]:
-    """A row in a reply that is a map."""
+    """Return a row in the form that a RESP3 reply has."""
     attributes = {flat[at]: flat[at + 1] for at in effort.paced(range(0, len(flat), 2))}
     return {b"extra_attributes": attributes, b"values": []}
 
@@ -66,7 +66,7 @@ def encoded_row(row: Row, effort: Effort) -> EncodedRow:
 
 
 def page_reply(cursor: Cursor, page: list[EncodedRow], protocol: int, as_maps: bool) -> Raw:
-    """The page, and the ID of the cursor; 0 if this is its last page."""
+    """Encode a page and the ID of its cursor. The ID is 0 after the last page."""
     rows = [row[protocol == 3] for row in page]
     total = cursor.total if rows else 0
     if as_maps:

@@ -89,7 +89,7 @@ def _group_values(row: Row, name: bytes, effort: Effort) -> Collection[Single | 
 def ordered(
     rows: Iterable[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: Effort
 ) -> Iterator[Row]:
-    """Equal rows keep their order. For each property, `values` returns what is compared."""
+    """Sort the rows stably. `values` has the function that returns the sort key for each property."""
     kept: list[Row] = []
     held = 0
     for row in rows:

@@ -51,7 +51,7 @@ class Group:
 @dataclass(slots=True)
 class Sort:
     keys: list[tuple[bytes, bool]]
-    """Names, each with whether it is descending."""
+    """The name of each property, and whether its order is descending."""
     most: int | None
 
 
@@ -76,7 +76,7 @@ class Request:
 def read_request(
     arguments: Arguments, work: Work, options: QueryOptions | None = None, is_hybrid: bool = False
 ) -> Request:
-    """`options` has the defaults, and is changed."""
+    """Parse the steps and options. `options` has the defaults, and is updated in place."""
     request = Request(options or QueryOptions())
     without_effect = (b"NOSORT",) if is_hybrid else (b"WITHCOUNT", b"WITHOUTCOUNT")
     while arguments:

@@ -28,7 +28,7 @@ _ZERO_IN_TAGS: Final = b"\xc0\x80"
 
 
 def unescaped(word: bytes) -> bytes:
-    """The word must match WORD, so it has no zero byte."""
+    """Remove the escapes from a word. The word must match WORD, so it has no zero byte."""
     return word.replace(b"\\\\", b"\0").replace(b"\\", b"").replace(b"\0", b"\\")
 
 
@@ -93,7 +93,7 @@ def word_spans(text: bytes, language: bytes) -> Iterator[tuple[int, int]]:
 
 
 def _lowered_pieces(text: bytes) -> Iterator[bytes]:
-    """No piece ends within an escape."""
+    """Yield the text in lower case, in pieces that never end within an escape."""
     size, start = THRESHOLDS.text_piece_bytes, 0
     while start < len(text):
         end = text.find(b" ", start + size) + 1 or len(text)  # the lower case of a sigma depends on its neighbours
@@ -108,7 +108,7 @@ def _lowered_pieces(text: bytes) -> Iterator[bytes]:
 
 
 def as_tag(field: Field, text: bytes) -> bytes:
-    """A tag, or a part of one, as the index has it."""
+    """Normalize a tag, or a part of a tag, to the form that the index stores."""
     text = text.replace(b"\0", _ZERO_IN_TAGS)
     return text if b"CASESENSITIVE" in field.flags else lowered(text)
 

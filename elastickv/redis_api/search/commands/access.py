@@ -143,7 +143,7 @@ def _end_of_timeout(call: Call, timeout_ms: int) -> int:
 
 
 def _is_filled(listing: Listing, view: View) -> bool:
-    """Also True if waiting makes no sense any more."""
+    """Whether a search can stop waiting: the index is filled, changed or dropped, or the node no longer serves."""
     try:
         if read_catalog(view).find(listing.generation, listing.name) != listing:
             return True

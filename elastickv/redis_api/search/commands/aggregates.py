@@ -60,7 +60,7 @@ def aggregate(call: Call, index: Index, query: bytes, request: Request, run: Run
 
 
 def will_hold(call: Call, size: int) -> None:
-    """Without a job, the request is so short that it cannot hold much."""
+    """Announce the memory that the request's job needs. A request without a job is too short to hold much."""
     job = call.state.jobs.current
     if job is not None:
         job.will_hold(size)

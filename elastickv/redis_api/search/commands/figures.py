@@ -19,11 +19,11 @@ class SearchFigures:
     size_bytes: int = 0
     unsealed_rows: int = 0
     most_blocks: int = 0
-    """The closed blocks of one index. Filling makes many on purpose, so it does not count."""
+    """The highest number of closed blocks in one index. A backfill makes many on purpose, so it does not count."""
 
 
 def search_figures(view: View) -> SearchFigures:
-    """They are those of this node's data, and no reply waits for the writes that they include."""
+    """Read the figures from this node's data, without making the reply wait for uncommitted writes."""
     return view.peek(_read_figures)
 
 

@@ -134,7 +134,7 @@ def _field_statistics(field: Field) -> dict[bytes, object]:
 
 
 def _flat(pairs: dict[bytes, object]) -> list[object]:
-    """A map as RESP2 has it."""
+    """Flatten a map and its nested maps into the arrays of RESP2."""
     return [one for name, value in pairs.items() for one in (name, _flat(value) if isinstance(value, dict) else value)]
 
 

@@ -38,7 +38,7 @@ class _Request:
     sort_by: bytes | None = None
     descending: bool = False
     returned: dict[bytes, bytes] | None = None
-    """What to return, by the names in the reply."""
+    """The fields and paths of RETURN, by their names in the reply."""
     excerpts: Excerpts | None = None
 
 

@@ -48,6 +48,6 @@ class SearchContext:
             raise _TIMED_OUT
 
     def content(self, key: bytes) -> Content | None:
-        """None if the key has expired."""
+        """Open the document of a key. Return None if the key has expired."""
         self.work(8)
         return open_content(self.db, self.definition, self.db.physical(key))

@@ -86,7 +86,7 @@ class Distances:
         context.work(32 + 4 * steps_for(vectors))
 
     def exact(self, segment: Segment, doc_id: int) -> float | None:
-        """None if the document has no usable vector."""
+        """Return the exact distance of a document, or None if the document has no usable vector."""
         if (segment, doc_id) not in self._exact:
             self._read(segment, [doc_id])
         return self._exact[segment, doc_id]
@@ -192,7 +192,7 @@ class Distances:
         return (self.bounds(*match) for match in matches)
 
     def nearest(self, bounds: Iterable[Bounds], count: int) -> list[tuple[Segment, int]]:
-        """The nearest first. Of documents with equal distances, the one with the older row comes first."""
+        """Return the `count` nearest documents in order. With equal distances, the older row comes first."""
         if not count:
             return []
         segments: list[Segment] = []

@@ -96,7 +96,7 @@ def _choose(context: SearchContext, estimated: dict[Segment, Estimates], count: 
 
 
 def _are_enough(bounds: dict[Segment, Bounds], chosen: dict[Segment, Estimates], witnesses: int) -> bool:
-    """Whether hardly any of the nearest candidates, so many in number, has an estimate in the worse half."""
+    """Whether hardly any of the `witnesses` nearest candidates has an estimate in the worse half."""
     estimates = np.concatenate([estimates for _, estimates in chosen.values()])
     if not len(estimates):
         return True

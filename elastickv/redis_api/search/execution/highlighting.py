@@ -129,7 +129,7 @@ class _Text:
             first = stop
 
     def _rank(self, cluster: array[int]) -> tuple[int, int]:
-        """Different words count before repetitions."""
+        """Return the sort key of a fragment: its distinct matching words, and then all its matches."""
         words = set()
         for position in cluster:
             words.add(self._word(self._starts[position], self._ends[position]))

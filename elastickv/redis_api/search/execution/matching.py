@@ -165,7 +165,7 @@ class Matcher:
         return _common(within, doc_ids[firsts_of(doc_ids)], segment.size)
 
     def _in_circle(self, node: Circle, points: Array) -> Array:
-        """By the haversine formula, for the points whose latitude is near enough."""
+        """Return a mask of the points in the circle. Only points at a near latitude need the haversine formula."""
         angle = min(node.meters / EARTH_RADIUS, math.pi)
         inside: Array = np.abs(points[:, 1] - node.latitude) <= math.degrees(angle) + 1e-9
         longitudes, latitudes = np.radians(points[inside]).T

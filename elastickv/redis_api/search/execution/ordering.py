@@ -82,7 +82,7 @@ def first_by_value(
     value_of: Callable[[Segment, int], Any],
     descending: bool,
 ) -> list[DocAddress]:
-    """Ask for the value of each document. It is None if the document has none."""
+    """Return the first `count` documents by `value_of`, which returns None for a document without a value."""
     best: list[tuple[Any, DocAddress]] = []
     missing: list[DocAddress] = []
     for address in addresses:
@@ -142,7 +142,7 @@ def _best(rows: Array, count: int, ends_early: int | None) -> Array:
 
 
 def _unsettled(rows: Array, ends_early: int) -> Iterator[tuple[int, int]]:
-    """The runs of equal ranks whose texts go on."""
+    """Return the start and the end of each run of equal ranks whose texts are longer than a rank."""
     same = (rows[1:] == rows[:-1]).all(axis=1) & (rows[1:, -1] & 0xFF != ends_early)
     edges = np.diff(same, prepend=False, append=False).nonzero()[0].tolist()
     return ((start, stop + 1) for start, stop in zip(edges[::2], edges[1::2], strict=True))

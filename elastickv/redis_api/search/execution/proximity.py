@@ -23,7 +23,9 @@ _AFTER_ALL: Final[Array] = np.array([1 << 62])
 
 
 def close_together(context: SearchContext, terms: TermLookup, segment: Segment, node: And, within: Array) -> Array:
-    """`within` has the documents that match all children. Children without words take no part."""
+    """Keep the documents that satisfy the slop and the order of the node.
+
+    `within` has the documents that match all children. Children without words are ignored."""
     children = [words for child in node.children if (words := _words_in(child))]
     shared = [{field.number for word in words for field in word.fields} for words in children]
     fields = set.intersection(*shared) if len(children) > 1 else set()

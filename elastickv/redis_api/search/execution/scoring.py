@@ -70,7 +70,7 @@ class Scorer(ABC):
         self.root = query.root
         self.matches = matches
         self.is_constant = not (context.definition.text_fields and (query.has_terms or self.scores_filters))
-        """Then the query adds nothing to the score that a document has by itself."""
+        """Whether each document has only its own score, to which the query adds nothing."""
         self._terms: dict[Node, list[_Term]] = {}
 
     @abstractmethod
@@ -107,7 +107,7 @@ class Scorer(ABC):
             return np.asarray(np.fmin(scores * self._document_scores(segment, doc_ids), 1e308))
 
     def _of(self, node: Node, segment: Segment, doc_ids: Array, norms: Array) -> Array:
-        """The documents match the node, unless it is a word or has tags."""
+        """Return the scores for one node. The documents must match the node, unless it is a Word or Tags."""
         self.context.work(8 + 2 * steps_for(doc_ids))
         scores = np.zeros(len(doc_ids))
         if isinstance(node, Word | Tags):

@@ -72,7 +72,9 @@ class Searcher:
         ]
 
     def _expired_may_match(self) -> bool:
-        """If none does, a follower can answer, although only the leader knows whether they have been renewed."""
+        """Whether an expired document matches the query.
+
+        If none matches, a follower can answer, although only the leader knows whether a TTL has been renewed."""
         for segment, doc_ids in self._expired:
             deleted_mask, segment.deleted_mask = segment.deleted_mask, None
             matches = self._matcher.matches(self.query.root, segment, doc_ids)
@@ -132,7 +134,7 @@ class Searcher:
         return ordering.first_by_score(context, matches, count, self._scorer.scores)
 
     def _confirm_statistics(self) -> None:
-        """Scores depend on all documents."""
+        """Confirm the expiry even of documents that do not match, because scores depend on all documents."""
         if self._expired and not self._scorer.is_constant:
             self.context.view.confirm_expiry()
 
@@ -157,7 +159,7 @@ class Searcher:
         return content
 
     def distances(self, hit: Hit) -> dict[bytes, float]:
-        """Those that the query returns. A range returns none for a document that has matched for another reason."""
+        """Return the named distances of a hit. A VECTOR_RANGE gives no distance for a document outside its radius."""
         found = {}
         for name, near in self.query.distances.items():
             distance = self._matcher.distances(near).exact(*hit.address)

@@ -33,7 +33,7 @@ def having_phrase(context: SearchContext, segment: Segment, node: StopPhrase, do
 
 
 def _joined(words: list[bytes]) -> bytes:
-    """Each word stands between zero bytes."""
+    """Join and case-fold the words, so that each word stands between zero bytes."""
     return folded(b"\0".join([b"", *words, b""]))
 
 

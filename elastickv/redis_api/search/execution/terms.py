@@ -39,7 +39,7 @@ _STEPS_PER_LOOKUP: Final = 8
 
 class TermFreqs(NamedTuple):
     doc_ids: Array
-    """They ascend."""
+    """In ascending order."""
     freqs: Array
 
 
@@ -138,7 +138,7 @@ class TermLookup:
         return TermFreqs(with_stem.doc_ids[indexes], inflected[indexes])
 
     def postings(self, segment: Segment, field: Field, pattern: Pattern) -> Iterator[Postings]:
-        """The pattern is one of a query, so it is neither INFLECTED nor a BARE_STEM."""
+        """Yield the postings of the terms that a query's pattern selects. Its form is never INFLECTED or BARE_STEM."""
         text = _in_segment(segment, field, pattern.text)
         if pattern.form is Form.PHONETIC:
             yield from self._sounding_like(segment, field, text)
@@ -183,7 +183,7 @@ class TermLookup:
         return self._of_terms[key]
 
     def _stem(self, word: bytes, language: bytes = b"") -> bytes:
-        """Without a language, that of the index is used."""
+        """Return the stem of a word, by default in the language of the index."""
         if (word, language) not in self._stems:
             self._stems[word, language] = stems_of(language or self._context.definition.language, [word])[0]
         return self._stems[word, language]

@@ -79,7 +79,7 @@ def format_time(seconds: int, format: bytes) -> bytes:
 
 
 def parse_time(text: bytes, format: bytes) -> int | None:
-    """Like `strptime` of C, which ignores the rest of the text. That of Python refuses it, and lacks %F and %T."""
+    """Like C's `strptime`, which ignores trailing text. Python's `strptime` refuses such text, and lacks %F and %T."""
     found: dict[bytes, bytes] = {}
     at = 0
     for part in _READ.findall(_READ.sub(lambda part: _SHORTHANDS.get(part[0], part[0]), format)):
@@ -99,7 +99,7 @@ def parse_time(text: bytes, format: bytes) -> int | None:
 
 
 def _timestamp(found: dict[bytes, bytes]) -> int | None:
-    """What is missing is as in an empty `struct tm`: day 0 of January 1900."""
+    """Combine parsed directives. Missing parts are as in an empty `struct tm`: day 0 of January 1900."""
     number = {directive: int(text) for directive, text in found.items() if text.isdigit()}
     year, month, day = number.get(b"%Y", 1900), number.get(b"%m", 1), number.get(b"%d", 0)
     hour = number.get(b"%H", 0)

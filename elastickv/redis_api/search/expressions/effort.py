@@ -24,7 +24,7 @@ class Effort:
         self._held = 0
 
     def hold(self, size: int) -> None:
-        """So much more memory stays in use; less if it is negative."""
+        """Add `size` bytes to the memory in use. A negative size releases memory."""
         self._held += size
         if self._held > THRESHOLDS.piece_bytes:
             self._will_hold(self._held)

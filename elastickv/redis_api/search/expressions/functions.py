@@ -30,13 +30,13 @@ class Function(NamedTuple):
     compute: Callable[..., Value]
     least: int = 1
     most: int = 1
-    """The number of its arguments."""
+    """The minimum and the maximum number of arguments."""
     takes_null: bool = False
-    """Otherwise the result is null if any argument is."""
+    """Whether `compute` accepts null. If not, a null argument makes the result null."""
     steps: int = 1
     """The work of a call with short arguments."""
     bytes_per_step: int = 0
-    """Set if it takes much longer for a text than copying does."""
+    """The bytes of text that count as one step; 0 unless the function is much slower than copying."""
 
 
 def _text(value: Value, function: bytes, most_bytes: int = MAX_TEXT_BYTES) -> bytes:

@@ -43,13 +43,13 @@ _CONSTANTS: Final[dict[bytes, Value]] = {b"inf": float("inf"), b"null": None}
 
 
 class Expression:
-    """Raises RedisError, and so may `evaluate`."""
+    """A parsed expression. Both the constructor and `evaluate` may raise RedisError."""
 
     def __init__(self, text: bytes, parameters: Mapping[bytes, bytes], effort: Effort) -> None:
         if len(text) > MAX_EXPRESSION_BYTES:
             raise RedisError(b"ERR an expression may have at most %d bytes" % MAX_EXPRESSION_BYTES)
         self.properties: dict[bytes, None] = {}
-        """The names that it reads, in the order in which they appear."""
+        """The properties that the expression reads, in the order in which they appear."""
         self._text = text
         self._parameters = parameters
         self._effort = effort
@@ -66,7 +66,7 @@ class Expression:
         return RedisError(b"ERR Syntax error at offset %d of the expression, near %b: %b" % (self._start, near, reason))
 
     def _advance(self) -> bytes:
-        """Return the token that is passed. At the end, the token is empty."""
+        """Consume the current token and return it. At the end of the text, the token is empty."""
         passed, space = self._token, _SPACE.match(self._text, self._end)
         assert space is not None
         self._start = start = space.end()

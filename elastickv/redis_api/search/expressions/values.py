@@ -12,7 +12,7 @@ from elastickv.redis_api.search.schema.arguments import shown
 Single = float | bytes
 Value = Single | tuple[Single, ...] | None
 Row = dict[bytes, Value]
-"""It lacks the names for which its document has no value."""
+"""Values by property name. A property for which the document has no value is absent."""
 Work = Callable[[int], None]
 """Counts so many steps."""
 
@@ -31,14 +31,14 @@ class StoredNumber(float):
 
 
 def property_name(word: bytes) -> bytes:
-    """An argument that names a value, with or without `@`."""
+    """Return the name of a property without its optional `@`. Raises RedisError if the name is too long."""
     if len(word) > MAX_NAME_BYTES:
         raise RedisError(b"ERR the name of a property may have at most %d bytes" % MAX_NAME_BYTES)
     return word.removeprefix(b"@")
 
 
 def stored_number(text: bytes) -> Single:
-    """The text itself if it is no number, as that of a JSON array is."""
+    """Parse a number of a document. Any other text, such as a JSON array, is returned unchanged."""
     if len(text) <= _EXACT_DIGITS and text.isdigit() and not text.startswith(b"0"):
         return float(text)
     number = lenient_float(text.strip()) if 0 < len(text) <= _LONGEST_NUMBER else None
@@ -50,7 +50,7 @@ def stored_number(text: bytes) -> Single:
 
 
 def as_number(value: Value) -> float | None:
-    """None if the value is no number, and no text of one. An empty text is 0, as in Redis."""
+    """Convert a value to a number, or return None if that is impossible. An empty text is 0, as in Redis."""
     if isinstance(value, float):
         return value
     if isinstance(value, bytes) and len(value) <= _LONGEST_NUMBER and b"\0" not in value:

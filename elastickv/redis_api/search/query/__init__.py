@@ -1,1 +1,1 @@
-"""The query language, and the words of texts."""
+"""The query language, and the options of queries."""

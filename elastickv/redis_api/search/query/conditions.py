@@ -39,7 +39,7 @@ _NUMBER: Final = re.compile(rb"\s*([-+]?[$\w.]+(?:(?<=[eE])[-+]\d+)?)")
 
 
 def tags(scanner: Scanner, name: bytes) -> Node:
-    """The opening brace was passed."""
+    """Parse `red | blue}`. The opening brace has been consumed."""
     field = scanner.field(name, TAG)
     patterns = []
     while True:
@@ -76,7 +76,7 @@ def check_empty(field: Field) -> None:
 
 
 def bracket_words(scanner: Scanner) -> list[bytes]:
-    """The opening bracket was passed."""
+    """Return the words up to `]`. The opening bracket has been consumed."""
     return _find_bracket_words(scanner.expect(_IN_BRACKETS, b"]")[1])
 
 
@@ -111,7 +111,7 @@ def _end(scanner: Scanner, word: bytes, inwards: float) -> float:
 
 
 def comparison(scanner: Scanner, name: bytes, operator: bytes) -> Node:
-    """`@price >= 5`. The operator was passed."""
+    """Parse the rest of `@price >= 5`. The operator has been consumed."""
     word = scanner.expect(_NUMBER, b"a number")[1]
     end = b"(" + word if operator in (b"<", b">") else word
     low, high = b"-inf" if b"<" in operator else end, b"inf" if b">" in operator else end
@@ -154,7 +154,7 @@ def near_vector(field: Field, vector: bytes) -> Near:
 
 
 def nearest(scanner: Scanner) -> Near:
-    """`KNN 10 @embedding $vector AS distance]`. The opening bracket was passed."""
+    """Parse `KNN 10 @embedding $vector AS distance]`. The opening bracket has been consumed."""
     words = bracket_words(scanner)
     if len(words) < 4 or len(words) % 2 or words[0].upper() != b"KNN" or not words[2].startswith(b"@"):
         raise scanner.error(b"expected [KNN count @field $vector], with further options in pairs")

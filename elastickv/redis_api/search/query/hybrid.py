@@ -52,7 +52,7 @@ class Hybrid:
     text_score_name: bytes
     vectors: VectorClause
     is_linear: bool = False
-    """Otherwise the method is reciprocal rank fusion."""
+    """Whether the method is LINEAR instead of reciprocal rank fusion."""
     window: int = 20
     """So many of the best results of each search are fused."""
     constant: float = 60.0

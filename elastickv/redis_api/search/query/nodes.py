@@ -13,7 +13,7 @@ class Node:
     """Nodes are compared by their identity."""
 
     weight = 1.0
-    """The factor for its score."""
+    """The factor for the node's score."""
 
 
 class Form(Enum):
@@ -121,7 +121,7 @@ class Near(Node):
 
 @dataclass(eq=False)
 class And(Node):
-    """Without children, it matches all documents."""
+    """An intersection. Without children, it matches all documents."""
 
     children: list[Node] = field(default_factory=list)
     slop: int | None = None
@@ -131,7 +131,7 @@ class And(Node):
 
 @dataclass(eq=False)
 class Or(Node):
-    """Without children, it matches no document."""
+    """A union. Without children, it matches no document."""
 
     children: list[Node] = field(default_factory=list)
 
@@ -156,7 +156,7 @@ class Query:
     distances: dict[bytes, Near]
     """The distances that the query returns, by their names."""
     has_terms: bool
-    """Whether it has a word or a tag."""
+    """Whether the query has a word or a tag."""
     shapes: Sequence[Spatial] = ()
 
 

@@ -47,7 +47,7 @@ class QueryOptions:
     verbatim: bool = False
     keeps_stop_words: bool = False
     language: bytes = b""
-    """Empty for that of the index."""
+    """Empty for the language of the index."""
     in_fields: list[bytes] | None = None
     in_keys: list[bytes] | None = None
     ranges: list[list[bytes]] = field(default_factory=list)
@@ -67,7 +67,7 @@ class QueryOptions:
         return self.dialect >= 3
 
     def read(self, option: bytes, arguments: Arguments) -> bool:
-        """Read the values of an option that was just passed. Returns False if it is none of these."""
+        """Read the arguments that follow the keyword `option`. Return False if it is no query option."""
         if option in _REFUSED:
             raise not_supported(option)
         if option == b"DIALECT":

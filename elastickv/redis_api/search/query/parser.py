@@ -219,7 +219,7 @@ class _Parser:
         return node
 
     def _set_phonetic(self, root: Node, is_wanted: bool) -> None:
-        """The words have been expanded already, because an attribute follows them."""
+        """Apply `$phonetic`. An attribute follows its words, so `false` removes the sounds that they already have."""
         for node in nodes_in(root):
             self._scanner.work(1)
             if is_wanted and isinstance(node, Word) and not any(field.phonetic for field in node.fields):

@@ -56,12 +56,12 @@ class Scanner:
         self.shapes: list[Spatial] = []
 
     def peek(self) -> bytes:
-        """Pass what is ignored, and return the next byte; empty at the end."""
+        """Skip spaces and ignored punctuation, and return the next byte; empty at the end."""
         self.match(_IGNORED_IN_DIALECT_1 if self.options.dialect == 1 else _IGNORED)
         return self.text[self.at : self.at + 1]
 
     def match(self, pattern: re.Pattern[bytes], most_bytes: int = MAX_BYTES) -> re.Match[bytes] | None:
-        """Pass the pattern if it follows at once."""
+        """Consume the pattern if it matches at the current position."""
         self.work(1)
         found = pattern.match(self.text, self.at, self.at + most_bytes)
         if found is not None:
@@ -76,7 +76,7 @@ class Scanner:
         return found
 
     def accept(self, sign: bytes) -> bool:
-        """Pass what is ignored, and the sign if it follows."""
+        """Skip spaces and ignored punctuation, and consume the sign if it follows."""
         self.peek()
         found = self.text.startswith(sign, self.at)
         self.at += found * len(sign)
@@ -167,7 +167,7 @@ class Scanner:
 
 
 def without_escapes(text: bytes) -> bytes:
-    """Before a letter or a digit, a backslash stays."""
+    """Remove the escapes from a text. A backslash before a letter or a digit stays."""
     return b"".join(_ESCAPE.split(text))
 
 

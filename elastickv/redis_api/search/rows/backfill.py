@@ -29,7 +29,7 @@ _AWAITED_SHARE: Final = 1 / 16
 
 
 def begin_backfill(indexes: Indexes, db: Database, index: Index) -> None:
-    """This completes the index of a small database."""
+    """Start a backfill and execute its first step, which completes the index of a small database."""
     read_manifest(db.view, index.prefix).store(db.view, index.prefix, backfill_from="")
     backfill_step(indexes, db, index)
 

@@ -82,7 +82,7 @@ def write_catalog(view: View, listings: list[Listing]) -> None:
 
 
 def write_definition(view: View, incarnation: int, definition: Definition) -> int:
-    """Return its digest."""
+    """Store a definition, and return its digest."""
     record = orjson.dumps(_as_text(definition.arguments))
     view.put(prefix_of(incarnation) + DEFINITION, record)
     return xxh3_64_intdigest(record)

@@ -138,7 +138,7 @@ def _point(field: Field, text: bytes) -> bytes:
 
 
 def _bounding_box(db: Database, field: Field, text: bytes) -> bytes:
-    """A row has only this box. A search reads the shape itself from the document."""
+    """Return the packed bounding box of a shape, for its row. A search reads the shape itself from the document."""
     db.view.pause()  # even a short text may take milliseconds, because a long edge becomes many points
     try:
         loading.load()

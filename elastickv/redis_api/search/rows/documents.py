@@ -15,7 +15,7 @@ from elastickv.redis_api.values.records import FIELD_DEADLINES, key_of
 
 
 def delete_documents(db: Database, index: Index, after: bytes = b"") -> Iterator[bytes]:
-    """Delete one document for each item. The items are keys of records of the index, as `after` is."""
+    """Delete the documents one by one. Yield the key of each KEY record, which a later call can pass as `after`."""
     view, prefix = db.view, index.prefix + KEY
     for record_key, _ in view.scan(after + b"\0" if after else prefix, prefix_end(prefix)):
         physical = db.prefix + record_key[len(prefix) :]

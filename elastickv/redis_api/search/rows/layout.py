@@ -60,7 +60,7 @@ class Head(NamedTuple):
     stamp: int = 0
     """The stamp of the last row (`row`)."""
     documents: int = 0
-    """This includes those that have expired, but are not removed yet."""
+    """Includes the documents that have expired, but are not removed yet."""
     failures: int = 0
 
 

@@ -14,7 +14,7 @@ class Tally(NamedTuple):
     head: Head
     manifest: Manifest
     garbage_bytes: int
-    """What deleted and replaced documents take. For those that are not sealed yet, this is an estimate."""
+    """The size of deleted and replaced documents. For unsealed rows, the size is an estimate."""
 
     @property
     def unsealed_rows(self) -> int:
@@ -50,7 +50,7 @@ class Tallies:
 
     @property
     def by_prefix(self) -> dict[bytes, Tally]:
-        """While a job writes, this is the state before it, because only the job can read its own writes."""
+        """The tally of each index, without the writes of a running job, which only that job can read."""
         if self.changed and not self._databases.in_job:
             self._databases.view.peek(self._read_changed)
         return self._by_prefix

@@ -195,7 +195,7 @@ def _count_failure(view: View, index: Index, key: bytes, reason: bytes) -> None:
 
 
 def last_failure(view: View, index: Index) -> tuple[bytes, bytes] | None:
-    """The reason and the key."""
+    """Return the reason and the key of the last indexing failure, if there was one."""
     record = view.get(index.prefix + FAILURE)
     if record is None:
         return None

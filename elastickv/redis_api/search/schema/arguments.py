@@ -9,7 +9,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 
 
 def shown(text: bytes) -> bytes:
-    """A client's text for an error message."""
+    """Quote and shorten a client's text for an error message."""
     return b"'%b'" % (text if len(text) <= 100 else text[:100].decode(errors="ignore").encode() + b"...")
 
 
@@ -45,13 +45,13 @@ class Arguments:
         return self.words[self.at][:64].upper() if self else b""
 
     def keyword(self) -> bytes:
-        """Like `peek`, but passes the word."""
+        """Like `peek`, but consumes the word."""
         word = self.peek()
         self.at += 1
         return word
 
     def accept(self, keyword: bytes) -> bool:
-        """Pass the next word if it is this keyword."""
+        """Consume the next word if it is this keyword."""
         found = self.peek() == keyword
         self.at += found
         return found
@@ -75,7 +75,7 @@ class Arguments:
         return word.upper()
 
     def counted(self, option: bytes, most: int = INT64_MAX) -> list[bytes]:
-        """A count, and so many words: `PREFIX 2 a b`."""
+        """Read a count and return that many words, as in `PREFIX 2 a b`."""
         if self and not self.words[self.at].isdigit():
             raise RedisError(
                 b"ERR %b must be followed by the number of its arguments, not by %b"
@@ -89,5 +89,5 @@ class Arguments:
         return words
 
     def unknown(self, where: bytes) -> RedisError:
-        """The error for the word that was passed last."""
+        """Return the error that calls the last consumed word unknown."""
         return RedisError(b"ERR Unknown argument %b %b" % (shown(self.words[self.at - 1]), where))

@@ -45,7 +45,7 @@ class Field:
     identifier: bytes
     """The field of a hash, or the path in a JSON document."""
     name: bytes
-    """Its name in queries."""
+    """The name of the field in queries."""
     type: bytes
     path: Query | None
     members: list[str] | None = None
@@ -90,7 +90,7 @@ class Field:
 @dataclass(slots=True)
 class Definition:
     arguments: list[bytes]
-    """Those of FT.CREATE after the name, followed by those that FT.ALTER has added. They are the stored form."""
+    """The stored form: the arguments of FT.CREATE after the name, followed by the fields that FT.ALTER has added."""
     on_json: bool = False
     prefixes: tuple[bytes, ...] = (b"",)
     language: bytes = b"english"

@@ -192,7 +192,7 @@ def _begins_field(field: Field, arguments: Arguments) -> bool:
 
 
 def _read_field_option(field: Field, arguments: Arguments) -> bool:
-    """Return False at the beginning of the next field."""
+    """Read one option of a field. Return False at the beginning of the next field."""
     if arguments.peek() in _FLAGS[field.type]:
         field.flags.add(arguments.keyword())
     elif _begins_field(field, arguments):

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 Array = NDArray[Any]
 
 MAX_DOCUMENTS: Final = 1 << 16
-"""The documents of a stored segment."""
+"""The maximum number of documents in a stored segment."""
 NOTHING: Final[Array] = np.empty(0, np.intp)
 _COUNTING: Final[Array] = np.arange(MAX_DOCUMENTS)
 _COUNTING.flags.writeable = False

@@ -118,7 +118,7 @@ class Segment(ABC):
 
     @abstractmethod
     def codes(self, field: Field, cached: bool) -> Codes:
-        """Codes that are `cached` displace other things, so a scan that cannot keep all of them does not ask for it."""
+        """Return the codes of a vector field. A scan that would overflow the cache passes `cached=False`."""
 
     @abstractmethod
     def centres(self, field: Field) -> Array:

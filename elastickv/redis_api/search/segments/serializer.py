@@ -44,7 +44,7 @@ class _Stream:
         self.digest = xxh3_64()
 
     def append(self, data: bytes) -> list[int]:
-        """Return its span."""
+        """Append data, and return its offset and size."""
         self.digest.update(data)
         self._waiting += data
         self.size += len(data)
@@ -91,7 +91,7 @@ class SegmentSerializer:
             self._sources.append((source, new_ids))
 
     def write(self) -> SegmentEntry:
-        """There must be at least one document."""
+        """Write the segment, which must have at least one document, and return its entry for the manifest."""
         stream = self._stream
         self._write_keys()
         for component, of_column in columns_of(self._definition):

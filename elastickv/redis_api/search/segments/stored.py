@@ -96,7 +96,7 @@ class StoredSegment(Segment):
         return self._chunks
 
     def cached(self, name: Hashable, load: Callable[..., tuple[T, int]], *arguments: Any) -> T:
-        """`load` returns the value and its memory."""
+        """Return a cached value. On a miss, `load` returns the value and its size in memory."""
         if self._cache is None:
             return load(*arguments)[0]
         key = (self.entry.digest, name)
@@ -107,7 +107,7 @@ class StoredSegment(Segment):
         return value
 
     def _kept(self, name: str, load: Callable[..., tuple[T, int]], *arguments: Any) -> T:
-        """`cached` for what a request uses again and again, so that a small cache does not make it read that again."""
+        """Like `cached`, but also keeps the value for this request, so that a small cache causes no repeated reads."""
         value: T | None = self._own.get(name)
         if value is None:
             value = self._own[name] = self.cached(name, load, *arguments)

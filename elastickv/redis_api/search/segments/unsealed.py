@@ -55,7 +55,7 @@ class Rows:
         self.rows = rows
         self.version = version
         self.replaced: Array = np.array(replaced, np.intp)
-        """The numbers of the earlier rows that all of them have replaced or removed."""
+        """The numbers of the earlier rows that these rows and the removals have replaced."""
         self.size_bytes = size_bytes
         self.first_deadline = min([time for row in rows for time in (row.expires, row.changes) if time], default=0)
         self.made: dict[tuple[str, int], Any] = {}

@@ -46,7 +46,7 @@ _ROTATIONS: Final = 3
 
 
 def rows_per_piece(field: Field) -> int:
-    """So many vectors fit into the CPU's cache as floats."""
+    """Return how many vectors fit into the CPU's cache as floats."""
     return max(1, THRESHOLDS.vector_piece_numbers // field.dimensions)
 
 
@@ -138,7 +138,7 @@ class Codes(ABC):
 
     @abstractmethod
     def at(self, rows: Array) -> Array:
-        """The rows must ascend."""
+        """Return the codes of these rows, which must be in ascending order."""
 
 
 class CodesInMemory(Codes):
@@ -155,7 +155,7 @@ class CodesInMemory(Codes):
 @dataclass(frozen=True, slots=True)
 class Signs:
     centre: Array
-    """It is rotated."""
+    """The mean of the segment's vectors, after the rotation."""
     bits: Array
     """One row for each 64 bits, and one column for each vector."""
     factors: Array
@@ -176,7 +176,9 @@ def rotated(vectors: Array) -> Array:
 
 @lru_cache(16)
 def _flips(width: int) -> Array:
-    """They are a part of the stored format, so they must not come from a generator that a library may change."""
+    """Return the pseudo-random signs for each rotation.
+
+    The signs are a part of the stored format, so they must not come from a generator that a library may change."""
     words = np.array([xxh3_64_intdigest(b"%d" % number) for number in range(_ROTATIONS * width // 64)], "<u8")
     return np.unpackbits(words.view(np.uint8)).astype(np.float32).reshape(_ROTATIONS, width) * 2 - 1
 

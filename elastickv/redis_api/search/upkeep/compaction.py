@@ -121,7 +121,7 @@ class Compaction:
         return True
 
     def _is_open_block_due(self, index: Index, manifest: Manifest) -> bool:
-        """There must be no closed block. If it is too early, look again later."""
+        """Whether to seal the open block of an index without closed blocks. If it is too early, schedule a visit."""
         prefix = index.prefix
         if not self._head(prefix).open_rows:
             return False

@@ -43,7 +43,7 @@ class UpkeepFailures:
         return [prefix for prefix in self._by_prefix if prefix in prefixes]
 
     def warning(self, prefixes: Collection[bytes]) -> Problem | None:
-        """One for all of these indexes, because a full disk stops each of them."""
+        """Return a single warning for all of these indexes that keep failing, because a full disk stops them all."""
         failures = [self._by_prefix[prefix] for prefix in self.among(prefixes)]
         lasting = [one for one in failures if one.last_at - one.first_at >= LASTING_SECONDS]
         if not lasting:

@@ -25,7 +25,7 @@ class TemporaryIndexes:
     def __init__(self, state: ServerState) -> None:
         self._state = state
         self._used_at: dict[bytes, float] = {}
-        """By the prefixes of the indexes, on the monotonic clock."""
+        """The monotonic time of the last use of each index, by its prefix."""
         self._position = (b"", b"")
         """The prefix of the index in which the last step has deleted, and where the next step continues."""
         self._chore = state.scheduler.add(

@@ -17,7 +17,7 @@ TIMER_ERROR_SECONDS: Final = 0.001
 """A timer may fire so much too early."""
 
 Work = Callable[[Index, Manifest], Awaitable[bool]]
-"""Returns whether it has done something."""
+"""Works on one index, and returns whether there was anything to do."""
 
 
 class Visits:
