@@ -130,7 +130,7 @@ class Pipeline:
         return expression.evaluate
 
     def _group(self, group: Group) -> None:
-        reduced = [name for one in group.reductions for name in (one.property, one.by) if name is not None]
+        reduced = [name for reducer in group.reductions for name in (reducer.property, reducer.by) if name is not None]
         self._need([*group.names, *reduced])
         self._stages.append(partial(steps.grouped, group=group, total=self.total, tools=self._tools))
         self._names = {name: self._names.get(name) for name in group.names}

@@ -227,11 +227,11 @@ def ordered_as(value: Value) -> Single | None:
     return first if first == first else None
 
 
-def _precedes(one: Single, other: Single, descending: bool) -> bool:
+def _precedes(value: Single, other: Single, descending: bool) -> bool:
     """Numbers precede texts in both directions."""
-    if isinstance(one, bytes):
-        return isinstance(other, bytes) and (one > other if descending else one < other)
-    return isinstance(other, bytes) or (one > other if descending else one < other)
+    if isinstance(value, bytes):
+        return isinstance(other, bytes) and (value > other if descending else value < other)
+    return isinstance(other, bytes) or (value > other if descending else value < other)
 
 
 _REDUCERS: Final[dict[bytes, Callable[[bytes], Reduction]]] = {

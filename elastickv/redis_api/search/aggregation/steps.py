@@ -139,8 +139,8 @@ def _first_rows(rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view
 def _counting_comparisons(effort: Effort) -> Callable[[Any], Any]:
     """A key for texts that are so long that the sorting itself must pause."""
 
-    def compare(one: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:
-        effort.work(1 + min(len(one[0]), len(other[0])) // THRESHOLDS.bytes_per_step)
-        return -1 if one[0] < other[0] else int(one[0] != other[0])
+    def compare(pair: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:
+        effort.work(1 + min(len(pair[0]), len(other[0])) // THRESHOLDS.bytes_per_step)
+        return -1 if pair[0] < other[0] else int(pair[0] != other[0])
 
     return cmp_to_key(compare)

@@ -127,5 +127,5 @@ def tags_of(field: Field, text: bytes) -> Iterator[list[bytes]]:
     while start <= len(text):
         end = text.find(field.separator, start + THRESHOLDS.text_piece_bytes)
         end = len(text) if end < 0 else end
-        yield [as_tag(field, one.strip()) for one in text[start:end].split(field.separator)]
+        yield [as_tag(field, tag.strip()) for tag in text[start:end].split(field.separator)]
         start = end + 1

@@ -40,7 +40,7 @@ _NO_ALIAS: Final = RedisError(b"Alias does not exist")
 def _check_new_name(call: Call, name: bytes) -> None:
     if not 0 < len(name) <= MAX_NAME_BYTES:
         raise RedisError(b"ERR the name of an index or alias must have 1 to %d bytes" % MAX_NAME_BYTES)
-    if sum([1 + len(one.aliases) for one in read_catalog(call.view).listings]) >= MAX_NAMES:
+    if sum([1 + len(listing.aliases) for listing in read_catalog(call.view).listings]) >= MAX_NAMES:
         raise RedisError(b"ERR a cluster may have %d indexes and aliases at most" % MAX_NAMES)
 
 
@@ -144,7 +144,7 @@ def _remove_alias(call: Call, alias: bytes) -> None:
     if alias not in listing.aliases:
         raise _NO_ALIAS
     call.state.indexes.replace(
-        listing, listing._replace(aliases=tuple([one for one in listing.aliases if one != alias]))
+        listing, listing._replace(aliases=tuple([name for name in listing.aliases if name != alias]))
     )
 
 

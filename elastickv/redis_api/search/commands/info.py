@@ -48,7 +48,9 @@ _GC_STATISTICS: Final = (
 """)
 @reading("ft._list", arity=1)
 def ft_list(call: Call) -> Reply:
-    return Members([one.name for one in read_catalog(call.view).of_generation(call.db.generation) if one.name])
+    return Members(
+        [listing.name for listing in read_catalog(call.view).of_generation(call.db.generation) if listing.name]
+    )
 
 
 @manual("""
@@ -135,7 +137,9 @@ def _field_statistics(field: Field) -> dict[bytes, object]:
 
 def _flat(pairs: dict[bytes, object]) -> list[object]:
     """Flatten a map and its nested maps into the arrays of RESP2."""
-    return [one for name, value in pairs.items() for one in (name, _flat(value) if isinstance(value, dict) else value)]
+    return [
+        item for name, value in pairs.items() for item in (name, _flat(value) if isinstance(value, dict) else value)
+    ]
 
 
 def _shown_definition(definition: Definition) -> dict[bytes, object]:

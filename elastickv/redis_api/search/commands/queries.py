@@ -122,7 +122,7 @@ def search(call: Call, index: Index, query: bytes, arguments: Arguments, run: Ru
             result[b"sortkey"] = _sort_key(searcher, hit, request)
         if b"NOCONTENT" not in request.flags:
             values = values_of(searcher, hit, request)
-            result[b"extra_attributes"] = values if as_maps else [one for pair in values.items() for one in pair]
+            result[b"extra_attributes"] = values if as_maps else [item for pair in values.items() for item in pair]
             size += sum(map(len, values)) + sum(map(len, values.values()))
         size += _HIT_BYTES + len(hit.key)
         call.will_reply(size)

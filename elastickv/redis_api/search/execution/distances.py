@@ -53,7 +53,7 @@ def least_of_each(column: Column, rows: Array, *values: Array) -> tuple[Array, .
         return (rows, *values)
     doc_ids = column.doc_ids[rows]
     firsts = firsts_of(doc_ids)
-    return (doc_ids[firsts], *[np.minimum.reduceat(one, firsts) for one in values])
+    return (doc_ids[firsts], *[np.minimum.reduceat(array, firsts) for array in values])
 
 
 class Bounds(NamedTuple):
@@ -81,7 +81,7 @@ class Distances:
         """The bounds also cover the rounding of exact distances, which is at most this share."""
         self._exact: dict[tuple[Segment, int], float | None] = {}
         self._is_cached = (
-            sum([one.size for one in context.segments]) * field.dimensions <= context.cache.most_bytes // 2
+            sum([segment.size for segment in context.segments]) * field.dimensions <= context.cache.most_bytes // 2
         )
         context.work(32 + 4 * steps_for(vectors))
 

@@ -93,7 +93,7 @@ class Searcher:
         doc_ids: defaultdict[Segment, list[int]] = defaultdict(list)
         for segment, doc_id in self.context.view.paced(addresses):
             doc_ids[segment].append(doc_id)
-        return [(one, np.sort(np.array(doc_ids[one]))) for one in self.context.segments if one in doc_ids]
+        return [(owner, np.sort(np.array(doc_ids[owner]))) for owner in self.context.segments if owner in doc_ids]
 
     # hits
 
@@ -142,14 +142,14 @@ class Searcher:
         if with_scores:
             self._confirm_statistics()
         rest = iter(addresses)
-        while some := list(islice(rest, THRESHOLDS.listed_matches)):
+        while batch := list(islice(rest, THRESHOLDS.listed_matches)):
             hits: dict[DocAddress, Hit] = {}
-            for segment, doc_ids in self._as_matches(some):
+            for segment, doc_ids in self._as_matches(batch):
                 listed = doc_ids.tolist()
                 scores = self._scorer.scores(segment, doc_ids).tolist() if with_scores else [0.0] * len(listed)
                 for doc_id, key, score in zip(listed, segment.keys(listed), scores, strict=True):
                     hits[segment, doc_id] = Hit(key, score, (segment, doc_id))
-            for address in some:
+            for address in batch:
                 self.context.work(2)
                 yield hits[address]
 

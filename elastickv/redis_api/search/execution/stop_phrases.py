@@ -19,8 +19,8 @@ def having_phrase(context: SearchContext, segment: Segment, node: StopPhrase, do
     """Return the documents among `doc_ids` that have the words one after the other in one text."""
     found, phrase = [], _joined(node.words)
     for start in range(0, len(doc_ids), THRESHOLDS.listed_matches):
-        some = doc_ids[start : start + THRESHOLDS.listed_matches].tolist()
-        for doc_id, key in zip(some, segment.keys(some), strict=True):
+        batch = doc_ids[start : start + THRESHOLDS.listed_matches].tolist()
+        for doc_id, key in zip(batch, segment.keys(batch), strict=True):
             reached("a search reads a document to find a stop word")
             content = context.content(key)
             parts = [] if content is None else filter(None, map(content.part, node.fields))

@@ -169,7 +169,9 @@ def _geodistance(*values: Value) -> Value:
         for part in _text(value, b"geodistance").replace(b",", b" ").split() if is_short_text else [value]:
             number = as_number(part)
             numbers.append(math.nan if number is None else number)
-    if len(numbers) != 4 or not all(abs(one) <= most for one, most in zip(numbers, (180, 90, 180, 90), strict=True)):
+    if len(numbers) != 4 or not all(
+        abs(degrees) <= most for degrees, most in zip(numbers, (180, 90, 180, 90), strict=True)
+    ):
         return math.nan
     return round(distance(Point(*numbers[:2]), Point(*numbers[2:])), 2)
 

@@ -96,7 +96,9 @@ class _Parser:
         self._is_old = options.dialect == 1
         self._stop_words = frozenset() if options.keeps_stop_words else scanner.definition.stop_words
         self._default_fields = [
-            one for one in scanner.definition.text_fields if options.in_fields is None or one.name in options.in_fields
+            field
+            for field in scanner.definition.text_fields
+            if options.in_fields is None or field.name in options.in_fields
         ]
         self._fields = self._default_fields
         """Where words are searched at the present position."""
@@ -257,7 +259,9 @@ class _Parser:
         outer = self._fields
         found = [self._scanner.field(name, TEXT) for name in dict.fromkeys(names)]
         in_fields = self._options.in_fields
-        self._fields = [one for one in found if one is not None and (in_fields is None or one.name in in_fields)]
+        self._fields = [
+            field for field in found if field is not None and (in_fields is None or field.name in in_fields)
+        ]
         node = self._unary()
         if not self._is_old:
             self._fields = outer

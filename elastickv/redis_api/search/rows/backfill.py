@@ -112,7 +112,7 @@ def scan_group(indexes: Indexes, index: Index) -> tuple[Index, list[Index]]:
         and indexes.by_prefix[prefix].listing.generation == index.listing.generation
         and backfilled_share(tally.manifest) >= own_share - _AWAITED_SHARE
     ]
-    first = min([index, *group], key=lambda one: tallies[one.prefix].manifest.backfill_from or "")
+    first = min([index, *group], key=lambda member: tallies[member.prefix].manifest.backfill_from or "")
     return first, [follower for follower in group if follower is not first]
 
 

@@ -46,14 +46,19 @@ class Index:
 class Catalog:
     def __init__(self, listings: list[Listing]) -> None:
         self.listings = listings
-        self._named = {(one.generation, name): one for one in listings for name in (one.name, *one.aliases) if name}
+        self._named = {
+            (listing.generation, name): listing
+            for listing in listings
+            for name in (listing.name, *listing.aliases)
+            if name
+        }
 
     def find(self, generation: int, name: bytes) -> Listing | None:
         """Return the index with this name or alias."""
         return self._named.get((generation, name))
 
     def of_generation(self, generation: int) -> list[Listing]:
-        return [one for one in self.listings if one.generation == generation]
+        return [listing for listing in self.listings if listing.generation == generation]
 
 
 def read_catalog(view: View) -> Catalog:
@@ -72,8 +77,14 @@ def _catalog_in(record: bytes) -> Catalog:
 
 def write_catalog(view: View, listings: list[Listing]) -> None:
     rows = [
-        (one.generation, one.name.decode("latin-1"), one.incarnation, one.digest, _as_text(list(one.aliases)))
-        for one in listings
+        (
+            listing.generation,
+            listing.name.decode("latin-1"),
+            listing.incarnation,
+            listing.digest,
+            _as_text(list(listing.aliases)),
+        )
+        for listing in listings
     ]
     if rows:
         view.put(CATALOG_KEY, orjson.dumps(rows))

@@ -129,7 +129,7 @@ def open_content(db: Database, definition: Definition, physical: bytes) -> Conte
 
 
 def _point(field: Field, text: bytes) -> bytes:
-    numbers = [string_to_float(one) for one in text[:256].replace(b",", b" ").split()]
+    numbers = [string_to_float(word) for word in text[:256].replace(b",", b" ").split()]
     if len(numbers) == 2:
         longitude, latitude = numbers
         if longitude is not None and latitude is not None and abs(longitude) <= 180 and abs(latitude) <= LATITUDE_LIMIT:
@@ -204,8 +204,8 @@ class _OfJson(Content):
             if not isinstance(value, list):
                 if query.keys is not None:
                     return self._packed(field, value)
-            elif field.type in (TAG, TEXT) and value and all(isinstance(one, str) for one in value):
-                return BETWEEN_TEXTS.join([one.encode() for one in value])
+            elif field.type in (TAG, TEXT) and value and all(isinstance(element, str) for element in value):
+                return BETWEEN_TEXTS.join([element.encode() for element in value])
         return self._only_shape(field, query) if field.type == GEOSHAPE else self._joined(field, query)
 
     def _only_shape(self, field: Field, query: Query) -> bytes | None:

@@ -150,14 +150,14 @@ class Indexes(Indexing):
         return open_index(self._view, changed)
 
     def replace(self, listing: Listing, changed: Listing) -> None:
-        self._change([changed if one == listing else one for one in read_catalog(self._view).listings])
+        self._change([changed if other == listing else other for other in read_catalog(self._view).listings])
 
     def drop(self, listings: list[Listing]) -> None:
         for listing in listings:
             for incarnation in incarnations_of(self._view, listing):
                 self._databases.clearing.drop(u64(incarnation))
         dropped = set(listings)
-        self._change([one for one in read_catalog(self._view).listings if one not in dropped])
+        self._change([kept for kept in read_catalog(self._view).listings if kept not in dropped])
 
     def drop_generation(self, generation: int) -> None:
         drop_dictionaries(self._databases, generation)

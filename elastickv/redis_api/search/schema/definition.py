@@ -125,7 +125,7 @@ class Definition:
 
     @property
     def text_fields(self) -> list[Field]:
-        return [one for one in self.fields if one.type == TEXT and one.is_searchable]
+        return [indexed for indexed in self.fields if indexed.type == TEXT and indexed.is_searchable]
 
     @property
     def has_weights(self) -> bool:

@@ -176,7 +176,7 @@ def _members_in(path: Query) -> list[str] | None:
     selectors = [step.selectors[0] if len(step.selectors) == 1 and not step.descends else None for step in path.steps]
     if selectors[-1:] == [EVERY]:
         selectors.pop()
-    names = [one for one in selectors if isinstance(one, str)]
+    names = [selector for selector in selectors if isinstance(selector, str)]
     return names if len(names) == len(selectors) else None
 
 

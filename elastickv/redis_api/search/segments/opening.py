@@ -28,13 +28,16 @@ def open_segments(view: View, cache: Cache, index: Index, manifest: Manifest) ->
     head = read_head(view, index.prefix)
     stored = [StoredSegment(view, cache, entry) for entry in manifest.segments]
     unsealed = [cached_rows(view, cache, index, *span, segment_version(view)) for span in _spans(manifest, head)]
-    segments: list[Segment] = [*stored, *[UnsealedSegment(view, index.definition, one) for one in unsealed if one.rows]]
+    segments: list[Segment] = [
+        *stored,
+        *[UnsealedSegment(view, index.definition, span_rows) for span_rows in unsealed if span_rows.rows],
+    ]
     view.step(len(segments) * _STEPS_PER_SEGMENT)
     version = (head.stamp, manifest, THRESHOLDS.recent_rows)
     masks = cache.get(index.prefix, version)
     if masks is None:
-        for one in stored:
-            one.read_deleted()
+        for sealed in stored:
+            sealed.read_deleted()
         apply_replacements(view, segments, unsealed)
         masks = [segment.deleted_mask for segment in segments]
         cache.put(index.prefix, masks, sum([len(mask) for mask in masks if mask is not None]), version)

@@ -163,7 +163,9 @@ def _joined(pages: list[Page]) -> Page:
 
 
 def _merged(parts: list[tuple[Page, Array]]) -> Page:
-    moved = [Page(one.terms, one.starts, new_ids[one.doc_ids], one.term_freqs, one.positions) for one, new_ids in parts]
+    moved = [
+        Page(part.terms, part.starts, new_ids[part.doc_ids], part.term_freqs, part.positions) for part, new_ids in parts
+    ]
     whole = _joined(moved)
     order = sorted(range(len(whole.terms)), key=whole.terms.__getitem__)  # equal terms keep the order of their sources
     terms = list(map(whole.terms.__getitem__, order))

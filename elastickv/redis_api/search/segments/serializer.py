@@ -174,12 +174,12 @@ class SegmentSerializer:
         sources = [(source.dictionary(component, field), new_ids) for source, new_ids in self._sources]
         for page in merged_pages(self._view, sources):
             sizes = page.starts[1:] - page.starts[:-1]
-            arrays = [narrowest(one) for one in (sizes, page.doc_ids, page.term_freqs, page.positions)]
-            pieces = [b"\0".join(page.terms), *[one.tobytes() for one in arrays]]
+            arrays = [narrowest(array) for array in (sizes, page.doc_ids, page.term_freqs, page.positions)]
+            pieces = [b"\0".join(page.terms), *[array.tobytes() for array in arrays]]
             offset, size = self._stream.append(b"".join(pieces))
             self._largest_page_bytes = max(self._largest_page_bytes, size)
             firsts.append(page.terms[0])
-            rows.append([offset, *map(len, pieces), *[one.itemsize for one in arrays]])
+            rows.append([offset, *map(len, pieces), *[array.itemsize for array in arrays]])
         if rows:
             listed = [self._stream.append(b"\0".join(firsts)), self._stream.array(narrowest(np.array(rows)))]
             self._directory[name_of(component, field)] = listed

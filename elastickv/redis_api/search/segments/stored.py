@@ -165,8 +165,10 @@ class StoredSegment(Segment):
         if len(doc_ids) > 1 and doc_ids == sorted(doc_ids) and doc_ids[-1] - doc_ids[0] < 4 * len(doc_ids):
             at = starts[doc_ids[0] : doc_ids[-1] + 2].tolist()
             base, first, near = at[0], doc_ids[0], self.chunks.read(at[0], at[-1] - at[0])
-            return [near[at[one - first] - base : at[one - first + 1] - base] for one in doc_ids]
-        return [self.chunks.read(starts.item(one), starts.item(one + 1) - starts.item(one)) for one in doc_ids]
+            return [near[at[doc_id - first] - base : at[doc_id - first + 1] - base] for doc_id in doc_ids]
+        return [
+            self.chunks.read(starts.item(doc_id), starts.item(doc_id + 1) - starts.item(doc_id)) for doc_id in doc_ids
+        ]
 
     def _load_key_starts(self) -> tuple[Array, int]:
         (offset, _), lengths = self._listed(KEYS)
@@ -203,8 +205,8 @@ class StoredSegment(Segment):
         return None if self._listed(name) is None else self.cached(name, self._load_signs, name)
 
     def _load_signs(self, name: str) -> tuple[Signs, int]:
-        arrays = [self.chunks.array(*one) for one in self._listed(name)]
-        return Signs(*arrays), sum([one.nbytes for one in arrays])
+        arrays = [self.chunks.array(*listed) for listed in self._listed(name)]
+        return Signs(*arrays), sum([array.nbytes for array in arrays])
 
 
 class _StoredTermDictionary(TermDictionary):

@@ -187,13 +187,13 @@ class UnsealedSegment(Segment):
         if component is Component.PRESENT:
             return column_of(np.ones(len(parts), np.intp), doc_ids, self.size)
         if component is Component.ORDER:
-            heads = [sort_head(field, one, 8 * ORDER_WORDS) for one in parts]
+            heads = [sort_head(field, part, 8 * ORDER_WORDS) for part in parts]
             words = np.frombuffer(b"".join(heads), ">u8").astype("<u8").reshape(-1, ORDER_WORDS)
             return column_of(words, doc_ids, self.size)
         values = np.frombuffer(b"".join(parts), "<f8")
         values = values.reshape(-1, _COORDINATES[field.type]) if field.type in _COORDINATES else values
         if len(values) > len(parts):
-            doc_ids = np.repeat(doc_ids, [len(one) // values[0].nbytes for one in parts])
+            doc_ids = np.repeat(doc_ids, [len(part) // values[0].nbytes for part in parts])
         return column_of(values, doc_ids, self.size)
 
     def codes(self, field: Field, cached: bool) -> Codes:

@@ -80,7 +80,7 @@ class SegmentWriter(ABC):
             reached("a segment is written in several steps")
             return False
         manifest = read_manifest(view, prefix)
-        self._switch(manifest, building=tuple([one for one in manifest.building if one != self.incarnation]))
+        self._switch(manifest, building=tuple([other for other in manifest.building if other != self.incarnation]))
         return True
 
     def close(self) -> None:

@@ -224,7 +224,7 @@ class Compaction:
                 self.report_unsealed()
             done = writer.step(view)
             state.indexes.note_change(index.prefix)
-            state.indexes.building_bytes = sum([one.written_bytes for one in self._writers if one is not writer])
+            state.indexes.building_bytes = sum([other.written_bytes for other in self._writers if other is not writer])
             state.indexes.building_bytes += 0 if done else writer.written_bytes
             return done
 
@@ -237,15 +237,15 @@ class Compaction:
             raise
         finally:
             self._writers.remove(writer)
-            state.indexes.building_bytes = sum([one.written_bytes for one in self._writers])
+            state.indexes.building_bytes = sum([other.written_bytes for other in self._writers])
             writer.close()
 
     def count_incomplete(self, tally: Tally) -> int:
-        return len(set(tally.manifest.building).difference([one.incarnation for one in self._writers]))
+        return len(set(tally.manifest.building).difference([writer.incarnation for writer in self._writers]))
 
     async def drop_incomplete(self, index: Index, manifest: Manifest) -> bool:
         """Drop the segments that a former leader or a failed step has left."""
-        running = {one.incarnation for one in self._writers}
+        running = {writer.incarnation for writer in self._writers}
         left = [incarnation for incarnation in manifest.building if incarnation not in running]
 
         def drop(view: View) -> None:
@@ -253,7 +253,7 @@ class Compaction:
                 reached("an incomplete segment is dropped")
                 self._state.databases.clearing.drop(u64(incarnation))
             present = read_manifest(view, index.prefix)
-            present.store(view, index.prefix, building=[one for one in present.building if one not in left])
+            present.store(view, index.prefix, building=[kept for kept in present.building if kept not in left])
 
         if left:
             await self._state.scheduler.execute(drop)

@@ -45,7 +45,7 @@ class UpkeepFailures:
     def warning(self, prefixes: Collection[bytes]) -> Problem | None:
         """Return a single warning for all of these indexes that keep failing, because a full disk stops them all."""
         failures = [self._by_prefix[prefix] for prefix in self.among(prefixes)]
-        lasting = [one for one in failures if one.last_at - one.first_at >= LASTING_SECONDS]
+        lasting = [failure for failure in failures if failure.last_at - failure.first_at >= LASTING_SECONDS]
         if not lasting:
             return None
         name = lasting[0].index_name.decode(errors="replace")
