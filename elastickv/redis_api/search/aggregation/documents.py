@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from elastickv.redis_api.search.aggregation.effort import Effort
 from elastickv.redis_api.search.aggregation.syntax import Load
-from elastickv.redis_api.search.aggregation.values import Row, Value, stored_number
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.values import Row, Value, stored_number
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.rows.properties import KEY, read_property
 from elastickv.redis_api.search.rows.sort_values import sort_text, sort_value
@@ -36,7 +36,7 @@ def rows_of(searcher: Searcher, hits: Iterable[Hit], with_scores: bool) -> Itera
 
 
 def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) -> Iterator[Row]:
-    """The rows must be those of `rows_of`."""
+    """Add the properties of a LOAD step to rows that come from `rows_of`."""
     distances = searcher.query.distances
     readers = {
         name: _reader(source, searcher.context.definition, name in load.implied)
@@ -60,8 +60,20 @@ def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) 
         yield row
 
 
+def with_all_values(rows: Iterable[Row], sources: dict[bytes, bytes], searcher: Searcher) -> Iterator[Row]:
+    """Replace the first match of each loaded JSON path, which the steps have used, by an array of all matches."""
+    for row in rows:
+        assert isinstance(row, _DocumentRow)
+        content = searcher.content(row.hit)
+        for name, source in sources.items():
+            searcher.context.work(4)
+            if (values := content.all_values(source)) is not None:
+                row[name] = values
+        yield row
+
+
 def _reader(source: bytes, definition: Definition, is_implied: bool) -> Callable[[Content, bytes], Value]:
-    """The value is a number in a NUMERIC field, or where a JSON path selects one, and otherwise a text."""
+    """Return a function that reads a property: a number for a NUMERIC field or a JSON number, and otherwise a text."""
     field = definition.by_name.get(source)
     is_numeric = field is not None and field.type == NUMERIC
 

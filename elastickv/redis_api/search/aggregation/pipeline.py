@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation import steps
-from elastickv.redis_api.search.aggregation.documents import SCORE, loaded, ordered_field, rows_of
-from elastickv.redis_api.search.aggregation.effort import Effort
-from elastickv.redis_api.search.aggregation.expressions import Evaluate, Expression
+from elastickv.redis_api.search.aggregation.documents import SCORE, loaded, ordered_field, rows_of, with_all_values
 from elastickv.redis_api.search.aggregation.reducers import Tools
 from elastickv.redis_api.search.aggregation.syntax import Apply, Filter, Group, Limit, Load, Request, Sort, Step
-from elastickv.redis_api.search.aggregation.values import Row
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.parser import Evaluate, Expression
+from elastickv.redis_api.search.expressions.values import Row
 from elastickv.redis_api.search.query.options import MAX_RESULTS
 from elastickv.redis_api.search.rows.properties import KEY
 from elastickv.redis_api.search.schema.arguments import shown
@@ -31,7 +31,7 @@ SORTED_BY_DEFAULT: Final = 10
 
 
 class Pipeline:
-    """Nothing is read before `rows` is iterated. `total` is right after that."""
+    """The chained steps of an aggregation. Iterating over `rows` executes them, and only then is `total` final."""
 
     def __init__(self, request: Request, searcher: Searcher, effort: Effort, random: Random) -> None:
         self.total = steps.Total(searcher.total)
@@ -43,13 +43,17 @@ class Pipeline:
         self._hits = partial(searcher.each, request.adds_scores)
         self._stages: list[Load | Callable[[Iterable[Row]], Iterator[Row]]] = []
         self._names: dict[bytes, Field | None] = dict.fromkeys(searcher.query.distances)
-        """What the rows have after the steps so far, each with the field whose unchanged value it is."""
+        """The properties after the steps so far, each with its field if it has that field's unchanged value."""
         if request.adds_scores:
             self._names[SCORE] = None
+        self._sources: dict[bytes, bytes] = {}
+        """The fields and paths from which LOAD has taken the properties that are still unchanged."""
         self._has_documents = True
         self._has_everything = False
         for step in _with_limits(request):
             self._add(step)
+        if request.options.returns_all_values and self._definition.on_json and self._has_documents and self._sources:
+            self._stages.append(partial(with_all_values, sources=self._sources, searcher=searcher))
 
     def rows(self) -> Iterator[Row]:
         rows = rows_of(self._searcher, self._hits(), self._request.adds_scores)
@@ -66,6 +70,7 @@ class Pipeline:
                 evaluate = self._compile(step.expression)
                 self._stages.append(partial(steps.applied, name=step.name, evaluate=evaluate, effort=effort))
                 self._names[step.name] = None
+                self._sources.pop(step.name, None)
             case Filter():
                 evaluate = self._compile(step.expression)
                 self._stages.append(partial(steps.filtered, evaluate=evaluate, total=self.total, effort=effort))
@@ -82,8 +87,10 @@ class Pipeline:
         self._has_everything |= load.everything
         for name, source in self._effort.paced(load.sources.items()):
             self._names[name] = self._definition.by_name.get(source)
+            if name not in load.implied:
+                self._sources[name] = source
         if load.everything and self._definition.on_json:
-            self._names[b"$"] = None
+            self._names[b"$"], self._sources[b"$"] = None, b"$"
         last = self._stages[-1] if self._stages else None
         if isinstance(last, Load) and not load.everything:  # each document is opened only once
             implied = last.implied.difference(load.sources) | load.implied
@@ -123,7 +130,7 @@ class Pipeline:
         return expression.evaluate
 
     def _group(self, group: Group) -> None:
-        reduced = [name for one in group.reductions for name in (one.property, one.by) if name is not None]
+        reduced = [name for reducer in group.reductions for name in (reducer.property, reducer.by) if name is not None]
         self._need([*group.names, *reduced])
         self._stages.append(partial(steps.grouped, group=group, total=self.total, tools=self._tools))
         self._names = {name: self._names.get(name) for name in group.names}
@@ -149,7 +156,9 @@ class Pipeline:
         self._stages.append(partial(steps.ordered, sort=sort, values=values, view=view, effort=self._effort))
 
     def _index_can_sort(self, field: Field) -> bool:
-        """Then only the first documents are read. After a KNN, equal rows must stay in the order of their distances."""
+        """Whether the searcher can sort, so that only the first documents are read.
+
+        It cannot after a KNN, because equal rows must stay in the order of their distances."""
         has_column = field.type == NUMERIC or (field.type in (TEXT, TAG) and b"SORTABLE" in field.flags)
         is_first = all(isinstance(stage, Load) for stage in self._stages)
         query = self._searcher.query

@@ -8,8 +8,8 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.search.aggregation.cursors import Cursor, EncodedRow
-from elastickv.redis_api.search.aggregation.effort import Effort
-from elastickv.redis_api.search.aggregation.values import Row, as_text
+from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.values import Row, as_text
 from elastickv.thresholds import THRESHOLDS
 
 MAX_CURSOR_ROW_BYTES: Final = 16 << 20
@@ -37,7 +37,7 @@ def flattened(row: Row, effort: Effort) -> tuple[list[object], int]:
 
 
 def as_result(flat: list[object], effort: Effort) -> dict[bytes, object]:
-    """A row in a reply that is a map."""
+    """Return a row in the form that a RESP3 reply has."""
     attributes = {flat[at]: flat[at + 1] for at in effort.paced(range(0, len(flat), 2))}
     return {b"extra_attributes": attributes, b"values": []}
 
@@ -66,7 +66,7 @@ def encoded_row(row: Row, effort: Effort) -> EncodedRow:
 
 
 def page_reply(cursor: Cursor, page: list[EncodedRow], protocol: int, as_maps: bool) -> Raw:
-    """The page, and the ID of the cursor; 0 if this is its last page."""
+    """Encode a page and the ID of its cursor. The ID is 0 after the last page."""
     rows = [row[protocol == 3] for row in page]
     total = cursor.total if rows else 0
     if as_maps:

@@ -10,11 +10,11 @@ from operator import itemgetter
 from typing import Any, Final
 
 from elastickv.kv.view import View
-from elastickv.redis_api.search.aggregation.effort import ROW_BYTES, Effort
-from elastickv.redis_api.search.aggregation.expressions import Evaluate
 from elastickv.redis_api.search.aggregation.reducers import Reducer, Tools, grouped_as, ordered_as
 from elastickv.redis_api.search.aggregation.syntax import Group, Sort
-from elastickv.redis_api.search.aggregation.values import Row, Single, elements_of
+from elastickv.redis_api.search.expressions.effort import ROW_BYTES, Effort
+from elastickv.redis_api.search.expressions.parser import Evaluate
+from elastickv.redis_api.search.expressions.values import Row, Single, elements_of
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.thresholds import THRESHOLDS
 
@@ -89,7 +89,7 @@ def _group_values(row: Row, name: bytes, effort: Effort) -> Collection[Single | 
 def ordered(
     rows: Iterable[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: Effort
 ) -> Iterator[Row]:
-    """Equal rows keep their order. For each property, `values` returns what is compared."""
+    """Sort the rows stably. `values` has the function that returns the sort key for each property."""
     kept: list[Row] = []
     held = 0
     for row in rows:
@@ -139,8 +139,8 @@ def _first_rows(rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view
 def _counting_comparisons(effort: Effort) -> Callable[[Any], Any]:
     """A key for texts that are so long that the sorting itself must pause."""
 
-    def compare(one: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:
-        effort.work(1 + min(len(one[0]), len(other[0])) // THRESHOLDS.bytes_per_step)
-        return -1 if one[0] < other[0] else int(one[0] != other[0])
+    def compare(pair: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:
+        effort.work(1 + min(len(pair[0]), len(other[0])) // THRESHOLDS.bytes_per_step)
+        return -1 if pair[0] < other[0] else int(pair[0] != other[0])
 
     return cmp_to_key(compare)

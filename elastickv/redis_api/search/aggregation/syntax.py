@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.cursors import Paging
 from elastickv.redis_api.search.aggregation.reducers import Reduction, read_reduction
-from elastickv.redis_api.search.aggregation.values import Work, property_name
+from elastickv.redis_api.search.expressions.values import Work, property_name
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
@@ -51,7 +51,7 @@ class Group:
 @dataclass(slots=True)
 class Sort:
     keys: list[tuple[bytes, bool]]
-    """Names, each with whether it is descending."""
+    """The name of each property, and whether its order is descending."""
     most: int | None
 
 
@@ -73,22 +73,28 @@ class Request:
     """Set by WITHCURSOR."""
 
 
-def read_request(arguments: Arguments, work: Work) -> Request:
-    request = Request()
+def read_request(
+    arguments: Arguments, work: Work, options: QueryOptions | None = None, is_hybrid: bool = False
+) -> Request:
+    """Parse the steps and options. `options` has the defaults, and is updated in place."""
+    request = Request(options or QueryOptions())
+    without_effect = (b"NOSORT",) if is_hybrid else (b"WITHCOUNT", b"WITHOUTCOUNT")
     while arguments:
         start, option = arguments.at, arguments.keyword()
         if option in _STEPS:
             if len(request.steps) == MAX_STEPS:
                 raise RedisError(b"ERR an aggregation may have at most %d steps" % MAX_STEPS)
             request.steps.append(_STEPS[option](arguments))
+        elif is_hybrid and option in (b"ADDSCORES", b"WITHCURSOR"):
+            raise not_supported(option + b" in FT.HYBRID")
         elif option == b"ADDSCORES":
             request.adds_scores = True
         elif option == b"WITHCURSOR":
             request.paging = Paging().changed_by(arguments, work)
         elif option == b"WITHSCHEMA":
             raise not_supported(option)
-        elif option not in (b"WITHCOUNT", b"WITHOUTCOUNT") and not request.options.read(option, arguments):
-            raise arguments.unknown(b"in FT.AGGREGATE")
+        elif option not in without_effect and not request.options.read(option, arguments):
+            raise arguments.unknown(b"in FT.HYBRID" if is_hybrid else b"in FT.AGGREGATE")
         work(2 * (arguments.at - start))
     if sum([len(step.sources) for step in request.steps if isinstance(step, Load)]) > MAX_LOADED:
         raise RedisError(b"ERR an aggregation may LOAD at most %d properties" % MAX_LOADED)

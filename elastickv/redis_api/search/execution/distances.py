@@ -53,7 +53,7 @@ def least_of_each(column: Column, rows: Array, *values: Array) -> tuple[Array, .
         return (rows, *values)
     doc_ids = column.doc_ids[rows]
     firsts = firsts_of(doc_ids)
-    return (doc_ids[firsts], *[np.minimum.reduceat(one, firsts) for one in values])
+    return (doc_ids[firsts], *[np.minimum.reduceat(array, firsts) for array in values])
 
 
 class Bounds(NamedTuple):
@@ -81,12 +81,12 @@ class Distances:
         """The bounds also cover the rounding of exact distances, which is at most this share."""
         self._exact: dict[tuple[Segment, int], float | None] = {}
         self._is_cached = (
-            sum([one.size for one in context.segments]) * field.dimensions <= context.cache.most_bytes // 2
+            sum([segment.size for segment in context.segments]) * field.dimensions <= context.cache.most_bytes // 2
         )
         context.work(32 + 4 * steps_for(vectors))
 
     def exact(self, segment: Segment, doc_id: int) -> float | None:
-        """None if the document has no usable vector."""
+        """Return the exact distance of a document, or None if the document has no usable vector."""
         if (segment, doc_id) not in self._exact:
             self._read(segment, [doc_id])
         return self._exact[segment, doc_id]
@@ -192,7 +192,7 @@ class Distances:
         return (self.bounds(*match) for match in matches)
 
     def nearest(self, bounds: Iterable[Bounds], count: int) -> list[tuple[Segment, int]]:
-        """The nearest first. Of documents with equal distances, the one with the older row comes first."""
+        """Return the `count` nearest documents in order. With equal distances, the older row comes first."""
         if not count:
             return []
         segments: list[Segment] = []

@@ -36,16 +36,21 @@ class Hit:
 
 
 class Searcher:
-    def __init__(self, context: SearchContext, manifest: Manifest, query: Query) -> None:
+    matcher_type = Matcher
+
+    def __init__(
+        self, context: SearchContext, manifest: Manifest, query: Query, beside: Searcher | None = None
+    ) -> None:
+        """`beside` is another searcher of the same request, which has opened the segments of the context."""
         self.context = context
         self.query = query
-        context.segments = open_segments(context.view, context.cache, context.index, manifest)
-        self._matcher = matcher = Matcher(context)
-        self._expired = hide_expired(context)
+        self._expired: Matches = self._open(manifest) if beside is None else beside._expired
+        self._matcher = matcher = self.matcher_type(context)
+        for node in query.shapes:
+            matcher.prepare_shape(node)
         if self._expired and (context.view.writable or self._expired_may_match()):
             context.view.confirm_expiry()
-        found = ((segment, segment.live(matcher.matches(query.root, segment))) for segment in context.segments)
-        self._matches: Matches = [one for one in found if len(one[1])]
+        self._matches = self._find_matches()
         self._nearest: list[DocAddress] | None = None
         if query.nearest is not None:
             self._nearest = self._find_nearest(query.nearest)
@@ -53,8 +58,23 @@ class Searcher:
         self.total = sum([len(doc_ids) for _, doc_ids in self._matches])
         self._scorer = SCORERS[context.options.scorer](context, matcher, query, self._matches)
 
+    def _open(self, manifest: Manifest) -> Matches:
+        """Open the segments, and return the documents that have expired."""
+        context = self.context
+        context.segments = open_segments(context.view, context.cache, context.index, manifest)
+        return hide_expired(context)
+
+    def _find_matches(self) -> Matches:
+        return [
+            (segment, doc_ids)
+            for segment in self.context.segments
+            if len(doc_ids := segment.live(self._matcher.matches(self.query.root, segment)))
+        ]
+
     def _expired_may_match(self) -> bool:
-        """If none does, a follower can answer, although only the leader knows whether they have been renewed."""
+        """Whether an expired document matches the query.
+
+        If none matches, a follower can answer, although only the leader knows whether a TTL has been renewed."""
         for segment, doc_ids in self._expired:
             deleted_mask, segment.deleted_mask = segment.deleted_mask, None
             matches = self._matcher.matches(self.query.root, segment, doc_ids)
@@ -73,7 +93,7 @@ class Searcher:
         doc_ids: defaultdict[Segment, list[int]] = defaultdict(list)
         for segment, doc_id in self.context.view.paced(addresses):
             doc_ids[segment].append(doc_id)
-        return [(one, np.sort(np.array(doc_ids[one]))) for one in self.context.segments if one in doc_ids]
+        return [(owner, np.sort(np.array(doc_ids[owner]))) for owner in self.context.segments if owner in doc_ids]
 
     # hits
 
@@ -108,13 +128,13 @@ class Searcher:
             return ordering.first_by_value(context, ordering.addresses_in(matches), count, distances.exact, descending)
         if sort_by is not None:
             return ordering.first_by_field(context, matches, count, context.definition.by_name[sort_by], descending)
-        if self._scorer.is_constant or self.total == 1:
+        if (self._scorer.is_constant and context.definition.score_field is None) or self.total == 1:
             return ordering.first_in_order(context, matches, count)
         self._confirm_statistics()
         return ordering.first_by_score(context, matches, count, self._scorer.scores)
 
     def _confirm_statistics(self) -> None:
-        """Scores depend on all documents."""
+        """Confirm the expiry even of documents that do not match, because scores depend on all documents."""
         if self._expired and not self._scorer.is_constant:
             self.context.view.confirm_expiry()
 
@@ -122,14 +142,14 @@ class Searcher:
         if with_scores:
             self._confirm_statistics()
         rest = iter(addresses)
-        while some := list(islice(rest, THRESHOLDS.listed_matches)):
+        while batch := list(islice(rest, THRESHOLDS.listed_matches)):
             hits: dict[DocAddress, Hit] = {}
-            for segment, doc_ids in self._as_matches(some):
+            for segment, doc_ids in self._as_matches(batch):
                 listed = doc_ids.tolist()
                 scores = self._scorer.scores(segment, doc_ids).tolist() if with_scores else [0.0] * len(listed)
                 for doc_id, key, score in zip(listed, segment.keys(listed), scores, strict=True):
                     hits[segment, doc_id] = Hit(key, score, (segment, doc_id))
-            for address in some:
+            for address in batch:
                 self.context.work(2)
                 yield hits[address]
 
@@ -139,7 +159,7 @@ class Searcher:
         return content
 
     def distances(self, hit: Hit) -> dict[bytes, float]:
-        """Those that the query returns. A range returns none for a document that has matched for another reason."""
+        """Return the named distances of a hit. A VECTOR_RANGE gives no distance for a document outside its radius."""
         found = {}
         for name, near in self.query.distances.items():
             distance = self._matcher.distances(near).exact(*hit.address)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
@@ -12,7 +13,7 @@ class Node:
     """Nodes are compared by their identity."""
 
     weight = 1.0
-    """The factor for its score."""
+    """The factor for the node's score."""
 
 
 class Form(Enum):
@@ -30,6 +31,8 @@ class Form(Enum):
     INFIX = auto()
     WILDCARD = auto()
     FUZZY = auto()
+    PHONETIC = auto()
+    """The words that have the same phonetic code."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,8 @@ class Pattern:
 class Word(Node):
     fields: list[Field]
     pattern: Pattern
+    is_implied: bool = False
+    """The parser has added this word: `XJ-900` is two words, but also finds the one word `xj-900`."""
 
 
 @dataclass(eq=False)
@@ -79,6 +84,16 @@ class Circle(Node):
 
 
 @dataclass(eq=False)
+class Spatial(Node):
+    """A condition for a GEOSHAPE field."""
+
+    field: Field
+    relation: bytes
+    """WITHIN, CONTAINS, INTERSECTS or DISJOINT."""
+    wkt: bytes
+
+
+@dataclass(eq=False)
 class Missing(Node):
     field: Field
 
@@ -106,7 +121,7 @@ class Near(Node):
 
 @dataclass(eq=False)
 class And(Node):
-    """Without children, it matches all documents."""
+    """An intersection. Without children, it matches all documents."""
 
     children: list[Node] = field(default_factory=list)
     slop: int | None = None
@@ -116,7 +131,7 @@ class And(Node):
 
 @dataclass(eq=False)
 class Or(Node):
-    """Without children, it matches no document."""
+    """A union. Without children, it matches no document."""
 
     children: list[Node] = field(default_factory=list)
 
@@ -141,4 +156,20 @@ class Query:
     distances: dict[bytes, Near]
     """The distances that the query returns, by their names."""
     has_terms: bool
-    """Whether it has a word or a tag."""
+    """Whether the query has a word or a tag."""
+    shapes: Sequence[Spatial] = ()
+
+
+def children_of(node: Node) -> list[Node]:
+    if isinstance(node, And | Or):
+        return node.children
+    return [node.child] if isinstance(node, Not | Optional) else []
+
+
+def nodes_in(node: Node, *, negated: bool = True) -> Iterator[Node]:
+    """Yield the node and its descendants in the order of the query. `negated` includes the nodes below a negation."""
+    waiting = [node]
+    while waiting:
+        yield (node := waiting.pop())
+        if negated or not isinstance(node, Not):
+            waiting += reversed(children_of(node))

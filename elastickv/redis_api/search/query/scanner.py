@@ -8,10 +8,10 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.analysis.tokenizer import WORD, unescaped
-from elastickv.redis_api.search.query.nodes import Form, Pattern
+from elastickv.redis_api.search.query.nodes import Form, Pattern, Spatial
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import shown
-from elastickv.redis_api.search.schema.definition import GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 
 MAX_BYTES: Final = 1 << 20
 MAX_TERMS: Final = 16_384
@@ -20,6 +20,7 @@ MAX_WALKS: Final = 64
 """Terms that are compared with all words or tags of a field."""
 MAX_PATTERN_BYTES: Final = 256
 """The size of such a term."""
+MAX_SHAPES: Final = 64
 MAX_ESCAPED_BYTES: Final = 64 << 10
 """Escapes are removed without a pause, so a longer parameter keeps them."""
 _WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
@@ -29,6 +30,7 @@ _FORMS: Final = {
     TAG: b"{tag}",
     NUMERIC: b"[min max]",
     GEO: b"[longitude latitude radius km]",
+    GEOSHAPE: b"[WITHIN $shape]",
     VECTOR: b"[VECTOR_RANGE radius $vector]",
 }
 
@@ -51,14 +53,15 @@ class Scanner:
         self.work = work
         self.has_terms = False
         self._terms = self._walks = 0
+        self.shapes: list[Spatial] = []
 
     def peek(self) -> bytes:
-        """Pass what is ignored, and return the next byte; empty at the end."""
+        """Skip spaces and ignored punctuation, and return the next byte; empty at the end."""
         self.match(_IGNORED_IN_DIALECT_1 if self.options.dialect == 1 else _IGNORED)
         return self.text[self.at : self.at + 1]
 
     def match(self, pattern: re.Pattern[bytes], most_bytes: int = MAX_BYTES) -> re.Match[bytes] | None:
-        """Pass the pattern if it follows at once."""
+        """Consume the pattern if it matches at the current position."""
         self.work(1)
         found = pattern.match(self.text, self.at, self.at + most_bytes)
         if found is not None:
@@ -73,7 +76,7 @@ class Scanner:
         return found
 
     def accept(self, sign: bytes) -> bool:
-        """Pass what is ignored, and the sign if it follows."""
+        """Skip spaces and ignored punctuation, and consume the sign if it follows."""
         self.peek()
         found = self.text.startswith(sign, self.at)
         self.at += found * len(sign)
@@ -141,6 +144,12 @@ class Scanner:
         if self._terms > MAX_TERMS:
             raise RedisError(b"ERR a query may have %d words, tags and other conditions at most" % MAX_TERMS)
 
+    def add_shape(self, node: Spatial) -> Spatial:
+        self.shapes.append(node)
+        if len(self.shapes) > MAX_SHAPES:
+            raise RedisError(b"ERR a query may have %d conditions for shapes at most" % MAX_SHAPES)
+        return node
+
     def count_walk(self, size: int) -> None:
         self._walks += 1
         if self._walks > MAX_WALKS or size > MAX_PATTERN_BYTES:
@@ -158,7 +167,7 @@ class Scanner:
 
 
 def without_escapes(text: bytes) -> bytes:
-    """Before a letter or a digit, a backslash stays."""
+    """Remove the escapes from a text. A backslash before a letter or a digit stays."""
     return b"".join(_ESCAPE.split(text))
 
 

@@ -29,7 +29,7 @@ _AWAITED_SHARE: Final = 1 / 16
 
 
 def begin_backfill(indexes: Indexes, db: Database, index: Index) -> None:
-    """This completes the index of a small database."""
+    """Start a backfill and execute its first step, which completes the index of a small database."""
     read_manifest(db.view, index.prefix).store(db.view, index.prefix, backfill_from="")
     backfill_step(indexes, db, index)
 
@@ -112,7 +112,7 @@ def scan_group(indexes: Indexes, index: Index) -> tuple[Index, list[Index]]:
         and indexes.by_prefix[prefix].listing.generation == index.listing.generation
         and backfilled_share(tally.manifest) >= own_share - _AWAITED_SHARE
     ]
-    first = min([index, *group], key=lambda one: tallies[one.prefix].manifest.backfill_from or "")
+    first = min([index, *group], key=lambda member: tallies[member.prefix].manifest.backfill_from or "")
     return first, [follower for follower in group if follower is not first]
 
 

@@ -26,6 +26,7 @@ class Listing(NamedTuple):
 
     generation: int
     name: bytes
+    """Empty if the index has expired."""
     incarnation: int
     digest: int
     """The digest of the stored definition."""
@@ -38,19 +39,26 @@ class Index:
     prefix: bytes
     """The keys of all records of the index begin with this."""
     definition: Definition
+    has_expired: bool = False
+    """The documents of this TEMPORARY index are being deleted. A key that is written meanwhile leaves the index."""
 
 
 class Catalog:
     def __init__(self, listings: list[Listing]) -> None:
         self.listings = listings
-        self._named = {(one.generation, name): one for one in listings for name in (one.name, *one.aliases)}
+        self._named = {
+            (listing.generation, name): listing
+            for listing in listings
+            for name in (listing.name, *listing.aliases)
+            if name
+        }
 
     def find(self, generation: int, name: bytes) -> Listing | None:
         """Return the index with this name or alias."""
         return self._named.get((generation, name))
 
     def of_generation(self, generation: int) -> list[Listing]:
-        return [one for one in self.listings if one.generation == generation]
+        return [listing for listing in self.listings if listing.generation == generation]
 
 
 def read_catalog(view: View) -> Catalog:
@@ -69,8 +77,14 @@ def _catalog_in(record: bytes) -> Catalog:
 
 def write_catalog(view: View, listings: list[Listing]) -> None:
     rows = [
-        (one.generation, one.name.decode("latin-1"), one.incarnation, one.digest, _as_text(list(one.aliases)))
-        for one in listings
+        (
+            listing.generation,
+            listing.name.decode("latin-1"),
+            listing.incarnation,
+            listing.digest,
+            _as_text(list(listing.aliases)),
+        )
+        for listing in listings
     ]
     if rows:
         view.put(CATALOG_KEY, orjson.dumps(rows))
@@ -79,7 +93,7 @@ def write_catalog(view: View, listings: list[Listing]) -> None:
 
 
 def write_definition(view: View, incarnation: int, definition: Definition) -> int:
-    """Return its digest."""
+    """Store a definition, and return its digest."""
     record = orjson.dumps(_as_text(definition.arguments))
     view.put(prefix_of(incarnation) + DEFINITION, record)
     return xxh3_64_intdigest(record)
@@ -93,7 +107,7 @@ def open_index(view: View, listing: Listing) -> Index:
         if len(_DEFINITIONS) >= THRESHOLDS.cached_definitions:
             del _DEFINITIONS[next(iter(_DEFINITIONS))]
         _DEFINITIONS[listing.digest] = definition
-    return Index(listing, prefix, definition)
+    return Index(listing, prefix, definition, not listing.name)
 
 
 def incarnations_of(view: View, listing: Listing) -> list[int]:

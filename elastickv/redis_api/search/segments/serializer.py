@@ -44,7 +44,7 @@ class _Stream:
         self.digest = xxh3_64()
 
     def append(self, data: bytes) -> list[int]:
-        """Return its span."""
+        """Append data, and return its offset and size."""
         self.digest.update(data)
         self._waiting += data
         self.size += len(data)
@@ -91,7 +91,7 @@ class SegmentSerializer:
             self._sources.append((source, new_ids))
 
     def write(self) -> SegmentEntry:
-        """There must be at least one document."""
+        """Write the segment, which must have at least one document, and return its entry for the manifest."""
         stream = self._stream
         self._write_keys()
         for component, of_column in columns_of(self._definition):
@@ -174,12 +174,12 @@ class SegmentSerializer:
         sources = [(source.dictionary(component, field), new_ids) for source, new_ids in self._sources]
         for page in merged_pages(self._view, sources):
             sizes = page.starts[1:] - page.starts[:-1]
-            arrays = [narrowest(one) for one in (sizes, page.doc_ids, page.term_freqs, page.positions)]
-            pieces = [b"\0".join(page.terms), *[one.tobytes() for one in arrays]]
+            arrays = [narrowest(array) for array in (sizes, page.doc_ids, page.term_freqs, page.positions)]
+            pieces = [b"\0".join(page.terms), *[array.tobytes() for array in arrays]]
             offset, size = self._stream.append(b"".join(pieces))
             self._largest_page_bytes = max(self._largest_page_bytes, size)
             firsts.append(page.terms[0])
-            rows.append([offset, *map(len, pieces), *[one.itemsize for one in arrays]])
+            rows.append([offset, *map(len, pieces), *[array.itemsize for array in arrays]])
         if rows:
             listed = [self._stream.append(b"\0".join(firsts)), self._stream.array(narrowest(np.array(rows)))]
             self._directory[name_of(component, field)] = listed

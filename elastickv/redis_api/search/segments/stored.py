@@ -96,7 +96,7 @@ class StoredSegment(Segment):
         return self._chunks
 
     def cached(self, name: Hashable, load: Callable[..., tuple[T, int]], *arguments: Any) -> T:
-        """`load` returns the value and its memory."""
+        """Return a cached value. On a miss, `load` returns the value and its size in memory."""
         if self._cache is None:
             return load(*arguments)[0]
         key = (self.entry.digest, name)
@@ -107,7 +107,7 @@ class StoredSegment(Segment):
         return value
 
     def _kept(self, name: str, load: Callable[..., tuple[T, int]], *arguments: Any) -> T:
-        """`cached` for what a request uses again and again, so that a small cache does not make it read that again."""
+        """Like `cached`, but also keeps the value for this request, so that a small cache causes no repeated reads."""
         value: T | None = self._own.get(name)
         if value is None:
             value = self._own[name] = self.cached(name, load, *arguments)
@@ -165,8 +165,10 @@ class StoredSegment(Segment):
         if len(doc_ids) > 1 and doc_ids == sorted(doc_ids) and doc_ids[-1] - doc_ids[0] < 4 * len(doc_ids):
             at = starts[doc_ids[0] : doc_ids[-1] + 2].tolist()
             base, first, near = at[0], doc_ids[0], self.chunks.read(at[0], at[-1] - at[0])
-            return [near[at[one - first] - base : at[one - first + 1] - base] for one in doc_ids]
-        return [self.chunks.read(starts.item(one), starts.item(one + 1) - starts.item(one)) for one in doc_ids]
+            return [near[at[doc_id - first] - base : at[doc_id - first + 1] - base] for doc_id in doc_ids]
+        return [
+            self.chunks.read(starts.item(doc_id), starts.item(doc_id + 1) - starts.item(doc_id)) for doc_id in doc_ids
+        ]
 
     def _load_key_starts(self) -> tuple[Array, int]:
         (offset, _), lengths = self._listed(KEYS)
@@ -203,8 +205,8 @@ class StoredSegment(Segment):
         return None if self._listed(name) is None else self.cached(name, self._load_signs, name)
 
     def _load_signs(self, name: str) -> tuple[Signs, int]:
-        arrays = [self.chunks.array(*one) for one in self._listed(name)]
-        return Signs(*arrays), sum([one.nbytes for one in arrays])
+        arrays = [self.chunks.array(*listed) for listed in self._listed(name)]
+        return Signs(*arrays), sum([array.nbytes for array in arrays])
 
 
 class _StoredTermDictionary(TermDictionary):

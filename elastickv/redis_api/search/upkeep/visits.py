@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.clock import Clock
 from elastickv.kv.scheduler import Chore
@@ -12,15 +12,12 @@ from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import Manifest
 from elastickv.redis_api.search.upkeep.failures import UpkeepFailures
 
-if TYPE_CHECKING:
-    pass
-
 _LONGEST_PAUSE_SECONDS: Final = 60.0
 TIMER_ERROR_SECONDS: Final = 0.001
 """A timer may fire so much too early."""
 
 Work = Callable[[Index, Manifest], Awaitable[bool]]
-"""Returns whether it has done something."""
+"""Works on one index, and returns whether there was anything to do."""
 
 
 class Visits:

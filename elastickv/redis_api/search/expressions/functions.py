@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.geohash import Point, distance
-from elastickv.redis_api.search.aggregation import dates
-from elastickv.redis_api.search.aggregation.values import Value, as_number, as_text, needed_number, wrong_type
+from elastickv.redis_api.search.expressions import dates
+from elastickv.redis_api.search.expressions.values import Value, as_number, as_text, needed_number, wrong_type
 from elastickv.redis_api.search.schema.arguments import shown
 
 MAX_TEXT_BYTES: Final = 1 << 20
@@ -30,13 +30,13 @@ class Function(NamedTuple):
     compute: Callable[..., Value]
     least: int = 1
     most: int = 1
-    """The number of its arguments."""
+    """The minimum and the maximum number of arguments."""
     takes_null: bool = False
-    """Otherwise the result is null if any argument is."""
+    """Whether `compute` accepts null. If not, a null argument makes the result null."""
     steps: int = 1
     """The work of a call with short arguments."""
     bytes_per_step: int = 0
-    """Set if it takes much longer for a text than copying does."""
+    """The bytes of text that count as one step; 0 unless the function is much slower than copying."""
 
 
 def _text(value: Value, function: bytes, most_bytes: int = MAX_TEXT_BYTES) -> bytes:
@@ -169,7 +169,9 @@ def _geodistance(*values: Value) -> Value:
         for part in _text(value, b"geodistance").replace(b",", b" ").split() if is_short_text else [value]:
             number = as_number(part)
             numbers.append(math.nan if number is None else number)
-    if len(numbers) != 4 or not all(abs(one) <= most for one, most in zip(numbers, (180, 90, 180, 90), strict=True)):
+    if len(numbers) != 4 or not all(
+        abs(degrees) <= most for degrees, most in zip(numbers, (180, 90, 180, 90), strict=True)
+    ):
         return math.nan
     return round(distance(Point(*numbers[:2]), Point(*numbers[2:])), 2)
 
