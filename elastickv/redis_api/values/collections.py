@@ -28,6 +28,7 @@ from xxhash import xxh3_64_digest
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, u32
 from elastickv.kv.view import View
 from elastickv.redis_api.values.records import (
+    EXTENDED,
     FIELD_DEADLINES,
     HAS_DEADLINE,
     LONG_KEY_FLAG,
@@ -97,6 +98,8 @@ def incarnation_of(raw: bytes) -> bytes | None:
     start = 9 if head & HAS_DEADLINE else 1
     if head & LONG_KEY_FLAG:
         start += 4 + read_u32(raw, start)
+    if head & _TYPE_MASK == EXTENDED:
+        start += 1
     if raw[start] != SPLIT:
         return None
     return raw[start + 1 : start + _INCARNATION_END]

@@ -1,10 +1,12 @@
 """The record of a key: one value in the keyspace, with the same format for every type.
 
-    head:1  [deadline ms:8]  [length:4 key]  payload
+    head:1  [deadline ms:8]  [length:4 key]  [subtype:1]  payload
 
 The low three bits of `head` are the type; HAS_DEADLINE and LONG_KEY_FLAG show which optional parts follow. The payload
 of a string is the string, unless it is CHUNKED. For other types, see their modules. With FIELD_DEADLINES, the payload
 ends with a SUMMARY.
+
+All further types share the bits EXTENDED, and differ in `subtype`, which only their records have.
 """
 
 from __future__ import annotations
@@ -20,7 +22,10 @@ HASH_END: Final = PREFIX_LENGTH + 8
 
 
 class RecordType(IntEnum):
-    """The object type numbers of Redis, which are stored on disk. Each has a package with its name (`kinds`)."""
+    """The numbers of the types, which are stored on disk. Each type has a package with its name (`kinds`).
+
+    Up to 6, these are the object types of Redis. The number of a further type is `subtype << 8 | EXTENDED`.
+    """
 
     STRING = 0
     LIST = 1
@@ -48,6 +53,8 @@ NEVER: Final = (1 << 64) - 1
 """The last number of a SUMMARY if some field has no deadline."""
 CHUNKED: Final = 0x08
 """The key is a large string, and the payload refers to its chunks (`string_chunks`). Read strings with `strings`."""
+EXTENDED: Final = 0x07
+"""In place of the type: the record has a subtype, from 1 to 255."""
 _TYPE_MASK: Final = 0x07
 _TYPES: Final = {int(record_type): record_type for record_type in RecordType}
 PLAIN: Final = frozenset((0, EDITED))
@@ -111,7 +118,11 @@ def parse(physical: bytes, raw: bytes) -> Record:
         start = 9
     if head & LONG_KEY_FLAG:
         start += 4 + read_u32(raw, start)
-    return Record(physical, raw, _TYPES[head & _TYPE_MASK], deadline, start)
+    number = head & _TYPE_MASK
+    if number == EXTENDED:
+        number |= raw[start] << 8
+        start += 1
+    return Record(physical, raw, _TYPES[number], deadline, start)
 
 
 def build(key: bytes, head: int, payload: Data, deadline: int) -> bytes:
@@ -123,6 +134,9 @@ def build(key: bytes, head: int, payload: Data, deadline: int) -> bytes:
     if len(key) > LONG_KEY:
         head |= LONG_KEY_FLAG
         parts += [u32(len(key)), key]
+    if head > 0xFF:
+        parts.append(bytes((head >> 8,)))
+        head &= 0xFF
     return b"".join((bytes((head,)), *parts, payload))
 
 
