@@ -55,6 +55,7 @@ FORMATS: Final = {
     ),
     5: Format(
         "0.5.0",
+        "Bloom filters and dictionaries of suggestions, whose records have a subtype. "
         "Search indexes have the deadlines of large documents beside their rows. "
         "Their segments have a version, with case-folded terms, weighted lengths, and vectors relative to centres. "
         "Forwarded Redis requests say whether their client uses a library of Valkey.",
@@ -103,6 +104,8 @@ class Since:
     QUIET_ARCHIVES: Final = 4
     """Archivers tell the cluster, and not the bucket, that they work, and merged entries have a folder."""
 
+    BLOOM_FILTERS: Final = 5
+    SUGGESTIONS: Final = 5
     DEADLINES_BESIDE_ROWS: Final = 5
     """A search index has the deadlines of large documents in records of their own (`redis_api.search.rows.layout`)."""
     UNPROTECTED_ARCHIVES: Final = 5

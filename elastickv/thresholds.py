@@ -184,6 +184,10 @@ class Thresholds:
     """So many parts of a document stay decoded during a command."""
     document_packed_locations: int = _threshold(1024, least=1)
     """So many matches of a JSON path, or their results, are encoded together."""
+    suggestion_entries: int = _threshold(32, least=3)
+    """The entries in a node of a dictionary of suggestions."""
+    frontier_pairs: int = _threshold(12, least=1)
+    """The pairs of a length and a score that bound the ranks below such a node. Fewer pairs give a looser bound."""
     cleared_records: int = _threshold(1000, least=2)
     """One step of housekeeping removes so many expired keys, or records of deleted ones."""
     cleared_hashes: int = _threshold(200, least=1)

@@ -32,6 +32,7 @@ CATEGORIES: Final = (
     "scripting",
     "json",
     "search",
+    "bloom",
 )
 """In the order in which Redis lists them."""
 
@@ -51,6 +52,8 @@ _BY_GROUP: Final = {
     "scripting": "scripting",
     "json": "json",
     "search": "search",
+    "suggestion": "search",
+    "bf": "bloom",
 }
 
 

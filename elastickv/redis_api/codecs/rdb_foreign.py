@@ -19,7 +19,12 @@ STRING_FIELD: Final = 5
 _ARRAY: Final = 28
 _LETTERS: Final = ascii_uppercase + ascii_lowercase + digits + "-_"
 _SHIFTS: Final = range(58, 9, -6)
-_KNOWN: Final = {"vectorset": "a vector set"}
+_KNOWN: Final = {
+    "vectorset": "a vector set",
+    "MBbloom--": "a Bloom filter of Redis (module type MBbloom--)",
+    "bloomfltr": "a Bloom filter of Valkey (module type bloomfltr)",
+    "trietype0": "a dictionary of suggestions of Redis (module type trietype0)",
+}
 
 
 class Unsupported(BadFormat):

@@ -132,7 +132,7 @@ def hello(call: Call) -> Reply:
         b"id": session.id,
         b"mode": call.state.mode.encode(),
         b"role": b"master" if call.state.store.serving else b"replica",
-        b"modules": modules.announced(call.state.routes.has_modules),
+        b"modules": modules.announced(call.state.routes.has_modules, call.view.format_version),
         **({b"availability_zone": zone.encode()} if zone else {}),
     }
 

@@ -367,7 +367,7 @@ def _cpu(_: Call) -> Lines:
 
 
 def _modules(call: Call) -> Lines:
-    for name, version in modules.VERSIONS.items() if call.state.routes.has_modules else ():
+    for name, version in modules.usable(call.state.routes.has_modules, call.view.format_version).items():
         yield "module", f"name={name},ver={version},api=1,filters=0,usedby=[],using=[],options=[]"
 
 

@@ -23,7 +23,7 @@ _REMOVALS: Final = frozenset(
     del delex delifeq getdel unlink flushall flushdb swapdb migrate function|delete function|flush hdel hgetdel
     lpop rpop lmpop blpop brpop blmpop lrem ltrim srem spop zrem zremrangebylex zremrangebyrank zremrangebyscore
     zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop xack xackdel xdel xdelex xtrim xgroup|delconsumer xgroup|destroy
-    json.del json.forget json.clear json.arrpop json.arrtrim ft.dropindex ft.aliasdel
+    json.del json.forget json.clear json.arrpop json.arrtrim ft.dropindex ft.aliasdel ft.sugdel
     """.split()  # noqa: SIM905  # a list would take one line for each name
 )
 """The writes that never make the data larger. Only these work when the reserve of the disk is low."""

@@ -10,7 +10,6 @@ from typing import Final
 
 _MODULES: Final = {
     b"ts": b"time series",
-    b"bf": b"Bloom filters",
     b"cf": b"cuckoo filters",
     b"cms": b"count-min sketches",
     b"topk": b"Top-K lists",
@@ -31,7 +30,6 @@ _NAMES: Final = {
     b"FT.HYBRID is not supported; FT.AGGREGATE with ADDSCORES can combine a text score and a distance": b"ft.hybrid",
     b"explaining and profiling queries are not supported": b"ft.explain ft.explaincli ft.profile",
     b"spell checking and its dictionaries are not supported": b"ft.spellcheck ft.dictadd ft.dictdel ft.dictdump",
-    b"suggestions are not supported; search for a prefix such as hel*": b"ft.sugadd ft.sugdel ft.sugget ft.suglen",
     b"synonyms are not supported; join the words with | in the query": b"ft.synadd ft.syndump ft.synupdate",
     b"FT.TAGVALS is not supported; use FT.AGGREGATE with GROUPBY": b"ft.tagvals",
     b"the commands of RediSearch 1 are not supported; use HSET, DEL, HGETALL and FT.DROPINDEX": (

@@ -31,6 +31,9 @@ _MOST_FRAME_BYTES: Final = 16
 
 
 class Kind:
+    is_portable = True
+    """Whether Redis can load the RDB form of the type."""
+
     def __init__(
         self,
         commands: tuple[bytes, bytes, bytes],
@@ -50,7 +53,7 @@ class Kind:
         the console needs.
         """
         self.add_command, self.length_command, read = commands
-        self.read_command = read.split()
+        self.read_command = read.split(b" ")
         self.following = following or Following()
         self.format_version = format_version
         self.module = module

@@ -53,6 +53,8 @@ class Following(NamedTuple):
     edits: Callable[[list[bytes]], list[Edit]] | None = None
     """Returns the `Edit`s of a command, or none for a command of another type. Only set for a type whose commands
     differ between servers."""
+    refused: Mapping[bytes, str] = {}
+    """Command that ends the import -> what its key holds."""
 
 
 class Encoded(NamedTuple):

@@ -34,6 +34,8 @@ class RecordType(IntEnum):
     HASH = 4
     JSON = 5
     STREAM = 6
+    BLOOM = 0x107
+    SUGGESTIONS = 0x207
 
 
 TYPE_NAMES: Final = {record_type: record_type.name.lower().encode() for record_type in RecordType}

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 import redis
 
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.expiry import with_postponed_expiry
@@ -26,6 +27,7 @@ _ALSO_WHEN_IDLE: Final = (*_NOT_FORWARDED, b"SELECT", b"MULTI", b"EXEC", b"DEL",
 _OF_NEW_TYPES: Final = {
     **dict.fromkeys(b"ARDEL ARDELRANGE ARINSERT ARMSET ARRING ARSEEK ARSET".split(), "an array"),
     **dict.fromkeys((b"VADD", b"VREM", b"VSETATTR"), "a vector set"),
+    **{name: what for kind in KINDS.values() for name, what in kind.following.refused.items()},
 }
 _IN_PROGRESS: Final = 10_000
 _OF_INDEXES: Final = re.compile(

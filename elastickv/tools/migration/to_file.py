@@ -69,7 +69,8 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
     for type, count in types.items():
         if KINDS[type].module:
             name = KINDS[type].type_name(type).decode()
-            show(f"warning: {count} keys have the type {name}; only a server with a module for it can load the file")
+            loader = "a server with a module for it" if KINDS[type].is_portable else "Elastickv"
+            show(f"warning: {count} keys have the type {name}; only {loader} can load the file")
     show_indexes(cluster, show)
     show(f"{written.total()} keys written to {path}")
 

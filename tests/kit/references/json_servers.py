@@ -136,6 +136,8 @@ class Primary(socketserver.ThreadingTCPServer):
                     f"master_repl_offset:{len(self.stream)}\r\nmodule:name={self.flavor.module},ver=1\r\n"
                     f"db0:keys={len(self.values)},expires={len(self.expiry_times)}\r\n"
                 ).encode()
+            case [b"SCAN", *_, b"TYPE", b"MBbloom--" | b"trietype0"]:
+                return [b"0", []]
             case [b"SCAN", *options]:
                 only_documents = options[-2:] == [b"TYPE", b"ReJSON-RL"]
                 return [b"0", [name for name, value in self.values.items() if value[0] == 7 or not only_documents]]

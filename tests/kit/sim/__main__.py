@@ -5,6 +5,7 @@ python -m tests.kit.sim --start 4711 --seeds 1 --show            one seed, with 
 python -m tests.kit.sim --forwarding --seeds 20000               short runs that test forwarding
 python -m tests.kit.sim --server --seeds 20000                   short runs of all commands, compared with Valkey
 python -m tests.kit.sim --server --start 1000000                 the same, and each seed has JSON documents
+python -m tests.kit.sim --server --start 2000000                 the same with Bloom filters and suggestions
 python -m tests.kit.sim --links --seeds 1000                     lasting faults of the network; ready nodes must serve
 python -m tests.kit.sim --founding --seeds 1000                  several nodes have --raftBootstrap
 python -m tests.kit.sim --damage --seeds 1000                    like --server, and one state must be repaired

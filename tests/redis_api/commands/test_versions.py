@@ -70,8 +70,7 @@ def test_the_zone_of_the_node() -> None:
     [
         ("JSON.GET a $", b"json-and-search yes"),
         ("ft._list", b"json-and-search yes"),
-        ("FT.SUGADD a b 1", b"suggestions"),
-        ("BF.ADD a b", b"Bloom filters"),
+        ("CF.ADD a b", b"cuckoo filters"),
         ("TS.GET a", b"time series"),
         ("VCARD a", b"vector sets"),
         ("ARLEN a", b"arrays"),

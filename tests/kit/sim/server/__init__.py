@@ -26,6 +26,7 @@ What cannot simply be compared:
 |---|---|
 | TTL, EXPIRETIME and their relatives | Equal, apart from the length of a run and the difference between the clocks. |
 | RANDOMKEY, SRANDMEMBER, HRANDFIELD, ZRANDMEMBER | By the number of elements. |
+| Bloom filters and suggestions | By the model in `tests.kit.bloom_and_suggestions`. |
 | JSON commands | By the model in `tests.kit.documents`. Errors may have any text. |
 | Idle times of consumers and pending entries | Not compared. |
 | A blocking command whose time is up | It has had no effect. |

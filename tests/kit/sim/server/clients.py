@@ -15,7 +15,7 @@ from tests.conformance.words import Words, key
 from tests.kit.clients.resp import OK, decode, words
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.server import documents
+from tests.kit.sim.server import bloom_and_suggestions, documents
 from tests.kit.sim.server.commands import LOADED, SMALL_ENCODINGS, Script, hungry_body, load_library, parse
 from tests.kit.sim.server.connection import Connection
 from tests.kit.sim.server.history import Request
@@ -260,6 +260,8 @@ class Client:
         await self.connection.send(Request(parse("HELLO 3")), Request(parse("SUBSCRIBE news")))
 
     def _final_reads(self, name: bytes) -> tuple[str, ...]:
+        if name in bloom_and_suggestions.FINAL_READS:
+            return bloom_and_suggestions.FINAL_READS[name]
         is_document = name in (documents.HOT_KEY, *documents.KEYS)
         return documents.FINAL_READS if is_document else FINAL_READS[self._cluster.server]
 

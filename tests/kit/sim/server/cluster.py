@@ -16,6 +16,7 @@ from tests.kit.sim.profile import Profile
 from tests.kit.sim.search.judge import SearchJudge
 from tests.kit.sim.search.searches import Searches
 from tests.kit.sim.search.upgrade import OLD_FORMATS
+from tests.kit.sim.server import bloom_and_suggestions
 from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
@@ -80,6 +81,8 @@ class ServerCluster(ShortRun):
         super().__init__(seed, draw(rng), rng)
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
         documents = DocumentCommands(seed) if seed % 10 == 4 or seed in DOCUMENT_SEEDS else None
+        if seed in bloom_and_suggestions.SEEDS:
+            documents = bloom_and_suggestions.BloomAndSuggestionCommands(seed)
         modules = ["documents"] * bool(documents) + ["search"] * (self.only_search or seed % 25 == 24)
         if modules:  # they need the newest format
             self.features = [*(name for name in self.features if name != "format 1"), *modules]

@@ -21,7 +21,7 @@ HOT_DOCUMENT = b'{"name":"the document that all clients change","log":[0,0,0,0,0
 KEYS = (b"doc1", b"doc2", b"doc3")
 """Only the commands of `DocumentCommands` use them, so they are never real hashes."""
 FINAL_READS = ("TYPE KEY", "JSON.GET KEY", "JSON.DEBUG MEMORY KEY", "JSON.TYPE KEY $..*", "GET KEY", "PEXPIRETIME KEY")
-_FOR_ALL_KEYS = (
+FOR_ALL_KEYS = (
     "DEL {0}",
     "UNLINK {0} {1}",
     "RENAME {0} {1}",
@@ -73,7 +73,7 @@ class DocumentCommands:
             argv = self._generator.command(guess, may_be_malformed=may_be_malformed)
             model.execute(guess, argv, 2)
             return argv
-        argv = rng.choice(_FOR_ALL_KEYS).format(*(key.decode() for key in rng.sample(self._keys, 2))).encode().split()
+        argv = rng.choice(FOR_ALL_KEYS).format(*(key.decode() for key in rng.sample(self._keys, 2))).encode().split()
         if argv[0] in (b"COPY", b"RENAME") and b"DB" not in argv:
             guess[argv[2]] = guess.get(argv[1], HOT_DOCUMENT)
         if argv[0] in (b"DEL", b"UNLINK", b"RENAME", b"MOVE"):

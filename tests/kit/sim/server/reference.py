@@ -11,8 +11,9 @@ from tests.conformance.words import Words
 from tests.kit.clients.resp import OK, decode
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import Server, running_redis_server
+from tests.kit.sim.server import bloom_and_suggestions, documents
 from tests.kit.sim.server.commands import SMALL_ENCODINGS, Script, flattened
-from tests.kit.sim.server.documents import TURN_ON, execute_in_model, is_of_model
+from tests.kit.sim.server.documents import TURN_ON
 from tests.kit.sim.server.history import BLOCKING, Request
 from tests.kit.sim.server.replies import elements
 
@@ -68,6 +69,15 @@ class Reference:
         known = [argv for argv in queue if not is_of_model(argv)]
         _, *replies, _ = self._shared[2].many([[b"MULTI"], *known, [b"DISCARD"]])
         return [argv for argv, reply in zip(known, replies, strict=True) if reply.startswith(b"-")]
+
+
+def is_of_model(argv: Words) -> bool:
+    return documents.is_of_model(argv) or bloom_and_suggestions.is_of_model(argv)
+
+
+def execute_in_model(client: BlockingClient, argv: Words, protocol: int) -> bytes:
+    model = documents if documents.is_of_model(argv) else bloom_and_suggestions
+    return model.execute_in_model(client, argv, protocol)
 
 
 def _needs_model(argv: Words) -> bool:

@@ -1,0 +1,9 @@
+"""Dictionaries of suggestions for autocomplete (docs/autocomplete.md).
+
+commands    FT.SUGADD, FT.SUGGET, FT.SUGDEL and FT.SUGLEN
+kind        DUMP, RESTORE, MEMORY USAGE and the tools
+completion  finds the best suggestions for a prefix
+dictionary  the stored B+ tree, and the payloads
+nodes       one node of that tree
+entries     sort keys, scores and limits
+"""
