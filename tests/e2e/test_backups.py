@@ -64,9 +64,11 @@ def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: Clu
     assert [has_modules(node) for node in old.nodes] == [True] * 3
     store, dynamodb = clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address)
     write(store, dynamodb)
-    for name in LATER_TYPES:
-        for call in (*large_keys(1000)[name], ("RENAME", name, PREFIX + name)):
-            store.execute_command(*call)
+    with store.pipeline(transaction=False) as pipeline:
+        for name in LATER_TYPES:
+            for call in (*large_keys(1000)[name], ("RENAME", name, PREFIX + name)):
+                pipeline.execute_command(*call)
+        pipeline.execute()
     before = contents(old.nodes[0])
     file = tmp_path / "elastickv.backup"
     assert b"cluster_secret from identity.json" in run("backup", file, "--address", old.nodes[0].address, code=1)

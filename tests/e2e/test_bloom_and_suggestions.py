@@ -20,6 +20,7 @@ def run(node, *words, code=0):
     return done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_small_values_and_values_above_the_size_of_an_entry_come_back(node, tmp_path):
     with node.redis() as client:
 

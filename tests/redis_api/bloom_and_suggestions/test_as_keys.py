@@ -4,6 +4,8 @@ from typing import NamedTuple
 
 import pytest
 
+from elastickv.tools.migration.pieces import Pieces
+from elastickv.tools.migration.rdb_file import Key, LargeKey
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clients.socket_client import connected
@@ -47,6 +49,16 @@ def test_commands_for_all_keys(redis, type, key):
     while redis.databases.expire_due(10) + redis.databases.purge(1000):
         redis.store.settle()
     assert (redis.run("DBSIZE"), redis.stored_elements()) == (1, 0)
+
+
+def test_the_pieces_of_import_and_undo_make_the_same_value(redis, type):
+    for number in range(120):
+        redis.run(*type.add.format("key", f"Item{number}").split())
+    payload = redis.run("DUMP", "key")
+    pieces = Pieces(LargeKey.of(Key(0, b"copy", payload, 0)), 1 << 20)
+    for command in pieces:
+        redis.run(*command)
+    assert (redis.run("DUMP", "copy"), redis.run(*pieces.length_command)) == (payload, pieces.elements)
 
 
 def test_nothing_is_stored_or_announced_before_finalize(redis, type):

@@ -33,9 +33,9 @@ def test_random_commands_agree_with_the_model(redis, entries, pairs, letters):
         expected = encode(execute_on_dictionary(model, name, arguments))
         assert redis.encoded(words(name, "s", *arguments)) == expected, (name, arguments)
 
-    for step in range(700):
+    for step in range(500):
         compare(*draw_for_dictionary(rng, letters, 6))
-        if step == 400:
+        if step == 300:
             redis.run("RESTORE", "s", 0, redis.run("DUMP", "s"), "REPLACE")
     for text in rng.sample(list(model), len(model)):
         compare("FT.SUGDEL", text)

@@ -30,7 +30,7 @@ _INVALID_SCORE: Final = RedisError(b"ERR invalid score")
     FT.SUGADD key string score:double [INCR] [PAYLOAD payload]
     Adds a suggestion to a dictionary or changes its score, and returns the number of suggestions.
     since: 8.0.0, complexity: O(log N) for N suggestions
-    key (suggestions): [FT.SUGADD suggestions m{j} {j%97}] ; FT.SUGADD suggestions Many 0.5 PAYLOAD text
+    key (suggestions): [FT.SUGADD suggestions m{j} {j%97}]*{n//4} ; FT.SUGADD suggestions Many 0.5 PAYLOAD text
     example: FT.SUGADD suggestions new{i} 1 PAYLOAD text
     example: FT.SUGADD suggestions m{i} 1 INCR
     large: FT.SUGADD suggestions new 1000

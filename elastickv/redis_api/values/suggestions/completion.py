@@ -38,7 +38,8 @@ class Completion:
         dictionary, heap, prefix = self._dictionary, self._heap, self._prefix
         self._open(dictionary.root, prefix)
         for variant in self._variants() if fuzzy else ():
-            self._open(dictionary.root, variant)
+            if dictionary.first_from(variant).startswith(variant):  # most variants match nothing
+                self._open(dictionary.root, variant)
         while heap:
             negated_rank, key, _, position, node, variant, remaining = heappop(heap)
             if not node.is_leaf:

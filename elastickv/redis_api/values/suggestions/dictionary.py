@@ -27,6 +27,7 @@ from elastickv.thresholds import THRESHOLDS
 _HEADER: Final = Struct(f">{SPLIT_FIELDS}QQQ")
 _NO_NODE: Final = 0
 _STEPS_PER_NODE: Final = 8
+_MOST_RECENT: Final = 256
 _RANKING_BYTES: Final = 16
 """What the cache of decoded records counts for the rankings of one entry."""
 
@@ -48,10 +49,20 @@ class Dictionary:
             header = _HEADER.unpack_from(record.raw, record.start)
             _, self._incarnation, self.count, self.root, self._last_id, self.size_bytes = header
         self._node_prefix = elements(self._incarnation) + b"n"
+        self._recent: dict[int, Node] = {}
+        """Nodes that this command has read. A fuzzy search descends through the same nodes many times."""
 
     # reading
 
     def node(self, id: int) -> Node:
+        node = self._recent.get(id)
+        if node is None:
+            if len(self._recent) == _MOST_RECENT:
+                self._recent.clear()
+            node = self._recent[id] = self._read_node(id)
+        return node
+
+    def _read_node(self, id: int) -> Node:
         physical, cache = self._node_prefix + u64(id), self._db.databases.decoded
         raw = self.view.get(physical)
         assert raw is not None, "every node that the tree refers to is stored"
@@ -76,11 +87,15 @@ class Dictionary:
 
     def first_from(self, key: str) -> str:
         """Return the first sort key that is not less than `key`, or AFTER_ALL."""
-        for _, node, position in reversed(self._path(key)):
-            following = position if node.is_leaf else position + 1
-            if following < len(node.keys):
-                return node.keys[following]
-        return AFTER_ALL
+        self.view.step(1)
+        found, node = AFTER_ALL, self.node(self.root)
+        while True:
+            position = bisect_left(node.keys, key)
+            if position < len(node.keys):
+                found = node.keys[position]
+            if node.is_leaf or not position:
+                return found
+            node = self.node(node.values[position - 1][0])
 
     def _path(self, key: str) -> Path:
         """Return the path to the place where the key is, or would be inserted."""
@@ -154,6 +169,7 @@ class Dictionary:
 
     def _write_node(self, id: int, node: Node) -> Node:
         """Write, split or delete a node. Returns the entries that its parent must have in its place."""
+        self._recent.pop(id, None)
         parts = node.split()
         if not parts:
             self._write(self._node_prefix + u64(id), b"")
