@@ -10,7 +10,6 @@ from typing import Final
 
 _MODULES: Final = {
     b"ts": b"time series",
-    b"bf": b"Bloom filters",
     b"cf": b"cuckoo filters",
     b"cms": b"count-min sketches",
     b"topk": b"Top-K lists",
@@ -28,7 +27,6 @@ _NAMES: Final = {
         b"arring arscan arseek arset"
     ),
     b"HOTKEYS is not supported; `elastickv top` and the web console show the most used keys": b"hotkeys",
-    b"suggestions are not supported; search for a prefix such as hel*": b"ft.sugadd ft.sugdel ft.sugget ft.suglen",
     b"the commands of RediSearch 1 are not supported; use HSET, DEL, HGETALL, FT.DROPINDEX and FT.SYNUPDATE": (
         b"ft.add ft.addhash ft.del ft.drop ft.get ft.mget ft.synadd"
     ),
