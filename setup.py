@@ -1,6 +1,6 @@
 """With USE_MYPYC=1, mypyc compiles the modules that pyproject.toml lists under [tool.elastickv].
 
-Without it, no module is compiled, and no compiler is needed. CONTRIBUTING.md says what is different when they are
+Without it, no module is compiled, and no compiler is needed. docs/optimizing.md says what is different when they are
 compiled.
 """
 

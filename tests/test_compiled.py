@@ -1,4 +1,4 @@
-"""mypyc can compile the modules in the list `compiled` of pyproject.toml. CONTRIBUTING.md says what they must avoid."""
+"""mypyc can compile the modules in the list `compiled` of pyproject.toml. docs/optimizing.md lists the traps."""
 
 from __future__ import annotations
 

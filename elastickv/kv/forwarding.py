@@ -9,7 +9,7 @@
 - All this ends at the deadline of the request, with NO_QUORUM.
 
 They apply to administration, and to all requests in a cluster of format 1. The Redis API forwards pipelines instead of
-single requests, so it follows them with code of its own (docs/decisions/0030-forwarding.md).
+single requests, so it follows them with code of its own (docs/decisions/0030-forwarding.md#format-1).
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ that was acknowledged before the requests arrived, so the replies are as new as 
 share the question: requests that arrive while it is on its way wait for the next one, which
 follows its answer unless the leader is far away (`kv.spacing`).
 
-Decision: docs/decisions/0086-local-reads.md
+Decision: docs/decisions/0030-forwarding.md#local-reads
 """
 
 from __future__ import annotations

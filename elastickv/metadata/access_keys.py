@@ -6,7 +6,7 @@ All keys are in one record. RaftAdmin changes it (`grpc_api.admin`), and every n
 Once the record exists, requests must be signed, also after the last key was deleted. Otherwise deleting a key could
 open the API to everybody.
 
-Decision: docs/decisions/0091-access-keys.md
+Decision: docs/decisions/0091-access-keys.md#access-keys
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ _M_ARENA_MAX: Final = -8
 _ARENAS: Final = 2
 _MAPPED_BYTES: Final = 32 << 20
 """The default limit for an entry, and the largest value that glibc accepts. Mapping a new buffer takes longer than
-filling it, and blocks the event loop (docs/decisions/0079)."""
+filling it, and blocks the event loop (docs/decisions/0011)."""
 _KEPT_BYTES: Final = 64 << 20
 """So much at the end of the heap may stay free until the next `trim`, for the same reason."""
 

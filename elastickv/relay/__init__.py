@@ -6,7 +6,7 @@ that stream. Then the follower answers the requests that have a receipt, and sen
 
 `client` is the follower's side, `server` the leader's. The APIs decide what the requests and replies mean.
 
-Decision: docs/decisions/0099-relay.md
+Decision: docs/decisions/0030-forwarding.md#the-relay
 """
 
 from __future__ import annotations

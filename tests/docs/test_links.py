@@ -44,3 +44,15 @@ def test_every_decision_is_in_the_index():
     for path in (PROJECT / "docs" / "decisions").glob("0*.md"):
         title = path.read_text(encoding="utf-8").partition("\n")[0].removeprefix("# ")
         assert f"| [{path.name[:4]}]({path.name}) | {title[5:]} |" in listed, path.name
+
+
+def test_the_decisions_that_are_cited_by_number_exist():
+    numbers = {path.name[:4] for path in (PROJECT / "docs" / "decisions").glob("0*.md")}
+    cited = {
+        (name, number)
+        for name in files()
+        if not name.endswith((".png", ".gz")) and "ecision" in text(name)
+        for number in re.findall(r"[Dd]ecisions?[/\s](0\d{3})\b", text(name))
+    }
+    assert len(cited) > 50
+    assert sorted((name, number) for name, number in cited if number not in numbers) == []

@@ -60,7 +60,7 @@ def test_a_new_command_belongs_to_the_next_format_version() -> None:
     """A node of the release before would disable a user whose rules name it."""
     declared = [each for command in COMMANDS.values() for each in (command, *command.subcommands.values())]
     released = sum(each.format_version <= 4 for each in declared)
-    assert released == 467, "declare a new command with the format_version of the next release (CONTRIBUTING.md)"
+    assert released == 467, "declare a new command with the format_version of the next release (docs/recipes.md)"
 
 
 def test_every_type_is_recorded() -> None:

@@ -9,7 +9,7 @@ signature. A node that is not the leader answers a request with this header with
 When the outcome of a write is unknown, the client receives status 500. SDKs then repeat the request; a condition or a
 ClientRequestToken prevents that it is executed twice.
 
-Decision: docs/decisions/0030-forwarding.md
+Decision: docs/decisions/0030-forwarding.md#format-1
 """
 
 from __future__ import annotations

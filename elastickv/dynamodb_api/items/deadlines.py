@@ -3,7 +3,7 @@
     D d <id:4> <deadline:8> <key of the item>     empty; the deadline is in Unix seconds, rounded up
 
 The ID is that of `Table.deadlines`. Writes update the index as soon as it exists, and `backfill` adds older items.
-See docs/decisions/0063-streams-and-expiry.md.
+See docs/decisions/0060-stored-items.md#streams-and-expiry.
 """
 
 from __future__ import annotations

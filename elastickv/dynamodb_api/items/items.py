@@ -3,7 +3,7 @@ and the earlier versions for backups. All of it is in the same log entry.
 
 The value of an index entry is the key of the item. An update of other attributes than keys therefore does not change
 indexes, and reads from an index return the present item. The projection of the index is applied when it is read
-(`projected`). See docs/decisions/0061-index-entries.md.
+(`projected`). See docs/decisions/0060-stored-items.md#indexes.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@
 
 The ID is that of `Table.versions`. An item at a given time is its first version that was replaced later, or the present
 item if there is none. With point-in-time recovery, every change keeps a version. For backups alone, the first change
-after each backup is enough. See docs/decisions/0089-dynamodb-backups.md.
+after each backup is enough. See docs/decisions/0060-stored-items.md#backups.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The node sends them to the leader once after each start and each SIGHUP. So new passwords take effect when the first
 node reads them. A change of the leader has no effect, and a password set by CONFIG SET requirepass stays valid until
-the flag of a node changes (docs/decisions/0073).
+the flag of a node changes (docs/decisions/0091).
 
 The hashes are one line in a channel of their own, and so is the reply: +OK or an error.
 """

@@ -1,6 +1,6 @@
 """The versions of Redis and Valkey that INFO, HELLO and scripts report. Clients choose their features by them.
 
-docs/decisions/0102-reported-versions.md has the reasons for the numbers.
+docs/decisions/0094-sentinel-and-cluster-clients.md#versions has the reasons for the numbers.
 """
 
 from __future__ import annotations

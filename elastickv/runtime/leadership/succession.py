@@ -1,4 +1,4 @@
-"""Chooses the next leader, and returns the leadership to the preferred zones (docs/decisions/0120-zones.md).
+"""Chooses the next leader, and returns the leadership to the preferred zones (docs/decisions/0120-zones.md#zones).
 
 Elections know nothing of zones. Afterwards, the leader transfers the leadership to a voter in a better zone, when that
 voter has been fit for a while. The leader does so only if both nodes have the same `--leaderZones`. So each such

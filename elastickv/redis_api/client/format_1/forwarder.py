@@ -11,7 +11,7 @@ Which commands are sent again, and for how long, follows the rules of `kv.forwar
 - The request timeout does not apply to blocking commands, and scripts and commands on many elements may take longer
   (`Format1Forwarder._working_seconds`).
 
-Decision: docs/decisions/0030-forwarding.md
+Decision: docs/decisions/0030-forwarding.md#format-1
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Finds and creates hashes. When the last field is deleted, the key is deleted, too.
 
 The fields are in `plain`. Their `deadlines` are a layer above the fields, which costs nothing for a hash without
-deadlines. A field is absent from its deadline on, and is removed later in the background (docs/decisions/0100).
+deadlines. A field is absent from its deadline on, and is removed later in the background (docs/decisions/0032).
 """
 
 from __future__ import annotations

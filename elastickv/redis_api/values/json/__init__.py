@@ -1,4 +1,4 @@
-"""JSON documents (docs/decisions/0122-json-documents.md).
+"""JSON documents (docs/decisions/0107-strings-in-chunks.md#json-documents).
 
 commands                  JSON.SET, JSON.GET and the others
 kind                      DUMP, RESTORE, MEMORY USAGE and the tools
