@@ -137,6 +137,7 @@ _MOVED_NAMES: Final = {
 """Where the classes and constants are that have left a module which still exists, perhaps as a package."""
 
 _RENAMED: Final = {
+    "admin.mistakes": {"MOST": "MAX_LISTED"},
     "redis_api.search.execution.context": {"Search": "SearchContext"},
     "redis_api.search.execution.ordering": {"Place": "DocAddress", "places_in": "addresses_in"},
     "redis_api.search.execution.searcher": {"Found": "Searcher"},
@@ -156,9 +157,24 @@ _RENAMED: Final = {
         "Merging": "MergingWriter",
         "Sealing": "SealingWriter",
     },
+    "runtime.identity.strangers": {"MOST": "MAX_STRANGERS"},
+    "tools.backups.encryption": {"patiently": "with_retry"},
+    "tools.undoing.patience": {"patiently": "with_retry"},
 }
-"""The former names in each module, by its present path. Besides, each `MAX_…` in search is also `MOST_…`."""
-_WITH_RENAMED_LIMITS: Final = "elastickv.redis_api.search."
+"""The former names in each module, by its present path."""
+
+_WITH_RENAMED_LIMITS: Final = (
+    "console.",
+    "drill.figures",
+    "kv.view",
+    "metadata.",
+    "redis_api.codecs.",
+    "redis_api.execution.footprint",
+    "redis_api.search.",
+    "redis_api.values.",
+    "relay.client",
+)
+"""In the modules whose paths begin like this, each `MAX_…` is also `MOST_…`."""
 
 _PREFIX: Final = "elastickv."
 
@@ -189,11 +205,19 @@ def keep_moved_names(namespace: dict[str, object]) -> None:
     namespace["__getattr__"] = find
 
 
-def _add_former_names(module: ModuleType) -> None:
-    names = vars(module)
+def add_former_names(names: dict[str, object]) -> None:
+    """Add the former names to the globals of a module.
+
+    A compiled module must call this in its last line, because compiled modules import each other without a loader.
+    """
     former = {f"MOST_{name[4:]}": name for name in names if name.startswith("MAX_")}
-    former |= _RENAMED.get(module.__name__.removeprefix(_PREFIX), {})
+    former |= _RENAMED.get(str(names["__name__"]).removeprefix(_PREFIX), {})
     names.update({old: names[new] for old, new in former.items()})
+
+
+def _has_former_names(name: str) -> bool:
+    path = name.removeprefix(_PREFIX)
+    return path != name and (path in _RENAMED or path.startswith(_WITH_RENAMED_LIMITS))
 
 
 class _WithFormerNames:
@@ -202,6 +226,10 @@ class _WithFormerNames:
     def __init__(self, loader: Loader) -> None:
         self._loader = loader
 
+    def __getattr__(self, name: str) -> object:
+        """`runpy` and `pkgutil` ask a loader for code and data without importing the module."""
+        return getattr(self._loader, name)
+
     def create_module(self, spec: ModuleSpec) -> ModuleType | None:
         return self._loader.create_module(spec)
 
@@ -209,14 +237,14 @@ class _WithFormerNames:
         assert module.__spec__ is not None
         module.__loader__ = module.__spec__.loader = self._loader
         self._loader.exec_module(module)
-        _add_former_names(module)
+        add_former_names(vars(module))
 
 
 class _Importer:
     def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
         if _new_paths(name):
             return ModuleSpec(name, cast("Loader", self))
-        spec = PathFinder.find_spec(name, path) if name.startswith(_WITH_RENAMED_LIMITS) else None
+        spec = PathFinder.find_spec(name, path) if _has_former_names(name) else None
         if spec is not None and spec.loader is not None:
             spec.loader = cast("Loader", _WithFormerNames(spec.loader))
         return spec

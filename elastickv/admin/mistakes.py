@@ -18,7 +18,7 @@ from elastickv.observability.logs import one_line
 from elastickv.problems import Code, Problem
 
 RECENT_SECONDS: Final = 86400
-MOST: Final = 5
+MAX_LISTED: Final = 5
 
 _Event = tuple[int, str, str, str]
 """The fields of `metadata.events.Event`."""
@@ -37,10 +37,10 @@ def mistakes(reports: Sequence[Report], nodes: Iterable[Figures], now: float, pl
             events.append(event)
     events = [event for event in events if now - event[0] / 1000 < RECENT_SECONDS]
     events = [event for event in events if playbooks.undone.get(_selection(event[1]), 0) <= event[0] / 1000]
-    if len(events) > MOST:
-        text = f"more than {MOST} requests such as FLUSHALL were executed within a day"
+    if len(events) > MAX_LISTED:
+        text = f"more than {MAX_LISTED} requests such as FLUSHALL were executed within a day"
         yield warning(Code.MANY_DELETIONS, text)
-    for unix_ms, what, client, user in events[-MOST:]:
+    for unix_ms, what, client, user in events[-MAX_LISTED:]:
         text = f"{what} was executed {age_text(now - unix_ms / 1000)} ago, at {_time(unix_ms)}, by {client}"
         deletion = Problem(Code.RECENT_DELETION, one_line(text + (user and f" as {user}")))
         yield _undoing(deletion, unix_ms, what, archived_until(reports), now, playbooks)

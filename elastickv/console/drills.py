@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 
 DRILL_SECONDS: Final = 30
 TRANSFERS: Final = 2
-MOST_SECONDS: Final = 180.0
+MAX_SECONDS: Final = 180.0
 """The process is ended if the drill, with the check of its history, takes longer."""
 TIMEOUT: Final = 5.0
 
@@ -56,7 +56,7 @@ class Drills:
             # A container can only write to its data directory. After a crash, the next start removes *.draft there.
             data_dir = self._settings.raft.data_dir
             with tempfile.TemporaryDirectory(prefix="drill-", suffix=".draft", dir=data_dir) as directory:
-                async with asyncio.timeout(MOST_SECONDS):
+                async with asyncio.timeout(MAX_SECONDS):
                     await self._drill(Path(directory) / "drill", user, password)
         except (KvError, OSError, TimeoutError) as error:
             self.progress["error"] = str(error) or "the drill took too long"

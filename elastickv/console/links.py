@@ -18,11 +18,11 @@ from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.codecs.resp import encode_command
 
-MOST_REPLY_BYTES: Final = 8 << 20
+MAX_REPLY_BYTES: Final = 8 << 20
 
 
 class TooLarge(Exception):
-    """The replies have more than MOST_REPLY_BYTES. The link can still be used, but is in database 0 again."""
+    """The replies have more than MAX_REPLY_BYTES. The link can still be used, but is in database 0 again."""
 
 
 class LinkClosed(Exception):
@@ -132,7 +132,7 @@ class RedisLink:
 
     def _received(self, data: bytes) -> None:
         self._reply_bytes += len(data)
-        if self._waiting and self._reply_bytes > MOST_REPLY_BYTES:
+        if self._waiting and self._reply_bytes > MAX_REPLY_BYTES:
             self._fail(TooLarge)
             self._reconnect()
             return

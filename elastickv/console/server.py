@@ -19,7 +19,7 @@ import orjson
 from elastickv.console.cluster import Cluster
 from elastickv.console.drills import Drills
 from elastickv.console.dynamodb import AccessKey, AccessKeyNeeded, DynamoError, execute
-from elastickv.console.links import MOST_REPLY_BYTES, ErrorReply, LinkClosed, TooLarge
+from elastickv.console.links import MAX_REPLY_BYTES, ErrorReply, LinkClosed, TooLarge
 from elastickv.console.sessions import Refused, Session, Sessions, is_cross_site
 from elastickv.drill.page import page, policy
 from elastickv.dynamodb_api.http.context import Context
@@ -57,7 +57,7 @@ REDIS_COMMANDS: Final = {"ft._list", "ft.info", "ft.search", *_OF_ALL_KEYS} | {
 }
 """What the page needs for keys and indexes. None changes anything, and the page limits how much each returns."""
 DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "DescribeTimeToLive", "Query", "Scan"))
-MOST_COMMANDS: Final = 1000
+MAX_COMMANDS: Final = 1000
 TRANSFER_SECONDS: Final = 5.0
 ADMINISTRATION: Final = "failover"
 """Users who may run this Redis command may transfer the leadership and start drills."""
@@ -164,7 +164,7 @@ class Console:
         except Refused as error:
             return _error(str(error), HTTPStatus.FORBIDDEN)
         except TooLarge:
-            return _error(f"the value has more than {MOST_REPLY_BYTES >> 20} MB", HTTPStatus.BAD_REQUEST)
+            return _error(f"the value has more than {MAX_REPLY_BYTES >> 20} MB", HTTPStatus.BAD_REQUEST)
         except LinkClosed:
             return _error("log in again", HTTPStatus.UNAUTHORIZED, login=self._sessions.needed, node=self._node_id)
         except KvError as error:
@@ -227,8 +227,8 @@ class Console:
     async def _redis(self, session: Session, parameters: Mapping[str, Any], _: Request) -> object:
         """Execute commands that only read, in one database. Each argument has one character for each byte."""
         commands = [[word.encode("latin-1") for word in command] for command in parameters["commands"]]
-        if len(commands) > MOST_COMMANDS:
-            raise ApiError(f"more than {MOST_COMMANDS} commands")
+        if len(commands) > MAX_COMMANDS:
+            raise ApiError(f"more than {MAX_COMMANDS} commands")
         for argv in commands:
             try:
                 name = session.link.find_route(argv).name

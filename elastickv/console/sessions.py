@@ -32,14 +32,14 @@ from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.codecs.errors import RedisError
 
 IDLE_SECONDS: Final = 3600.0
-MOST_SESSIONS: Final = 100
+MAX_SESSIONS: Final = 100
 """When there are more, the one that was not used for the longest time ends."""
 FREE_ATTEMPTS: Final = 5
 """Wrong passwords that a client may send before it must wait: 2 s, 4 s, and so on, up to LONGEST_WAIT."""
 LONGEST_WAIT: Final = 60.0
 FAILURE_SECONDS: Final = 3600.0
 """How long a wrong password counts. A login does not end this, because it may be that of another user."""
-MOST_NETWORKS: Final = 10_000
+MAX_NETWORKS: Final = 10_000
 
 
 class Refused(Exception):
@@ -125,7 +125,7 @@ class Sessions:
     def _add(self, session: Session) -> str:
         cookie = secrets.token_urlsafe(32)
         self._sessions[cookie] = session
-        if len(self._sessions) > MOST_SESSIONS:
+        if len(self._sessions) > MAX_SESSIONS:
             self._sessions.pop(next(iter(self._sessions))).link.close()
         return cookie
 
@@ -143,7 +143,7 @@ class Sessions:
         network = _network(request.client)
         now = self._clock.monotonic()
         failures = self._failures[network] = self._failures.pop(network, [])
-        if len(self._failures) > MOST_NETWORKS:
+        if len(self._failures) > MAX_NETWORKS:
             del self._failures[next(iter(self._failures))]
         failures[:] = [at for at in failures if now - at < FAILURE_SECONDS]
         if len(failures) >= FREE_ATTEMPTS:

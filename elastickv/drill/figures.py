@@ -28,7 +28,7 @@ from elastickv.drill.transaction_checker import transaction_failures, transactio
 FORMAT = 2
 READS = frozenset({"get", "total", "list"})
 UNREACHABLE = "unreachable"
-MOST_COLUMNS = 240
+MAX_COLUMNS = 240
 """Columns of the timeline; more would be narrower than a pixel on a phone."""
 SHOWN_INTERRUPTIONS = 5
 SHOWN_VIOLATIONS = 10
@@ -193,7 +193,7 @@ def _phases(
 
 
 def _timeline(reads: Sequence[Operation], writes: Sequence[Operation], seconds: float) -> dict[str, Any]:
-    width = next(w for w in (0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60, 300, math.inf) if seconds <= w * MOST_COLUMNS)
+    width = next(w for w in (0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60, 300, math.inf) if seconds <= w * MAX_COLUMNS)
     # A last column of less than 30 % of the width is merged into the one before it.
     columns = max(1, int(seconds / width + 0.7)) if width < math.inf else 1
 

@@ -32,6 +32,7 @@ from typing import Final, TypeVar
 
 from mypy_extensions import mypyc_attr
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
@@ -45,8 +46,8 @@ from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
-MOST_BYTES = 32 << 20
-MOST_BUFFERED = 1 << 40
+MAX_BYTES = 32 << 20
+MAX_BUFFERED = 1 << 40
 _USUAL_KEY_BYTES = 64
 SHARED: Final = 8
 """A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
@@ -98,9 +99,9 @@ class View:
         self.writable = True
         """False while this node does not serve as the leader; the executor sets it. Writes then raise NotServing: they
         would never be committed or dropped, and would hide the replicated values."""
-        self.most_bytes = MOST_BYTES
+        self.most_bytes = MAX_BYTES
         """How many bytes one request may write, because all its writes are in one log entry."""
-        self.most_buffered = MOST_BUFFERED
+        self.most_buffered = MAX_BUFFERED
         """An API that limits the size of the data lowers this, because buffered changes count in addition to the values
         that they replace."""
         self.cache_bytes = 0
@@ -111,7 +112,7 @@ class View:
         self.reserve_is_low = False
         """The disk is `full`, and the writes that were still permitted have used up their part of the reserve. Now only
         requests that remove data are accepted."""
-        self.spare_bytes = MOST_BUFFERED
+        self.spare_bytes = MAX_BUFFERED
         """The disk space that background work may take for a while, such as a segment beside its sources."""
         self.overloaded = False
         """Writes of Redis and DynamoDB clients must wait, because too many bytes are not committed or not flushed yet.
@@ -587,3 +588,6 @@ class View:
 
 def _overlaps(start: bytes, end: bytes, other_start: bytes, other_end: bytes) -> bool:
     return (not other_end or start < other_end) and (not end or other_start < end)
+
+
+add_former_names(globals())

@@ -16,7 +16,7 @@ from elastickv.observability.status import BackupFailure
 FAILURES_KEY: Final = META + b"backup-failures"
 """A JSON object with the `cluster_id` and the `failures` by task. A restored cluster still has the record
 of the former cluster."""
-MOST_CHARACTERS: Final = 500
+MAX_CHARACTERS: Final = 500
 
 
 def note(view: View, cluster_id: str, task: str, reason: str) -> None:
@@ -31,7 +31,7 @@ def note(view: View, cluster_id: str, task: str, reason: str) -> None:
 
 def short_line(text: str) -> str:
     """Return the beginning of a text that another program has reported, as one printable line."""
-    return " ".join("".join(char if char.isprintable() else " " for char in text[:MOST_CHARACTERS]).split())
+    return " ".join("".join(char if char.isprintable() else " " for char in text[:MAX_CHARACTERS]).split())
 
 
 def failures_in(record: bytes | None, cluster_id: str) -> dict[str, BackupFailure]:

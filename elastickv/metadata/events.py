@@ -17,7 +17,7 @@ _log = logging.getLogger(__name__)
 
 EVENTS_KEY: Final = META + b"events"
 """The events of the last log entry that had any, as a JSON list."""
-_MOST_IN_AN_ENTRY: Final = 16
+_MAX_IN_AN_ENTRY: Final = 16
 
 
 class Event(NamedTuple):
@@ -31,7 +31,7 @@ class Event(NamedTuple):
 
 def note(view: View, what: str, client: str, user: str) -> None:
     before = events_in(view.forming.puts.get(EVENTS_KEY))
-    if len(before) < _MOST_IN_AN_ENTRY:
+    if len(before) < _MAX_IN_AN_ENTRY:
         view.put(
             EVENTS_KEY, orjson.dumps([event._asdict() for event in (*before, Event(view.now_ms, what, client, user))])
         )
@@ -46,7 +46,7 @@ class EventLog:
 
     def __init__(self) -> None:
         self._known: bytes | None = None
-        self.recent: deque[Event] = deque(maxlen=_MOST_IN_AN_ENTRY)
+        self.recent: deque[Event] = deque(maxlen=_MAX_IN_AN_ENTRY)
         """The latest events. After a start, these are only the events in the stored record."""
 
     def use(self, record: bytes | None) -> None:

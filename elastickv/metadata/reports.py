@@ -16,8 +16,8 @@ from elastickv.kv.view import View
 
 REPORTS_KEY: Final = META + b"reports"
 """The reports, the newest first. Each is report.json, compressed with zlib, after its length in four bytes."""
-MOST_REPORTS: Final = 30
-MOST_BYTES: Final = 1 << 20
+MAX_REPORTS: Final = 30
+MAX_BYTES: Final = 1 << 20
 """The limit for all reports together, and for the text of each."""
 
 
@@ -36,8 +36,8 @@ def add_report(view: View, report: bytes) -> None:
     if report in before:
         return
     record = b""
-    for compressed in [report, *before][:MOST_REPORTS]:
-        if len(record) + 4 + len(compressed) > MOST_BYTES:
+    for compressed in [report, *before][:MAX_REPORTS]:
+        if len(record) + 4 + len(compressed) > MAX_BYTES:
             break
         record += u32(len(compressed)) + compressed
     view.put(REPORTS_KEY, record)
@@ -47,9 +47,9 @@ def read_report(report: bytes) -> dict[str, Any]:
     """Return the figures of a report. Raises KvError(BAD_REQUEST)."""
     try:
         decompressor = zlib.decompressobj()
-        text = decompressor.decompress(report, MOST_BYTES)
+        text = decompressor.decompress(report, MAX_BYTES)
         if not decompressor.eof:
-            raise ValueError(f"it is incomplete, or has more than {MOST_BYTES >> 20} MB")
+            raise ValueError(f"it is incomplete, or has more than {MAX_BYTES >> 20} MB")
         figures: dict[str, Any] = json.loads(text)
         summary_of(figures)
         return figures

@@ -22,6 +22,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Final, Protocol
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.forwarding import FIRST_PAUSE, LONGEST_PAUSE
@@ -41,10 +42,10 @@ Dial = Callable[[str, str], Awaitable[PacketStream]]
 TICK_SECONDS: Final = 0.05
 DOUBT_TICK_SECONDS: Final = 0.005
 PING_TICKS: Final = 5
-MOST_LOSSES: Final = 3
+MAX_LOSSES: Final = 3
 """How many times the loss of a stream renews the timeout of a request. There is a limit because the request itself may
 be what stops each leader."""
-MOST_PATIENCE: Final = 60.0
+MAX_PATIENCE: Final = 60.0
 """The longest time in seconds that a blocked client waits for a leader. After that, it should try another node."""
 
 NO_LEADER: Final = "no leader, or no majority of the members can be reached"
@@ -80,7 +81,7 @@ class Request:
         self.write = False
         """Whether the request is a write, which must not be executed twice."""
         self.patient = False
-        """Whether the request may block at the leader for any time, so that MOST_LOSSES does not apply."""
+        """Whether the request may block at the leader for any time, so that MAX_LOSSES does not apply."""
         self.patience: Callable[[], float] = float
         """Returns for how many more seconds a patient request wants to wait."""
         self.waits_until = 0.0
@@ -355,10 +356,10 @@ class RelayClient:
         self._last_lost = self._last_id
         for request in unanswered:
             request.losses += 1
-            if request.patient or request.losses <= MOST_LOSSES:
+            if request.patient or request.losses <= MAX_LOSSES:
                 request.deadline = deadline
             if request.patient:
-                request.waits_until = self._loop.time() + min(request.patience(), MOST_PATIENCE)
+                request.waits_until = self._loop.time() + min(request.patience(), MAX_PATIENCE)
             if request.write:
                 doubt.ids.append(request.id)
             else:
@@ -495,3 +496,6 @@ class RelayClient:
 
 def _differs(leader: Leader | None, known: Leader | None) -> bool:
     return leader is not None and known is not None and leader.id != known.id
+
+
+add_former_names(globals())

@@ -58,7 +58,7 @@ READER_TABLE_BYTES = 64 << 10
 
 _UNSYNCED_BYTES = 16 << 20
 """A copy is synced in steps, because syncs of the log may have to wait for all that the disk has not written yet."""
-_MOST_UNWRITTEN_BYTES = 16 << 30
+_MAX_UNWRITTEN_BYTES = 16 << 30
 """How far the last page may lie beyond the end of the file. An intact file may lack its last pages, if one transaction
 has allocated and freed them."""
 
@@ -317,7 +317,7 @@ class LmdbEnvironment:
     def _grow(self) -> None:
         size = self.map_bytes()
         claimed_bytes = self._environment.info()["last_pgno"] * self._environment.stat()["psize"]
-        if claimed_bytes > (self.directory / DATA_FILE).stat().st_size + _MOST_UNWRITTEN_BYTES:
+        if claimed_bytes > (self.directory / DATA_FILE).stat().st_size + _MAX_UNWRITTEN_BYTES:
             raise self.translated(Corruption("its last page is far beyond the end of the file"), "a write")
         larger = min(_whole_pages(size * 2), self._map_limit)
         if larger <= size:

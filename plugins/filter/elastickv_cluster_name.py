@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 VARIABLE = "elastickv_cluster_name"
-MOST_CHARACTERS = 30
+MAX_CHARACTERS = 30
 """The name of the endpoint's service contains the name of the cluster, and may have 50 characters."""
 RESERVED = ("archive", "elastickv", "endpoint", "proof", "undo")
 """The roles add these words themselves. The node of a cluster `archive` would be the archiver of the unnamed one."""
@@ -25,8 +25,8 @@ def _mistake(written: Any) -> str:
         return f"{VARIABLE} is read as {written}; put the name in quotes"
     if name and not re.fullmatch(r"[a-z0-9]+([-_][a-z0-9]+)*", name):
         return f'{VARIABLE} is "{written}"; use letters and digits, with dashes or underscores between them: web-shop'
-    if len(name) > MOST_CHARACTERS:
-        return f'{VARIABLE} "{name}" has {len(name)} characters; use at most {MOST_CHARACTERS}'
+    if len(name) > MAX_CHARACTERS:
+        return f'{VARIABLE} "{name}" has {len(name)} characters; use at most {MAX_CHARACTERS}'
     if used := [word for word in name.split("-") if word in RESERVED]:
         return f'{VARIABLE} "{name}" contains "{used[0]}", which the roles add to names themselves; omit this word'
     return ""

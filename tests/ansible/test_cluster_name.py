@@ -71,7 +71,7 @@ def test_the_endpoint_takes_the_name_from_the_nodes(name, service):
 
 
 def test_the_longest_name_fits_the_service_of_the_endpoint():
-    service = f"elastickv{naming.suffix('x' * naming.MOST_CHARACTERS)}-endpoint"
+    service = f"elastickv{naming.suffix('x' * naming.MAX_CHARACTERS)}-endpoint"
     hostvars = inventory(1) | {"e1": {"elastickv_endpoint_service": service}}
     groups = {"elastickv": ["n1"], "elastickv_endpoint": ["e1"]}
     assert filters("elastickv_endpoint_problems").problems(groups, hostvars) == []

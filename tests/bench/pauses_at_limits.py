@@ -20,14 +20,14 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.execution.footprint import MOST_AT_ONCE
+from elastickv.redis_api.execution.footprint import MAX_AT_ONCE
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.ports import fresh_network
 
 LIMIT_SECONDS = 0.25
 ATTEMPTS = 3
 RULES, SELECTORS = 49_990, 9_999
-KEYS = [f"key:{number}" for number in range(MOST_AT_ONCE - 2)]
+KEYS = [f"key:{number}" for number in range(MAX_AT_ONCE - 2)]
 WAIT = ["wait"]
 """The commands after this are sent by a second client, when the first one waits."""
 

@@ -8,8 +8,8 @@ import pytest
 
 from elastickv.errors import KvError
 from elastickv.metadata.reports import (
-    MOST_BYTES,
-    MOST_REPORTS,
+    MAX_BYTES,
+    MAX_REPORTS,
     REPORTS_KEY,
     add_report,
     read_report,
@@ -29,10 +29,10 @@ def report(number: int = 0, **changes: Any) -> bytes:
 
 def test_the_newest_reports_are_kept() -> None:
     view = FakeView()
-    for number in range(MOST_REPORTS + 1):
+    for number in range(MAX_REPORTS + 1):
         add_report(view, report(number))
-    add_report(view, report(MOST_REPORTS))  # sent again
-    assert reports_in(view.get(REPORTS_KEY)) == [report(number) for number in range(MOST_REPORTS, 0, -1)]
+    add_report(view, report(MAX_REPORTS))  # sent again
+    assert reports_in(view.get(REPORTS_KEY)) == [report(number) for number in range(MAX_REPORTS, 0, -1)]
     assert reports_in(None) == []
 
 
@@ -51,7 +51,7 @@ def test_a_summary() -> None:
         zlib.compress(b"[]"),
         zlib.compress(b"{"),
         report(began="x"),
-        zlib.compress(b" " * (MOST_BYTES + 1)),
+        zlib.compress(b" " * (MAX_BYTES + 1)),
     ],
 )
 def test_anything_else_is_refused(data: bytes) -> None:

@@ -8,8 +8,8 @@ from itertools import count
 
 import pytest
 
-from elastickv.redis_api.codecs.resp import MOST_WORDS, encode_command
-from elastickv.redis_api.execution.footprint import MOST_AT_ONCE
+from elastickv.redis_api.codecs.resp import MAX_WORDS, encode_command
+from elastickv.redis_api.execution.footprint import MAX_AT_ONCE
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import pipeline, words
 from tests.kit.clients.socket_client import BlockingClient, NoAnswer
@@ -284,19 +284,19 @@ async def test_what_a_script_has_left_is_freed(client):
 
 
 async def test_commands_that_cannot_pause_have_a_limit_of_arguments(client):
-    many = [b"k"] * (MOST_AT_ONCE + 1)
+    many = [b"k"] * (MAX_AT_ONCE + 1)
     for start in (["WATCH"], ["ACL", "SETUSER"], ["CLIENT", "TRACKING"], ["PUBSUB", "NUMSUB"], ["COMMAND", "INFO"]):
         assert b"too many arguments" in client.error(*start, *many)
     assert b"too many arguments" in (client.ask("BLPOP", *many, 0) or await client.later())
     assert b"10000 selectors" in client.error("ACL", "SETUSER", "u", *["(+get)"] * 10_001)
     assert b"50000 rules" in client.error("ACL", "SETUSER", "u", "(" + "+@read " * 50_001 + ")")
-    half = ["SUBSCRIBE", *many[: MOST_AT_ONCE // 2]]
+    half = ["SUBSCRIBE", *many[: MAX_AT_ONCE // 2]]
     client.run("MULTI")
     client.run(*half)
     assert b"too many arguments" in client.error(*half)
-    client.call.session.queue_words = MOST_WORDS - 1
+    client.call.session.queue_words = MAX_WORDS - 1
     assert b"the transaction has too many arguments" in client.error("GET", "k")
-    assert client.receive(b"*%d\r\n$3\r\nDEL\r\n" % (MOST_WORDS + 1)).startswith(b"-ERR the command has too many")
+    assert client.receive(b"*%d\r\n$3\r\nDEL\r\n" % (MAX_WORDS + 1)).startswith(b"-ERR the command has too many")
 
 
 async def test_messages_with_many_receivers_are_delivered_in_steps_and_in_order(node):

@@ -13,7 +13,7 @@ from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import until_idle
 
-MOST = 100_000
+MAX_ENTRY_BYTES = 100_000
 REFUSED = b"are allowed (--raftMaxEntryBytes); nothing was done\r\n"
 WRITES = b"for n = 1, 5 do redis.call('set', 'k' .. n, string.rep('x', 30000)) end return 'done'"
 
@@ -21,7 +21,7 @@ WRITES = b"for n = 1, 5 do redis.call('set', 'k' .. n, string.rep('x', 30000)) e
 @pytest.fixture
 async def client() -> AsyncIterator[DirectClient]:
     async with RedisNode() as node:
-        node.store.view.most_bytes = MOST
+        node.store.view.most_bytes = MAX_ENTRY_BYTES
         yield DirectClient(node)
 
 
@@ -31,7 +31,11 @@ def refused(reply: bytes) -> bool:
 
 @pytest.mark.parametrize(
     "words",
-    [("SET", "k", b"x" * (MOST + 1)), ("SETRANGE", "k", "1", b"x" * (MOST + 1)), ("APPEND", "half", b"x" * (MOST + 1))],
+    [
+        ("SET", "k", b"x" * (MAX_ENTRY_BYTES + 1)),
+        ("SETRANGE", "k", "1", b"x" * (MAX_ENTRY_BYTES + 1)),
+        ("APPEND", "half", b"x" * (MAX_ENTRY_BYTES + 1)),
+    ],
 )
 def test_a_value_that_is_too_large_does_not_affect_other_requests(
     client: DirectClient, words: tuple[str | bytes, ...]
@@ -162,7 +166,7 @@ def test_the_rest_of_a_refused_command_may_be_divided_anywhere(client: DirectCli
 
 @pytest.mark.parametrize("name", ["n1", "n2"], ids=["leader", "follower"])
 async def test_commands_around_a_refused_one(cluster: RedisCluster, name: str) -> None:
-    cluster.store(name).view.most_bytes = MOST
+    cluster.store(name).view.most_bytes = MAX_ENTRY_BYTES
     large = "SET k " + "x" * 300_000
     error = b"-ERR the request writes 300000 bytes, and 100000 " + REFUSED
     async with cluster.client(name) as client:

@@ -9,7 +9,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.replicator import ReadRound
 from elastickv.relay import frames
-from elastickv.relay.client import MOST_LOSSES, Request
+from elastickv.relay.client import MAX_LOSSES, Request
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import pipeline
@@ -404,7 +404,7 @@ async def test_only_the_first_losses_of_a_stream_renew_the_timeout(cluster, peer
     lose_stream_in(cluster, b"strlen", times=10**6)
     peer.send("STRLEN a")
     assert (await asyncio.wait_for(peer.reader.readline(), 30)).startswith(b"-CLUSTERDOWN")
-    assert len(set(deadlines) - {0.0}) == MOST_LOSSES
+    assert len(set(deadlines) - {0.0}) == MAX_LOSSES
 
 
 @pytest.mark.parametrize("round_fails_first", [False, True])

@@ -1,6 +1,6 @@
 """What a node remembers of the nodes of other clusters."""
 
-from elastickv.runtime.identity.strangers import MOST, REPORT_SECONDS, Strangers
+from elastickv.runtime.identity.strangers import MAX_STRANGERS, REPORT_SECONDS, Strangers
 from elastickv.transport.base import Hello
 
 
@@ -21,6 +21,6 @@ def test_only_some_strangers_with_readable_names_are_kept():
     strangers = Strangers()
     for name in ("n\x1b[2J", "n" * 1000, *(f"n{number:02}" for number in range(100))):
         strangers.called(hello(name), 0)
-    assert [each["id"] for each in strangers.recent(0)] == [f"n{number:02}" for number in range(MOST)]
+    assert [each["id"] for each in strangers.recent(0)] == [f"n{number:02}" for number in range(MAX_STRANGERS)]
     strangers.called(hello("later"), REPORT_SECONDS)
     assert [each["id"] for each in strangers.recent(REPORT_SECONDS)] == ["later"]

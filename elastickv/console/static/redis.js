@@ -8,7 +8,7 @@ import {typeName, value} from "./redis_value.js";
 
 const SCANNED = 500;        // keys that one SCAN looks at
 const LISTED = 100;         // keys that are added to the list at once
-const MOST_SCANS = 40;      // so that a search that finds nothing ends, too; "Search further" continues it
+const MAX_SCANS = 40;      // so that a search that finds nothing ends, too; "Search further" continues it
 const LARGEST = 50;
 const ORDER = new Intl.Collator("en", {numeric: true});     // user:2 comes before user:10
 
@@ -73,7 +73,7 @@ async function further(app) {
   app.redraw();
   try {
     const names = [];
-    for (let scans = 0; scans < MOST_SCANS && names.length < LISTED && !own.done && own === list; scans += 1) {
+    for (let scans = 0; scans < MAX_SCANS && names.length < LISTED && !own.done && own === list; scans += 1) {
       const [next, some] = await scan(own.database, own.cursor, own.pattern, own.type);
       for (const name of some) {      // SCAN may return a key twice
         if (!own.names.has(name)) names.push(name);

@@ -6,7 +6,7 @@ import {ask, redis} from "./api.js";
 import {decoded, encoded, plural, readable, size} from "./format.js";
 
 const MEMBERS = 100;        // are added at once
-const MOST_NAMES = 20000;   // JSON.OBJKEYS returns all names of an object
+const MAX_NAMES = 20000;   // JSON.OBJKEYS returns all names of an object
 const SHORT_BYTES = 1000;   // a longer string is only read on request
 const TEXT_BYTES = 65536;   // of a string are shown
 const LENGTHS = {object: "json.objlen", array: "json.arrlen", string: "json.strlen"};
@@ -31,7 +31,7 @@ class Value {
   }
 
   get hasTooManyNames() {
-    return this.type === "object" && this.length > MOST_NAMES;
+    return this.type === "object" && this.length > MAX_NAMES;
   }
 
   /** Show the progress and the error of a request at this value. */

@@ -46,7 +46,7 @@ from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked
-from elastickv.redis_api.execution.footprint import MOST_GROWTH
+from elastickv.redis_api.execution.footprint import MAX_GROWTH
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.session import Session
 from elastickv.thresholds import THRESHOLDS
@@ -229,7 +229,7 @@ class Connection(asyncio.Protocol):
                 self._receive(data, [])
         else:
             self._receive(data, commands)
-        self._state.budget.note(MOST_GROWTH * size)
+        self._state.budget.note(MAX_GROWTH * size)
 
     def _receive(self, data: bytes, commands: list[Words]) -> None:
         """Handle the commands that were parsed from `data` and that the hot loop has not run."""
@@ -378,7 +378,7 @@ class Connection(asyncio.Protocol):
                 self._commits.proceed()
             if data := self.input.take_held():
                 self._receive(data, self.input.parse(data))
-                self._state.budget.note(MOST_GROWTH * len(data))
+                self._state.budget.note(MAX_GROWTH * len(data))
             self.advance()
 
     def outbox_changed(self) -> None:

@@ -35,7 +35,7 @@ from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked
-from elastickv.redis_api.execution.footprint import MOST_GROWTH
+from elastickv.redis_api.execution.footprint import MAX_GROWTH
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.link import ConnectionStats
@@ -99,7 +99,7 @@ class RelayService:
         elif client.needed and client.name not in self.kept:
             self.kept[client.name] = client
             self.hub.clients.remote[client.session.id] = client.session
-        self.hub.state.budget.note(MOST_GROWTH * size)
+        self.hub.state.budget.note(MAX_GROWTH * size)
 
     def _parse(self, body: bytes) -> list[Words]:
         parser = self._parser

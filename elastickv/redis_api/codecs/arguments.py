@@ -8,6 +8,7 @@ from typing import Final
 
 from mypy_extensions import i64
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs import long_double
 from elastickv.redis_api.codecs.errors import (
     MUST_BE_POSITIVE,
@@ -88,7 +89,7 @@ def positive(word: bytes, error: RedisError = MUST_BE_POSITIVE) -> int:
     return number
 
 
-MOST_DRAWS: Final = 10_000_000
+MAX_DRAWS: Final = 10_000_000
 """Our own limit for negative counts, because the reply has that many elements, even for a small collection."""
 
 
@@ -192,3 +193,6 @@ def _timeout(milliseconds: int, now_ms: int) -> int:
     if milliseconds > INT64_MAX - now_ms:
         raise _TIMEOUT_TOO_LARGE
     return milliseconds
+
+
+add_former_names(globals())

@@ -16,7 +16,7 @@ import lzf
 _MAX_LITERAL: Final = 1 << 5
 _MAX_OFFSET: Final = 1 << 13
 _MAX_MATCH: Final = (1 << 8) + (1 << 3)
-MOST_GROWTH: Final = _MAX_MATCH // 3
+MAX_GROWTH: Final = _MAX_MATCH // 3
 """Decompressed data are at most so many times as long."""
 AT_ONCE: Final = 1 << 20
 """Decompressing this many bytes takes a few milliseconds."""

@@ -19,7 +19,7 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.listpack import items_of
-from elastickv.redis_api.codecs.lzf import MOST_GROWTH, compress, decompress
+from elastickv.redis_api.codecs.lzf import MAX_GROWTH, compress, decompress
 
 WRITTEN_VERSION: Final = 10
 COMMON_VERSION: Final = 11
@@ -218,7 +218,7 @@ class Reader:
         if size != _LZF:
             raise BadFormat("a string has an unknown form")
         stored, size = self.length(), self.length()
-        if size > stored * MOST_GROWTH:
+        if size > stored * MAX_GROWTH:
             raise BadFormat("compressed data are invalid")
         return _LZF, stored, size
 

@@ -21,13 +21,14 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.process.buffers import Builder
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.thresholds import THRESHOLDS
 
 INLINE_MAX_BYTES: Final = 64 * 1024
 INT_MAX: Final = (1 << 31) - 1
-MOST_WORDS: Final = 1 << 22
+MAX_WORDS: Final = 1 << 22
 """The limit for a client's command or transaction. Its permissions are checked, and it is forwarded, in one step."""
 UNAUTHENTICATED_WORDS: Final = 10
 UNAUTHENTICATED_BULK: Final = 16384
@@ -284,9 +285,9 @@ class Parser:
                 return position
             self.missing = count
             self._size = 0
-            self._discarding = count > MOST_WORDS and self._refusal is not None
+            self._discarding = count > MAX_WORDS and self._refusal is not None
             if self._discarding:
-                commands.append([REFUSED, b"ERR the command has too many arguments; the limit is %d" % MOST_WORDS])
+                commands.append([REFUSED, b"ERR the command has too many arguments; the limit is %d" % MAX_WORDS])
         if self.missing >= THRESHOLDS.many_words and not self._discarding:
             position = self._short_words(data, position)
         argv = self._argv
@@ -510,3 +511,6 @@ def _encode_words(head: bytes, words: Words) -> bytes:
     sizes_and_words: list[object] = [0] * (2 * len(words))
     sizes_and_words[::2], sizes_and_words[1::2] = map(len, words), words
     return (head + b"$%d\r\n%b\r\n" * len(words)) % tuple(sizes_and_words)
+
+
+add_former_names(globals())

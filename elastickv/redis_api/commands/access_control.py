@@ -36,8 +36,8 @@ _MAX_BITS: Final = 4096
 _BAD_BITS: Final = RedisError(
     b"ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096"
 )
-_MOST_RULES: Final = 50_000
-_MOST_SELECTORS: Final = 10_000
+_MAX_RULES: Final = 50_000
+_MAX_SELECTORS: Final = 10_000
 """The clients of each node wait while it parses them."""
 _BAD_USERNAME: Final = RedisError(b"ERR Usernames can't contain spaces or null characters")
 
@@ -118,10 +118,10 @@ def _set_user(call: Call) -> Reply:
     try:
         before, words = users.get(name) or User(name), merge_selectors(call.argv[3:])
         added = sum(word.startswith(b"(") for word in words)
-        if added and len(before.selectors) - 1 + added > _MOST_SELECTORS:
-            raise RedisError(b"ERR a user can have at most %d selectors" % _MOST_SELECTORS)
-        if sum(len(word.split(maxsplit=_MOST_RULES)) for word in view.paced(words)) > _MOST_RULES:
-            raise RedisError(b"ERR too many arguments; the limit is %d rules" % _MOST_RULES)
+        if added and len(before.selectors) - 1 + added > _MAX_SELECTORS:
+            raise RedisError(b"ERR a user can have at most %d selectors" % _MAX_SELECTORS)
+        if sum(len(word.split(maxsplit=_MAX_RULES)) for word in view.paced(words)) > _MAX_RULES:
+            raise RedisError(b"ERR too many arguments; the limit is %d rules" % _MAX_RULES)
         user = before.changed(words, view.paced)
     except UnmatchedParenthesis as error:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs import long_double
-from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, MOST_DRAWS, draw_options
+from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, MAX_DRAWS, draw_options
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, OUT_OF_RANGE, OVERFLOW, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import OK
@@ -310,7 +310,7 @@ def hrandfield(call: Call) -> Reply:
     found = hashes.read(call.db, argv[1])
     if found is None or not count:
         return []
-    if count < -MOST_DRAWS:
+    if count < -MAX_DRAWS:
         raise OUT_OF_RANGE
     call.view.will_read(min(count, len(found)) if count > 0 else -count)
     pairs = found.draw_distinct(count) if count > 0 else found.draw_many(-count)

@@ -38,7 +38,7 @@ from elastickv.redis_api.values.database import Database, Databases
 
 HZ: Final = 10
 """How often per second the background work runs (`app.Node._clean_up`)."""
-_MOST_WAITING: Final = 10_000
+_MAX_WAITING: Final = 10_000
 """The highest value of `lazyfree_pending_objects`, because counting takes time."""
 
 Lines = Iterator[tuple[str, object]]
@@ -214,7 +214,7 @@ def _memory(call: Call) -> Lines:
     yield from _unused("active_defrag_running")
     yield (
         "lazyfree_pending_objects",
-        call.databases.clearing.waiting_for_purge(_MOST_WAITING) if state.store.serving else 0,
+        call.databases.clearing.waiting_for_purge(_MAX_WAITING) if state.store.serving else 0,
     )
     yield "lazyfreed_objects", call.databases.clearing.purged
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from elastickv.redis_api.codecs.arguments import MOST_DRAWS, draw_count, positive
+from elastickv.redis_api.codecs.arguments import MAX_DRAWS, draw_count, positive
 from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.commands import scan_options
@@ -211,7 +211,7 @@ def srandmember(call: Call) -> Reply:
     found = sets.read(call.db, argv[1])
     if found is None or not count:
         return []
-    if count < -MOST_DRAWS:
+    if count < -MAX_DRAWS:
         raise OUT_OF_RANGE
     call.view.will_read(min(count, len(found)) if count > 0 else -count)
     drawn = found.draw_distinct(count) if count > 0 else found.draw_many(-count)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from elastickv.redis_api.codecs.arguments import MOST_DRAWS, draw_options, positive, timeout_seconds
+from elastickv.redis_api.codecs.arguments import MAX_DRAWS, draw_options, positive, timeout_seconds
 from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.commands import counted_pops, scan_options
@@ -170,7 +170,7 @@ def zrandmember(call: Call) -> Reply:
     found = sorted_sets.read(call.db, argv[1])
     if found is None or not count:
         return []
-    if count < -MOST_DRAWS:
+    if count < -MAX_DRAWS:
         raise OUT_OF_RANGE
     size = len(found)
     call.view.will_read(min(count, size) if count > 0 else -count)

@@ -36,7 +36,7 @@ _CONDITION: Final = " | ".join([f"{name.decode()} value" for name in CONDITIONS]
 _OF_SET: Final = Syntax("GET", f"NX | XX | {_CONDITION}", f"{EXPIRY} | KEEPTTL", once=[_CONDITION])
 _OF_GETEX: Final = Syntax(f"{EXPIRY} | PERSIST")
 _OF_MSETEX: Final = Syntax("NX | XX", f"{EXPIRY} | KEEPTTL")
-_MOST_PAIRS: Final = (1 << 31) - 1
+_MAX_PAIRS: Final = (1 << 31) - 1
 _BAD_NUMKEYS: Final = RedisError(b"ERR invalid numkeys value or out of range")
 
 
@@ -312,7 +312,7 @@ def msetnx(call: Call) -> Reply:
 )
 def msetex(call: Call) -> Reply:
     argv = call.argv
-    end = 2 + 2 * integer_between(argv[1], 1, _MOST_PAIRS, _BAD_NUMKEYS)
+    end = 2 + 2 * integer_between(argv[1], 1, _MAX_PAIRS, _BAD_NUMKEYS)
     if end > len(argv):
         raise SYNTAX
     options = Options(_OF_MSETEX, argv, end)

@@ -102,7 +102,7 @@ def watch(call: Call) -> Reply:
     if session.queue is not None:
         raise WATCH_INSIDE_MULTI
     count = 0 if session.watched is None else len(session.watched.since_ms)
-    if count + len(call.argv) - 1 > footprint.MOST_AT_ONCE:
+    if count + len(call.argv) - 1 > footprint.MAX_AT_ONCE:
         session.dirty = True  # a client that ignores the error must not commit without its watches
         raise footprint.TOO_MANY
     session.reserve(footprint.WATCH_BYTES * len(call.argv) + footprint.length_of(call.argv))

@@ -26,8 +26,8 @@ from elastickv.redis_api.codecs.errors import (
     wrong_arity,
 )
 from elastickv.redis_api.codecs.replies import QUEUED
-from elastickv.redis_api.codecs.resp import MOST_WORDS
-from elastickv.redis_api.execution.footprint import MOST_AT_ONCE, TOO_MANY, length_of
+from elastickv.redis_api.codecs.resp import MAX_WORDS
+from elastickv.redis_api.execution.footprint import MAX_AT_ONCE, TOO_MANY, length_of
 from elastickv.redis_api.execution.jobs import run_job, run_search
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.monitor import show
@@ -44,7 +44,7 @@ log = logging.getLogger(__name__)
 
 _WHEN_OUT_OF_MEMORY: Final = frozenset(("discard", "quit", "reset"))
 """Commands that are accepted after MULTI when memory is used up; the queue must not grow."""
-_TOO_LONG_QUEUE: Final = RedisError(b"ERR the transaction has too many arguments; the limit is %d" % MOST_WORDS)
+_TOO_LONG_QUEUE: Final = RedisError(b"ERR the transaction has too many arguments; the limit is %d" % MAX_WORDS)
 _MANY_VALUES: Final[int] = Flag.MANY_VALUES.value
 
 
@@ -151,15 +151,15 @@ def _begin(call: Call, route: Route) -> object:
 def _check_words(session: Session, route: Route, argv: list[bytes]) -> None:
     """Refuse a request that would keep the node from answering for seconds."""
     queued = session.queue is not None and not route.immediate
-    if queued and session.queue_words + len(argv) > MOST_WORDS:
+    if queued and session.queue_words + len(argv) > MAX_WORDS:
         raise _TOO_LONG_QUEUE
     if route.attempt or route.job or route.executes_queue:
         return
     if queued and route.irreversible:  # all of these are executed in one step after the commit
         session.postponed_words += len(argv)
-        if session.postponed_words > MOST_AT_ONCE:
+        if session.postponed_words > MAX_AT_ONCE:
             raise TOO_MANY
-    elif len(argv) > MOST_AT_ONCE and not route.name.endswith("subscribe"):
+    elif len(argv) > MAX_AT_ONCE and not route.name.endswith("subscribe"):
         raise TOO_MANY
 
 

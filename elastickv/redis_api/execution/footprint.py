@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 
 WORD_BYTES: Final = 48
 COMMAND_BYTES: Final = 72
-MOST_GROWTH: Final = 8
+MAX_GROWTH: Final = 8
 """Parsed input is about this many times as large as it was, if all its words are short."""
 WATCH_BYTES: Final = 512
 BLOCKED_KEY_BYTES: Final = 896
 PREFIX_BYTES: Final = 384
 
-MOST_AT_ONCE: Final = 1 << 18
+MAX_AT_ONCE: Final = 1 << 18
 """The arguments of a command that cannot pause, and the keys that a client watches or waits for. More would keep the
 node from answering for seconds."""
-TOO_MANY: Final = RedisError(b"ERR too many arguments or keys; the limit is %d" % MOST_AT_ONCE)
+TOO_MANY: Final = RedisError(b"ERR too many arguments or keys; the limit is %d" % MAX_AT_ONCE)
 
 
 def length_of(words: list[bytes]) -> int:
@@ -36,3 +37,6 @@ def of_commands(commands: list[list[bytes]]) -> int:
     for argv in commands:
         size += of_command(argv)
     return size
+
+
+add_former_names(globals())

@@ -24,7 +24,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
 from elastickv.kv.ports import Store
-from elastickv.kv.view import MOST_BUFFERED
+from elastickv.kv.view import MAX_BUFFERED
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.eviction import NO_EVICTION
@@ -251,7 +251,7 @@ class MemoryLimit:
             self._bytes = min(self._bytes, most)
         view = self._store.view
         on_disk = self.maximum > 0 and self.eviction.policy == NO_EVICTION
-        view.most_buffered = (self.maximum - self.used()) // 2 if on_disk else MOST_BUFFERED
+        view.most_buffered = (self.maximum - self.used()) // 2 if on_disk else MAX_BUFFERED
         counted = self._bytes is not None or self.eviction.policy == NO_EVICTION
         if counted and 0 < self.maximum < self.used():
             self.exceeded_ms += round(CHECK_SECONDS * 1000)

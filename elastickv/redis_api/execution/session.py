@@ -109,7 +109,7 @@ class Call:
         where nothing may block, that is `instead`."""
         if self.session.in_exec:
             return instead
-        if len(keys) > footprint.MOST_AT_ONCE:
+        if len(keys) > footprint.MAX_AT_ONCE:
             raise footprint.TOO_MANY
         if self.resumed is None:
             self.session.reserve(len(keys) * footprint.BLOCKED_KEY_BYTES)

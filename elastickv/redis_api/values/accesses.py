@@ -1,7 +1,7 @@
 """Records when and how often keys were used, for `eviction`, in a table with a limited number of 32-bit slots.
 
 A key's slot is chosen by hash, so no memory is kept per key, and there may be many millions of keys. There are as many
-slots as keys, up to MOST_SLOTS. Keys that share a slot count as used when one of them was, and a key that was deleted
+slots as keys, up to MAX_SLOTS. Keys that share a slot count as used when one of them was, and a key that was deleted
 and created again keeps its history. Accesses before this node became leader, or before the policy was set, are not
 known: all keys then count as used at that moment.
 
@@ -20,7 +20,7 @@ from typing import Final
 from elastickv.kv.view import View
 
 FEWEST_SLOTS: Final = 1 << 16
-MOST_SLOTS: Final = 1 << 24
+MAX_SLOTS: Final = 1 << 24
 """A table of this size takes 64 MB of memory."""
 _WORD: Final = (1 << 32) - 1
 _HALF: Final = 1 << 31
@@ -36,7 +36,7 @@ class Accesses(ABC):
     def fit(self, keys: int) -> bool:
         """Grow the table for this many keys. Returns whether the caller must call `recording` again."""
         before = len(self.slots)
-        while len(self.slots) < min(keys, MOST_SLOTS):
+        while len(self.slots) < min(keys, MAX_SLOTS):
             self.slots.extend(self.slots)  # a key's new slot is one of the two that now hold its old slot's value
         return len(self.slots) != before
 
@@ -90,7 +90,7 @@ class LastUse(Accesses):
 
 _NEW: Final = 5
 """The counter of a new key, so that it has a chance to be used before it is evicted (LFU_INIT_VAL in Redis)."""
-_MOST: Final = 255
+_MAX_COUNTER: Final = 255
 
 
 class Frequency(Accesses):
@@ -113,7 +113,7 @@ class Frequency(Accesses):
         mask = len(slots) - 1
         chance = self._rng.random
         decay = self.decay_minutes
-        chances = [1 / (max(0, counter - _NEW) * self.log_factor + 1) for counter in range(_MOST)] + [0.0]
+        chances = [1 / (max(0, counter - _NEW) * self.log_factor + 1) for counter in range(_MAX_COUNTER)] + [0.0]
 
         def recorded(physical: bytes) -> bytes | None:
             raw = get(physical)
@@ -137,10 +137,10 @@ class Frequency(Accesses):
         minute = self._minute()
         decay = self.decay_minutes or 1 << 16
         words = [slots[hash(record) & mask] for record in records]
-        return [_MOST - max(0, (word & 0xFF) - (minute - (word >> 8) & 0xFFFF) // decay) for word in words]
+        return [_MAX_COUNTER - max(0, (word & 0xFF) - (minute - (word >> 8) & 0xFFFF) // decay) for word in words]
 
     def counter(self, physical: bytes) -> int:
-        return _MOST - self.ranks([physical])[0]
+        return _MAX_COUNTER - self.ranks([physical])[0]
 
     def set_counter(self, physical: bytes, counter: int) -> None:
         self.slots[self.slot(physical)] = self._minute() << 8 | counter

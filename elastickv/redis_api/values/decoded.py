@@ -11,7 +11,7 @@ from elastickv.thresholds import THRESHOLDS
 
 Value = TypeVar("Value")
 
-_MOST_EVICTED: Final = 256
+_MAX_EVICTED: Final = 256
 
 
 class DecodedCache:
@@ -56,7 +56,7 @@ class DecodedCache:
         while size > THRESHOLDS.decoded_cache_bytes:
             # A new iterator of a dict first skips the slots of all removed entries, so evict several entries with each
             # iterator.
-            for oldest in list(islice(entries, min(len(entries) // 64 + 1, _MOST_EVICTED))):
+            for oldest in list(islice(entries, min(len(entries) // 64 + 1, _MAX_EVICTED))):
                 size -= entries.pop(oldest)[2]
         self._size = size
 

@@ -37,7 +37,7 @@ _RUN: Final = 32
 """The number of successive keys that are sampled together."""
 _RUN_BYTES: Final = 1 << 20
 """A run ends early when its values, which are read with the keys, exceed this size."""
-_MOST_SAMPLES: Final = 64
+_MAX_SAMPLES: Final = 64
 """A greater `maxmemory-samples` has no more effect, because a run is read in one step."""
 _POOL: Final = 64
 """The number of candidates that are kept for the next time (16 in Redis, whose samples are smaller)."""
@@ -185,7 +185,7 @@ class Eviction:
             [database] = self._rng.choices(databases, [db.size for db in databases])
             prefix, skipped = database.prefix, 0
             first = prefix + u64(self._rng.getrandbits(64))
-        view, samples = self._view, min(self.samples, _MOST_SAMPLES)
+        view, samples = self._view, min(self.samples, _MAX_SAMPLES)
         # Scanning only flushed data is faster, and recently written keys are bad candidates anyway. But the flushed
         # data still have the keys that were evicted since the last flush. If the samples reach those keys again, scan
         # everything.

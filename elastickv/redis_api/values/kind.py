@@ -25,8 +25,8 @@ RECORD_OVERHEAD: Final = 96
 """The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
 _LEAST_MEMBER_BYTES: Final = 16
 """Each member of a large set, hash or sorted set is a record, which takes more than this."""
-_MOST_LENGTH_BYTES: Final = 5
-_MOST_FRAME_BYTES: Final = 16
+_MAX_LENGTH_BYTES: Final = 5
+_MAX_FRAME_BYTES: Final = 16
 """The maximum size of the type, the count and the footer of a DUMP payload together."""
 
 
@@ -113,10 +113,10 @@ class Kind:
     def _dump_few(self, db: Database, record: Record, elements: Iterable[Any], most_bytes: int) -> bytes | None:
         """`dump_if_small` for a split record with these few elements."""
         found = []
-        room = most_bytes - _MOST_FRAME_BYTES
+        room = most_bytes - _MAX_FRAME_BYTES
         for element in elements:
             for word in self.words(element):
-                room -= len(word) + _MOST_LENGTH_BYTES
+                room -= len(word) + _MAX_LENGTH_BYTES
             if room < 0:
                 return None
             found.append(element)

@@ -19,7 +19,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import read_u32, u32
-from elastickv.kv.view import MOST_BYTES, View
+from elastickv.kv.view import MAX_BYTES, View
 from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.records import Record
 from elastickv.thresholds import THRESHOLDS
@@ -102,7 +102,7 @@ class Chunks:
     def whole(self, start: int, end: int) -> bytes:
         """`read` for any size, with pauses. Raises KvError(TOO_LARGE) if copies of the result would take too long."""
         size = min(end, self.length) - start
-        most = max(self._view.most_bytes, MOST_BYTES)
+        most = max(self._view.most_bytes, MAX_BYTES)
         if size > most:
             raise KvError(
                 Fault.TOO_LARGE,

@@ -54,7 +54,7 @@ _INTERVAL_WHEN_SCARCE = 0.5
 _KEPT_ALLOWANCES = 3
 _RETRY_SECONDS = 1.0
 _LONGEST_PAUSE_SECONDS = 0.02
-_MOST_STEPS = 4
+_MAX_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
 
@@ -214,7 +214,7 @@ class Flushing:
         for _ in buffer.add(frozen.puts, since, replica.settings.flush_chunk_keys):
             steps += 1
             # When the clients write more in a turn of the event loop than a step adds, take several steps.
-            if steps >= min(2 * replica.view.applied.size_bytes // self.buffering.layer_bytes, _MOST_STEPS):
+            if steps >= min(2 * replica.view.applied.size_bytes // self.buffering.layer_bytes, _MAX_STEPS):
                 steps = 0
                 await asyncio.sleep(0)
         buffer.join_empty()

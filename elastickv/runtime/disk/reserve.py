@@ -21,7 +21,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
-from elastickv.kv.view import MOST_BUFFERED
+from elastickv.kv.view import MAX_BUFFERED
 from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
@@ -129,7 +129,7 @@ class Reserve:
         keys = min(usual_keys, space.commit_keys) if space.scarce else usual_keys
         self.commit_keys = max(keys >> min(self._failed_flushes, _MAX_HALVINGS), 1)
         replica.log.limit_files(self.allowance)
-        replica.view.spare_bytes = max(space.rooms[0].free, 0) // 2 if space.scarce else MOST_BUFFERED
+        replica.view.spare_bytes = max(space.rooms[0].free, 0) // 2 if space.scarce else MAX_BUFFERED
         self._executor.check_load()
 
     def _set_low(self, is_low: bool) -> None:

@@ -15,7 +15,7 @@ _log = logging.getLogger(__name__)
 
 REPORT_SECONDS: Final = 10.0
 """A stranger is reported for this time after its last attempt. Nodes try again every second."""
-MOST: Final = 16
+MAX_STRANGERS: Final = 16
 _LONGEST_TEXT: Final = 300
 
 
@@ -27,7 +27,7 @@ class Strangers:
         names = peer.node_id, peer.address, peer.cluster_id
         self._called_at = {caller: at for caller, at in self._called_at.items() if now - at < REPORT_SECONDS}
         if names not in self._called_at:
-            if len(self._called_at) >= MOST or not all(
+            if len(self._called_at) >= MAX_STRANGERS or not all(
                 len(name) <= _LONGEST_TEXT and name.isprintable() for name in names
             ):
                 return

@@ -24,7 +24,7 @@ _log = logging.getLogger(__name__)
 
 _SHORT: Final = 30
 """A leadership that ends within this many times `GroupSettings.stable_seconds` is a setback."""
-_MOST_DOUBLINGS: Final = 6
+_MAX_DOUBLINGS: Final = 6
 _NEAR_FACTOR: Final = 1.25
 _NEAR_SECONDS: Final = 0.002
 """A round trip is as good as the shortest if it is at most `_NEAR_FACTOR` times as long, plus these seconds."""
@@ -166,7 +166,7 @@ class Succession:
         if standing is None or not standing.fit:
             return "is not ready to lead"
         self._fit_since[voter] = since
-        doublings = min(max(self._setbacks[voter] - 1, 0), _MOST_DOUBLINGS)
+        doublings = min(max(self._setbacks[voter] - 1, 0), _MAX_DOUBLINGS)
         wait = replica.settings.stable_seconds * (1 << doublings)
         if now - since < wait:
             if doublings:

@@ -37,7 +37,7 @@ from elastickv.tools.backups.bucket_timeline import (
     read_head,
     timeline_numbers,
 )
-from elastickv.tools.backups.encryption import Encrypted, patiently
+from elastickv.tools.backups.encryption import Encrypted, with_retry
 from elastickv.tools.backups.s3 import Conflict
 from elastickv.tools.backups.store import Displaced, Writer
 
@@ -322,6 +322,6 @@ class _Draft(io.RawIOBase):
 
     def _upload(self) -> None:
         name = f"{self._folder}parts/{self._name}/{self._parts:08}"
-        patiently(partial(self._bucket.put, name, bytes(self._rest[:PART_BYTES])), self._ended)
+        with_retry(partial(self._bucket.put, name, bytes(self._rest[:PART_BYTES])), self._ended)
         del self._rest[:PART_BYTES]
         self._parts += 1

@@ -176,7 +176,7 @@ class Encrypted:
         pool, ended = ThreadPoolExecutor(CONNECTIONS), threading.Event()
         try:
             for one in wanted:
-                ahead.append((pool.submit(patiently, partial(self.get, one.name), ended), one.size))
+                ahead.append((pool.submit(with_retry, partial(self.get, one.name), ended), one.size))
                 while len(ahead) >= CONNECTIONS or sum(size for _, size in ahead) > _AHEAD_BYTES:
                     yield ahead.popleft()[0].result()[0]
             while ahead:
@@ -186,7 +186,7 @@ class Encrypted:
             pool.shutdown(wait=False, cancel_futures=True)
 
 
-def patiently(request: Callable[[], T], ended: threading.Event) -> T:
+def with_retry(request: Callable[[], T], ended: threading.Event) -> T:
     """Repeat a request of a long transfer while the server is away, unless the transfer has ended."""
     end = time.monotonic() + _PATIENCE_SECONDS
     while True:

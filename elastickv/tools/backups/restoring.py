@@ -22,7 +22,7 @@ from elastickv.tools.backups.restore_points import Source, time_text
 T = TypeVar("T")
 Result = tuple[dict[str, Any], str]
 
-_MOST_EVENTS = 50
+_MAX_EVENTS = 50
 """How many of the newest events of each range the text shows."""
 
 
@@ -118,9 +118,9 @@ def overview(location: str, as_of: datetime | None = None) -> Result:
     lines = []
     for span in spans:
         lines.append(f"{time_text(span.first_ms)} to {time_text(span.last_ms)}: cluster {span.cluster_id}")
-        if (hidden := len(span.events) - _MOST_EVENTS) > 0:
+        if (hidden := len(span.events) - _MAX_EVENTS) > 0:
             lines.append(f"  {hidden} earlier events are only shown with --json")
-        for event in span.events[-_MOST_EVENTS:]:
+        for event in span.events[-_MAX_EVENTS:]:
             who = _printable(event.client + (f" as {event.user}" if event.user else ""))
             lines.append(f"  {time_text(event.unix_ms)}  {event.what} from {who}")
             lines.append(f"    to undo it, restore {time_text(max(event.unix_ms - 1, span.first_ms))}")

@@ -40,7 +40,7 @@ from elastickv.tools.backups.index_check import check_dictionaries, check_indexe
 _START_SECONDS: Final = 120.0
 _KEYS_OF_EACH_TYPE: Final = 3
 _KEYS_TO_SEARCH: Final = 100_000
-_MOST_DATABASES: Final = 1 << 14
+_MAX_DATABASES: Final = 1 << 14
 _ID: Final = "verify"
 
 
@@ -82,7 +82,7 @@ def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]]
         "redisRequirePassFile": password_file,
         "dynamoCredentialsFile": key_file,
         "metricsAddress": "",
-        "redisDatabases": _MOST_DATABASES,
+        "redisDatabases": _MAX_DATABASES,
         "logLevel": "error",
     }
     with (

@@ -24,7 +24,7 @@ from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.turned_off import TurnedOff
 from elastickv.tools.migration.writing import cause_of
 
-_DEFAULT_MOST_BYTES: Final = 32 << 20
+_DEFAULT_MAX_BYTES: Final = 32 << 20
 _KEYS_PER_BATCH: Final = 500
 
 
@@ -83,7 +83,7 @@ class _Examination:
         most = most_bytes(cluster)
         if most is None:
             show("warning: the cluster does not tell its --raftMaxEntryBytes, so the default is assumed")
-        self._most_bytes = most or _DEFAULT_MOST_BYTES
+        self._most_bytes = most or _DEFAULT_MAX_BYTES
         self._databases: dict[int, bool] = {}
         """Whether they exist."""
         self._names: list[bytes] = []

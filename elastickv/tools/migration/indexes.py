@@ -19,7 +19,7 @@ from elastickv.tools.migration.progress import Progress
 Indexes = dict[tuple[int, bytes], SearchIndex]
 """By their places."""
 
-_MOST_DATABASES: Final = 1 << 14
+_MAX_DATABASES: Final = 1 << 14
 _DATABASES_AT_ONCE: Final = 32
 _PAUSE_SECONDS: Final = 0.1
 _WITHOUT_SYNONYMS: Final = ("unknown command", "needs format version")
@@ -63,7 +63,7 @@ def _with_synonyms(client: redis.Redis, index: SearchIndex) -> SearchIndex:
 
 def _listed(client: Any) -> Iterator[tuple[int, list[bytes]]]:
     """Redis has indexes only in database 0, but lists them in each. A database without keys may have indexes, too."""
-    count = _MOST_DATABASES
+    count = _MAX_DATABASES
     with suppress(redis.exceptions.NoPermissionError):  # `export` needs no INFO
         count = count if {"valkey_version", "elastickv_version"} & set(client.info()) else 1
     for first in range(0, count, _DATABASES_AT_ONCE):

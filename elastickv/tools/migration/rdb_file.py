@@ -29,7 +29,7 @@ _FIRST_WITH_CHECKSUM: Final = 5
 _LONGEST_NAME: Final = 64 << 20
 """Of a key, and the code of a library."""
 _LONGEST_EMPTY: Final = 64
-_MOST_FIELDS: Final = 100
+_MAX_FIELDS: Final = 100
 _SEARCH_MODULES: Final = {"ft_index0"}
 _EMPTY_AUX_BYTES: Final = 5
 """The modules of Redis Stack write a count of 0 if they have no data. A field for the phase and an end surround it."""
@@ -217,7 +217,7 @@ class RdbReader:
                 reader.take(1)
             case _Code.AUX:
                 name, value = reader.string(), reader.string()
-                if len(self.fields) < _MOST_FIELDS and len(name) + len(value) < 1024:
+                if len(self.fields) < _MAX_FIELDS and len(name) + len(value) < 1024:
                     self.fields[name] = value
             case _Code.SIZES | _Code.SLOT_SIZES:  # the keys and those that expire; a slot has its number first
                 for _ in range(2 if code == _Code.SIZES else 3):
@@ -232,7 +232,7 @@ class RdbReader:
             case _Code.MODULE_AUX:
                 module, start = rdb_foreign.module_name(reader), reader.at
                 rdb_foreign.skip_fields(reader)
-                if reader.at - start > _EMPTY_AUX_BYTES and len(self._modules) < _MOST_FIELDS:
+                if reader.at - start > _EMPTY_AUX_BYTES and len(self._modules) < _MAX_FIELDS:
                     self._modules.add(module)
             case _Code.DRAFT_FUNCTION:
                 raise rdb.BadFormat("it has a function in the format of a release candidate of Redis 7.0")

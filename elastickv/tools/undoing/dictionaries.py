@@ -12,7 +12,7 @@ from elastickv.redis_api.search.rows.dictionaries import Dictionary, read_dictio
 from elastickv.redis_api.values import rdb_saving
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import key_text
-from elastickv.tools.undoing.patience import is_temporary, patiently
+from elastickv.tools.undoing.patience import is_temporary, with_retry
 from elastickv.tools.undoing.report import Outcome, Report
 
 _TERMS_AT_ONCE: Final = 100
@@ -39,10 +39,10 @@ def undo_dictionary(
     def send(command: str, changed: list[bytes]) -> None:
         for start in range(0, len(changed), _TERMS_AT_ONCE):
             words = (command, name, *changed[start : start + _TERMS_AT_ONCE])
-            patiently(partial(ask, cluster, database, [words]), is_temporary)
+            with_retry(partial(ask, cluster, database, [words]), is_temporary)
 
     try:
-        present = set(patiently(partial(ask, cluster, database, [("FT.DICTDUMP", name)]), is_temporary)[0])
+        present = set(with_retry(partial(ask, cluster, database, [("FT.DICTDUMP", name)]), is_temporary)[0])
         missing, newer = sorted(terms - present), sorted(present - terms) if replace else []
         if not report.dry_run:
             send("FT.DICTADD", missing)

@@ -16,7 +16,7 @@ from elastickv.dynamodb_api.model.signature import sign
 from elastickv.tools.frame import error_text
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.source import Tls
-from elastickv.tools.undoing.patience import patiently
+from elastickv.tools.undoing.patience import with_retry
 
 _TEMPORARY: Final = ("InternalServerError", "ServiceUnavailable", "ProvisionedThroughputExceededException")
 _OF_CONNECTIONS: Final = (OSError, http.client.HTTPException)
@@ -60,7 +60,7 @@ class DynamoClient:
 
     def __call__(self, operation: str, **request: Any) -> Any:
         """The request must be idempotent. Raises TransferError."""
-        return patiently(partial(self._send, operation, request), _is_temporary)
+        return with_retry(partial(self._send, operation, request), _is_temporary)
 
     def _connection(self) -> http.client.HTTPConnection:
         try:

@@ -31,7 +31,7 @@ from elastickv.tools.migration.writing import KeyWriter, not_written
 from elastickv.tools.undoing.dictionaries import selected_dictionaries, undo_dictionary
 from elastickv.tools.undoing.indexes import selected_indexes, undo_indexes
 from elastickv.tools.undoing.past import Past
-from elastickv.tools.undoing.patience import is_temporary, patiently
+from elastickv.tools.undoing.patience import is_temporary, with_retry
 from elastickv.tools.undoing.report import Outcome, Report
 
 KEYS_AT_ONCE: Final = 100
@@ -69,13 +69,13 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
         what = "" if selection.pattern == b"*" else f" that matches {key_text(selection.pattern)}"
         others = ", ".join(map(str, then)) or "none"
         raise TransferError(f"{past} had no key{where}{what}; the databases with keys were: {others}")
-    patiently(partial(TurnedOff, cluster), is_temporary).check_keys(
+    with_retry(partial(TurnedOff, cluster), is_temporary).check_keys(
         (number, name, record.type)
         for number in chosen
         for name, record in key_scans.records(then[number], matches=matches)
     )
     if replace and selection.database is None:
-        info: Any = patiently(partial(cluster.info, "keyspace"), is_temporary)
+        info: Any = with_retry(partial(cluster.info, "keyspace"), is_temporary)
         chosen = sorted({*chosen, *counts_in(info)})
     targets = {number: _Target(cluster, past, number, selection, report, replace=replace) for number in chosen}
     for number, target in targets.items():
@@ -102,7 +102,7 @@ class _Target:
         self._number = number if selection.into_database is None else selection.into_database
         self._place, self._prefix = f"keys of database {self._number}", selection.prefix
         self._writer = KeyWriter(cluster, replace=True, lifetime_ms=_DRAFT_MS)
-        patiently(self._now_ms, is_temporary)  # a database that cannot be selected is found before anything is written
+        with_retry(self._now_ms, is_temporary)  # a database that cannot be selected is found before anything is written
 
     def _ask(self, commands: Iterable[Sequence[Any]], *, strict: bool = True) -> list[Any]:
         return ask(self._cluster, self._number, commands, strict=strict)
@@ -116,7 +116,7 @@ class _Target:
 
     def write(self, db: Database, records: Iterator[tuple[bytes, Record]]) -> None:
         while pending := {self._prefix + name: record for name, record in islice(records, KEYS_AT_ONCE)}:
-            patiently(partial(self._write_pending, db, pending), is_temporary)
+            with_retry(partial(self._write_pending, db, pending), is_temporary)
 
     def _write_pending(self, db: Database, pending: dict[bytes, Record]) -> None:
         """Remove each key from `pending` when it is done, so that another attempt continues with the others."""
@@ -184,7 +184,7 @@ class _Target:
                 raise not_written(key, renamed) from renamed
             return outcome if renamed else Outcome.KEPT
         finally:
-            patiently(partial(self._ask, [("UNLINK", draft)]), is_temporary)
+            with_retry(partial(self._ask, [("UNLINK", draft)]), is_temporary)
 
     def _add_details(self, key: LargeKey, draft: bytes, details: Iterator[list[bytes]]) -> bool:
         """Report whether the cluster knows all these commands."""
@@ -216,5 +216,5 @@ class _Target:
             return int(following)
 
         cursor = 0
-        while cursor := patiently(partial(step, cursor), is_temporary):
+        while cursor := with_retry(partial(step, cursor), is_temporary):
             self._report.show_progress(self._place)

@@ -27,7 +27,7 @@ def is_temporary(error: BaseException) -> bool:
     return isinstance(error, redis.ResponseError) and str(error).startswith(_TEMPORARY)
 
 
-def patiently(work: Callable[[], T], is_temporary: Callable[[Exception], bool]) -> T:
+def with_retry(work: Callable[[], T], is_temporary: Callable[[Exception], bool]) -> T:
     """`work` must be idempotent, because an attempt that has failed may have taken effect."""
     end = None
     while True:

@@ -5,7 +5,7 @@ import re
 
 from tests.kit.documents.model import ANY, ARGUMENTS, NUMBER, OTHER
 from tests.kit.documents.paths import descendants, members, value_at
-from tests.kit.documents.texts import MOST_DEPTH, is_number, loads
+from tests.kit.documents.texts import MAX_DEPTH, is_number, loads
 
 NAMES = ("a", "a", "a", "b", "b", "c", "d", "e", "id", "_x1", "first-write")
 ODD_NAMES = ("", "0", "a b", "a.b", "é", "日本", "😀", 'q"', "it's", "\\", "\n", "*", "$", "[0]", "long" * 12)
@@ -103,7 +103,7 @@ class Generator:
         if self._chance(0.03):
             return rng.choice([b"%b", b"%b", b"[1,[2],%b,3]", b'{"a":{"b":%b}}']) % rng.choice(NOT_JSON)
         if self._chance(0.003):
-            depth = MOST_DEPTH - rng.randint(-1, 3)
+            depth = MAX_DEPTH - rng.randint(-1, 3)
             return b"[" * depth + b"]" * depth
         return self.text(rng.choice([1, 1, 1, 3, 6, self._size // 2]))
 

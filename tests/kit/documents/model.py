@@ -7,7 +7,7 @@ from copy import deepcopy
 
 from tests.kit.documents.paths import Path, select, value_at
 from tests.kit.documents.replies import WRONG_TYPE, encode
-from tests.kit.documents.texts import MOST_DEPTH, Refused, depth_of, dumps, equal, is_number, loads, require
+from tests.kit.documents.texts import MAX_DEPTH, Refused, depth_of, dumps, equal, is_number, loads, require
 
 OTHER = object()
 """The value of a key of another type."""
@@ -135,7 +135,7 @@ class Draft:
         return loads(self.data[key])
 
     def _store(self, key, root):
-        require(depth_of(root) <= MOST_DEPTH, "the document is nested too deeply")
+        require(depth_of(root) <= MAX_DEPTH, "the document is nested too deeply")
         self.data[key] = dumps(root)
 
     def _values(self, key, path):

@@ -4,7 +4,7 @@ import json
 import math
 from itertools import chain
 
-MOST_DEPTH = 128
+MAX_DEPTH = 128
 
 
 class Refused(Exception):
@@ -44,7 +44,7 @@ def loads(text):
             text.decode("utf-8-sig"), parse_int=str, object_pairs_hook=lambda pairs: list(chain(*pairs))
         )
         json.dumps(unmerged, ensure_ascii=False).encode()
-        require(depth_of(unmerged) <= MOST_DEPTH, "the value is nested too deeply")
+        require(depth_of(unmerged) <= MAX_DEPTH, "the value is nested too deeply")
         return json.loads(text.decode("utf-8-sig"), parse_int=_integer, parse_float=_float, parse_constant=_float)
     except (ValueError, RecursionError) as error:
         raise Refused(f"this is not JSON: {error}") from None

@@ -29,7 +29,7 @@ MANY_STEPS = 100_000
 """From then on turns are short, so that large values in pieces of one byte do not look like a cluster that hangs."""
 SLOW_DNS_SECONDS = 5.0
 SYN_SECONDS = 1.0
-MOST_STEPS = 5_000_000
+MAX_STEPS = 5_000_000
 EPOCH_SECONDS = 1_700_000_000
 """The Unix time at which each run begins."""
 
@@ -68,8 +68,8 @@ class World:
                 raise self.failure
             if self.steps == MANY_STEPS:
                 self.turn_seconds = TURN_SECONDS / 10
-            elif self.steps > MOST_STEPS:
-                raise Violation(f"the nodes are still busy after {MOST_STEPS} steps")
+            elif self.steps > MAX_STEPS:
+                raise Violation(f"the nodes are still busy after {MAX_STEPS} steps")
         self.now = max(self.now, end)
 
 

@@ -17,7 +17,7 @@ from tests.kit.sim.forwarding.faults import Faults
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
 
-MOST_PAUSES = 250_000
+MAX_PAUSES = 250_000
 """Lets a run fail in which a reply never ends."""
 
 
@@ -75,7 +75,7 @@ class ShortRun(Cluster):
         task = self.spawn(work)
         started, full_before = self.world.now, self.streams.full_client_buffers
         while not task.done():
-            pauses = min(self.streams.full_client_buffers - full_before, MOST_PAUSES)
+            pauses = min(self.streams.full_client_buffers - full_before, MAX_PAUSES)
             if self.world.now - started - pauses * PAUSE_SECONDS >= RECOVERY_SECONDS:
                 raise self._no_recovery(RECOVERY_SECONDS, complaint)
             self.world.run_until(self.world.now + 0.01)

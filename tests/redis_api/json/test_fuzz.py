@@ -15,7 +15,7 @@ from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.documents import model
 from tests.kit.documents.generator import NOT_JSON, Generator
 from tests.kit.documents.replies import agree
-from tests.kit.documents.texts import MOST_DEPTH
+from tests.kit.documents.texts import MAX_DEPTH
 from tests.kit.soak import in_soak
 from tests.kit.thresholds import thresholds
 
@@ -83,7 +83,7 @@ def test_a_text_is_read_as_by_the_standard_library(text, part_bytes):
 @settings(max_examples=in_soak(80))
 @given(
     st.lists(st.sampled_from([b"[%b]", b'{"[":%b}', b'["]\\"",%b,[]]']), min_size=1, max_size=3),
-    st.integers(MOST_DEPTH - 2, MOST_DEPTH + 2),
+    st.integers(MAX_DEPTH - 2, MAX_DEPTH + 2),
     part_sizes | st.integers(100, 600),
 )
 def test_the_limit_of_nesting_does_not_depend_on_the_parts(levels, depth, part_bytes):

@@ -56,7 +56,7 @@ def comparison(few_steps: int, most_steps: int) -> Any:
         return lua.compile(text, name=b"=redis")(*arguments)
 
     support = load("support", lua.globals()[b"debug"], 1 << 20)
-    support[b"FEW_STEPS"], support[b"MOST_STEPS"], support[b"SHORT"] = few_steps, most_steps, -1
+    support[b"FEW_STEPS"], support[b"MAX_STEPS"], support[b"SHORT"] = few_steps, most_steps, -1
     ours = load("patterns", support, lambda text, word, at: text.find(word, at - 1) + 1)
     return lua.compile(DRIVER, name=b"=test")(ours, lua.globals()[b"string"])
 

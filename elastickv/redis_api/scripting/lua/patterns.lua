@@ -11,10 +11,10 @@ local concat, floor, max, next, pcall, select, tonumber, tostring, type, unpack 
     table.concat, math.floor, math.max, next, pcall, select, tonumber, tostring, type, unpack
 local fail, spend = support.fail, support.spend
 
-local FEW_STEPS, MOST_STEPS, SHORT = support.FEW_STEPS, support.MOST_STEPS, support.SHORT
+local FEW_STEPS, MAX_STEPS, SHORT = support.FEW_STEPS, support.MAX_STEPS, support.SHORT
 local C_DEPTH = 200 -- maximum recursion depth of Lua's matcher
 local LUA_DEPTH = 10000 -- maximum recursion depth of the matcher below; Lua allows 20000 nested calls
-local MOST_CAPTURES = 32
+local MAX_CAPTURES = 32
 local KEPT = 500 -- number of cached patterns
 local SPECIALS = "[%^%$%*%+%?%.%(%[%%%-]"
 
@@ -145,7 +145,7 @@ local function parse(pattern, at)
             at = after
         end
     end
-    sound = sound and #open == 0 and captures <= MOST_CAPTURES and kinds[count] ~= WRONG
+    sound = sound and #open == 0 and captures <= MAX_CAPTURES and kinds[count] ~= WRONG
     add(END)
     return { kinds = kinds, data = data, captures = captures, sound = sound, depth = depth }
 end
@@ -221,7 +221,7 @@ local function program_of(pattern)
     program.text, program.anchored = text, anchored
     program.text_here = anchored and text or "^" .. text
     program.factor, program.power_here, program.power = factor, max(1, power), max(1, whole_power)
-    program.longest_here, program.longest = longest(MOST_STEPS, power), longest(MOST_STEPS, whole_power)
+    program.longest_here, program.longest = longest(MAX_STEPS, power), longest(MAX_STEPS, whole_power)
     if #pattern <= 200 then
         if program_count >= KEPT then
             programs, quick, program_count = {}, {}, 0
@@ -298,7 +298,7 @@ local function follow(at, item)
                 at = at + 1
             end
         elseif kind == OPEN or kind == POSITION then
-            if level >= MOST_CAPTURES then
+            if level >= MAX_CAPTURES then
                 fail("too many captures")
             end
             level = level + 1
@@ -440,7 +440,7 @@ local function checked(name, ...)
 end
 
 local function find_word(text, word, at)
-    if #text * #word > 32 * MOST_STEPS then
+    if #text * #word > 32 * MAX_STEPS then
         local ok, place = pcall(host_find, text, word, at)
         if not ok or type(place) ~= "number" then
             fail("not enough memory")

@@ -8,7 +8,7 @@ local number, bad_argument, wrong_type = support.number, support.bad_argument, s
 local select, floor, type = select, math.floor, type
 
 local A0, A1, A2, C = 0xE66D, 0xDEEC, 0x5, 0xB
-local MOST = 2147483647
+local RAND_MAX = 2147483647
 local x0, x1, x2
 
 local function seed(value)
@@ -35,7 +35,7 @@ local function integer(position, name, value, given)
 end
 
 local function random(...)
-    local part = draw() % MOST / MOST
+    local part = draw() % RAND_MAX / RAND_MAX
     local given = select("#", ...)
     if given == 0 then
         return part

@@ -18,7 +18,7 @@ local host_call, host_tick, host_log, host_setresp, host_sha1 =
 local host_acl, host_adjust, host_call_packed = host.acl, host.adjust, host.call_packed
 local host_entered, host_left = host.entered, host.left
 
-local READONLY, MOST_KILOBYTES = support.READONLY, support.MOST_KILOBYTES
+local READONLY, MAX_KILOBYTES = support.READONLY, support.MAX_KILOBYTES
 local HOOK_COUNT = 10000 -- instructions
 local LONGEST_PROGRAM = 1000000 -- in bytes, because the compiler cannot be interrupted
 
@@ -100,13 +100,13 @@ for _, name in next, {
 end
 
 -- The maximum number of values on the stack of a C function, including its arguments.
-local MOST_VALUES = 8000
+local MAX_VALUES = 8000
 
 -- Lua 5.1 counts the results in an int. If the count overflows, its check passes, and the interpreter writes beyond its
 -- stack (CVE-2025-46817). So the range is checked here first.
 function base.unpack(...)
     local t, first, last = ...
-    if first == nil and last == nil and type(t) == "table" and #t < MOST_VALUES - 3 then
+    if first == nil and last == nil and type(t) == "table" and #t < MAX_VALUES - 3 then
         return unpack(t)
     end
     local given = select("#", ...)
@@ -115,7 +115,7 @@ function base.unpack(...)
     last = last == nil and #t or support.number(3, "unpack", last, given)
     if last < first then
         return
-    elseif not (first >= -2 ^ 31 and last < 2 ^ 31 and last - first + 1 + given <= MOST_VALUES) then
+    elseif not (first >= -2 ^ 31 and last < 2 ^ 31 and last - first + 1 + given <= MAX_VALUES) then
         fail("too many results to unpack")
     end
     return unpack(...)
@@ -366,7 +366,7 @@ local function reply(raising, ok, value, code, ...)
 end
 
 -- A C function can have 8000 values on its stack, and the host needs some of them.
-local MOST_WORDS = 7900
+local MAX_WORDS = 7900
 
 --- The host copies each argument, even if all of them are the same string.
 local function check_size(words, count)
@@ -374,7 +374,7 @@ local function check_size(words, count)
     for at = 1, count do
         size = size + (type(words[at]) == "string" and #words[at] or 0)
     end
-    if size / 1024 > MOST_KILOBYTES then
+    if size / 1024 > MAX_KILOBYTES then
         error("not enough memory", 0)
     end
 end
@@ -382,13 +382,13 @@ end
 local function caller(raising)
     return function(...)
         local kilobytes, count = gcinfo(), select("#", ...)
-        if kilobytes > MOST_KILOBYTES then
+        if kilobytes > MAX_KILOBYTES then
             room()
         end
-        if kilobytes * count > MOST_KILOBYTES then
+        if kilobytes * count > MAX_KILOBYTES then
             check_size({ ... }, count)
         end
-        if count > MOST_WORDS then
+        if count > MAX_WORDS then
             return reply(raising, pcall(host_call_packed, { ... }, count))
         end
         return reply(raising, pcall(host_call, ...))

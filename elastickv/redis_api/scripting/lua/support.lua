@@ -118,7 +118,7 @@ function support.new_parts()
 end
 
 local HEADROOM = 1024 -- kilobytes
-support.MOST_KILOBYTES = limit_kilobytes - HEADROOM -- `room()` has nothing to do while gcinfo() is not greater
+support.MAX_KILOBYTES = limit_kilobytes - HEADROOM -- `room()` has nothing to do while gcinfo() is not greater
 
 -- Check for free memory. This must be called before host functions that return a string or a table, because an
 -- allocation error there would end the process. `bytes`: the size of the result if it may be large.
@@ -134,7 +134,7 @@ end
 
 -- C functions do not call the hook while they run. So callers of a C function that may take long first report the
 -- maximum number of its steps, each of a few nanoseconds, to `spend`. That calls the hook when the sum is large.
-support.MOST_STEPS = 2000000
+support.MAX_STEPS = 2000000
 support.FEW_STEPS = 20000 -- shorter calls need no check
 support.SHORT = 100 -- in bytes: all operations on shorter texts are fast
 support.pause = function() end -- sandbox.lua puts its hook here
@@ -142,7 +142,7 @@ local spent = 0
 
 function support.spend(steps)
     spent = spent + steps
-    if spent > support.MOST_STEPS then
+    if spent > support.MAX_STEPS then
         spent = steps
         support.pause()
     end

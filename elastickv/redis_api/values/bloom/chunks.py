@@ -23,7 +23,7 @@ from elastickv.redis_api.values.bloom.shapes import PAGE_BYTES, Shape, checked_s
 AFTER_HEADER: Final = 1
 """The iterator that comes with the first chunk. Each iterator is this number plus that of the next page."""
 _PAGES: Final = 128
-_MOST_BYTES: Final = 8 + _PAGES * (4 + PAGE_BYTES)
+_MAX_BYTES: Final = 8 + _PAGES * (4 + PAGE_BYTES)
 _OF_HEADER: Final = b"Elastickv Bloom filter 1"
 
 
@@ -78,6 +78,6 @@ def _sealed(context: bytes, body: bytes) -> bytes:
 
 
 def _body(context: bytes, chunk: bytes) -> bytes:
-    if not 8 < len(chunk) <= _MOST_BYTES or chunk != _sealed(context, chunk[8:]):
+    if not 8 < len(chunk) <= _MAX_BYTES or chunk != _sealed(context, chunk[8:]):
         raise BadFormat("the chunk is damaged, belongs to another Bloom filter, or does not come from Elastickv")
     return chunk[8:]

@@ -41,10 +41,10 @@ def _parameters(given: dict[bytes, bytes]) -> tuple[float, int, int]:
     expansion = integer(given.get(b"EXPANSION", b"2" if scales else b"0"), RedisError(b"ERR bad expansion"))
     if not shapes.LEAST_ERROR_RATE <= error_rate < 1:
         raise RedisError(b"ERR error rate must be at least %g and less than 1" % shapes.LEAST_ERROR_RATE)
-    if not 1 <= capacity <= shapes.MOST_CAPACITY:
-        raise RedisError(b"ERR capacity must be in the range [1, %d]" % shapes.MOST_CAPACITY)
-    if not 0 <= expansion <= shapes.MOST_EXPANSION:
-        raise RedisError(b"ERR expansion must be in the range [0, %d]" % shapes.MOST_EXPANSION)
+    if not 1 <= capacity <= shapes.MAX_CAPACITY:
+        raise RedisError(b"ERR capacity must be in the range [1, %d]" % shapes.MAX_CAPACITY)
+    if not 0 <= expansion <= shapes.MAX_EXPANSION:
+        raise RedisError(b"ERR expansion must be in the range [0, %d]" % shapes.MAX_EXPANSION)
     return error_rate, capacity, expansion if scales else 0
 
 

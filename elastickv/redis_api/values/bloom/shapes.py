@@ -18,10 +18,10 @@ from elastickv.redis_api.codecs.rdb import BadFormat
 PAGE_BYTES: Final = 480
 """Eight pages with their keys fill a page of LMDB."""
 LEAST_ERROR_RATE: Final = 1e-15
-MOST_CAPACITY: Final = 1 << 30
-MOST_EXPANSION: Final = 32_768
-MOST_SUBFILTERS: Final = 256
-MOST_BYTES: Final = 4 << 30
+MAX_CAPACITY: Final = 1 << 30
+MAX_EXPANSION: Final = 32_768
+MAX_SUBFILTERS: Final = 256
+MAX_BYTES: Final = 4 << 30
 
 _PARAMETERS: Final = Struct(">dQH")
 _SUBFILTER: Final = Struct(">IHB")
@@ -62,30 +62,30 @@ class Shape:
         """Return the shape with a further sub-filter. Raises RedisError if the filter cannot grow."""
         if not self.expansion:
             raise RedisError(b"ERR non scaling filter is full")
-        if len(self.subfilters) == MOST_SUBFILTERS:
-            raise RedisError(b"ERR the Bloom filter is full: it has the maximum of %d sub-filters" % MOST_SUBFILTERS)
+        if len(self.subfilters) == MAX_SUBFILTERS:
+            raise RedisError(b"ERR the Bloom filter is full: it has the maximum of %d sub-filters" % MAX_SUBFILTERS)
         rate = rate_of_subfilter(self.error_rate, self.expansion, len(self.subfilters))
         capacity = self.subfilters[-1].capacity * self.expansion
-        return shape_of(self.packed + _packed_subfilter(rate, capacity, MOST_BYTES - self.size_bytes))
+        return shape_of(self.packed + _packed_subfilter(rate, capacity, MAX_BYTES - self.size_bytes))
 
 
 shape_of: Final = lru_cache(maxsize=128)(Shape)
 
 
 def new_shape(error_rate: float, capacity: int, expansion: int) -> Shape:
-    first = _packed_subfilter(rate_of_subfilter(error_rate, expansion, 0), capacity, MOST_BYTES)
+    first = _packed_subfilter(rate_of_subfilter(error_rate, expansion, 0), capacity, MAX_BYTES)
     return shape_of(_PARAMETERS.pack(error_rate, capacity, expansion) + first)
 
 
 def checked_shape(packed: bytes) -> Shape:
     """Parse a shape that a client has sent. Raises BadFormat."""
     subfilters, rest = divmod(len(packed) - _PARAMETERS.size, _SUBFILTER.size)
-    if not rest and 0 < subfilters <= MOST_SUBFILTERS:
+    if not rest and 0 < subfilters <= MAX_SUBFILTERS:
         shape = Shape(packed)
         if (
             LEAST_ERROR_RATE <= shape.error_rate < 1
-            and shape.expansion <= MOST_EXPANSION
-            and shape.size_bytes <= MOST_BYTES
+            and shape.expansion <= MAX_EXPANSION
+            and shape.size_bytes <= MAX_BYTES
             and all(map(_is_valid, shape.subfilters))
         ):
             return shape
@@ -111,7 +111,7 @@ def _packed_subfilter(error_rate: float, capacity: int, room_bytes: int) -> byte
     size = ceil(pages * PAGE_BYTES + sqrt(pages * PAGE_BYTES)) + 8
     page_count, page_bytes = ceil(size / PAGE_BYTES), min(size, PAGE_BYTES)
     if page_count * page_bytes > room_bytes:
-        raise RedisError(b"ERR the Bloom filter would exceed the maximum size of %d bytes" % MOST_BYTES)
+        raise RedisError(b"ERR the Bloom filter would exceed the maximum size of %d bytes" % MAX_BYTES)
     return _SUBFILTER.pack(page_count, page_bytes, hashes)
 
 

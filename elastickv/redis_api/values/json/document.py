@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 from struct import Struct
 from typing import Any, Final
 
+from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import u64
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.collections import INLINE, SPLIT, SPLIT_FIELDS
@@ -30,9 +31,9 @@ from elastickv.thresholds import THRESHOLDS
 
 Location = tuple[Key, ...]
 
-MOST_BYTES: Final = 512 << 20
+MAX_BYTES: Final = 512 << 20
 """The maximum size of a document, because clients cannot read a longer reply."""
-_TOO_LARGE: Final = RedisError(b"ERR the document would have more than %d bytes" % MOST_BYTES)
+_TOO_LARGE: Final = RedisError(b"ERR the document would have more than %d bytes" % MAX_BYTES)
 _HEADER: Final = Struct(f">{SPLIT_FIELDS}QQ")
 _INLINE: Final = bytes((INLINE,))
 _REFERENCE_BYTES: Final = len(MARK) + 16
@@ -299,7 +300,7 @@ class Document:
         if len(text) > largest_run():
             text = encode(split(self.values, text, 0))
         self._text = to_stored(text) if parts.records else text
-        if parts.size_bytes + len(text) > MOST_BYTES:
+        if parts.size_bytes + len(text) > MAX_BYTES:
             raise _TOO_LARGE
         size = parts.changed_bytes + len(key) + len(self._text) + RECORD_BYTES
         self._db.view.check_size(size)
@@ -325,3 +326,6 @@ def argument(db: Database, text: bytes) -> Document:
     document = Document(db, None)
     document.replace(text, must_fit=len(text) > db.view.most_bytes)
     return document
+
+
+add_former_names(globals())

@@ -8,11 +8,12 @@ from typing import Any, Final
 
 import orjson
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.thresholds import THRESHOLDS
 
-MOST_BYTES: Final = 8192
-MOST_NESTING: Final = 16
+MAX_BYTES: Final = 8192
+MAX_NESTING: Final = 16
 """The maximum depth of nested filters and parentheses."""
 
 
@@ -100,8 +101,8 @@ def parse_path(text: bytes) -> Path:
 
 
 def _parse(text: bytes) -> Path:
-    if len(text) > MOST_BYTES:
-        raise RedisError(b"ERR the path has more than %d bytes" % MOST_BYTES)
+    if len(text) > MAX_BYTES:
+        raise RedisError(b"ERR the path has more than %d bytes" % MAX_BYTES)
     try:
         decoded = text.decode().strip()
     except UnicodeDecodeError:
@@ -198,8 +199,8 @@ class _Parser:
 
     def _any_of(self) -> Condition:
         self._nesting += 1
-        if self._nesting > MOST_NESTING:
-            raise RedisError(b"ERR the filters of the path are nested more than %d levels deep" % MOST_NESTING)
+        if self._nesting > MAX_NESTING:
+            raise RedisError(b"ERR the filters of the path are nested more than %d levels deep" % MAX_NESTING)
         choices = [self._all_of()]
         while self._take_after_spaces("||"):
             choices.append(self._all_of())
@@ -249,3 +250,6 @@ def _unescaped(found: re.Match[str]) -> str:
     if sequence == "\\'":
         return "'"
     return str(orjson.loads(f'"{sequence}"')) if len(sequence) > 2 or sequence[1] in '"\\/bfnrt' else sequence
+
+
+add_former_names(globals())

@@ -9,13 +9,13 @@ from unicodedata import category
 
 from elastickv.redis_api.codecs.errors import RedisError
 
-MOST_BYTES: Final = 1024
-MOST_PRODUCT: Final = 4_000_000
+MAX_BYTES: Final = 1024
+MAX_PRODUCT: Final = 4_000_000
 """The limit for a pattern's instructions times a string's bytes. A search cannot pause, so it must be short."""
 
 _PRODUCT_PER_STEP: Final = 256
 _MEMORY_BYTES: Final = 256 << 10
-_MOST_CACHED: Final = 32
+_MAX_CACHED: Final = 32
 _MAX_WIDENED: Final = 200_000
 """The limit for a pattern's length times the number of characters that `with_unicode_classes` adds to one class."""
 _cache: Final[dict[str, Any]] = {}
@@ -34,8 +34,8 @@ _QUOTE_ESCAPE_OR_SET: Final = re.compile(r"\\Q.*?(?:\\E|\Z)|\\.|\[\^?\]?(?>(?:\[
 
 
 def check_length(pattern_bytes: int) -> None:
-    if pattern_bytes > MOST_BYTES:
-        raise RedisError(b"ERR the regular expression has more than %d bytes" % MOST_BYTES)
+    if pattern_bytes > MAX_BYTES:
+        raise RedisError(b"ERR the regular expression has more than %d bytes" % MAX_BYTES)
 
 
 def compiled(pattern: str, spend: Callable[[int], None]) -> Any:
@@ -53,7 +53,7 @@ def compiled(pattern: str, spend: Callable[[int], None]) -> Any:
             raise RedisError(b"ERR invalid regular expression: %b" % error.args[0]) from None
         finally:
             re2.purge()
-        if len(_cache) >= _MOST_CACHED:
+        if len(_cache) >= _MAX_CACHED:
             _cache.clear()
         _cache[pattern] = found
         spend(found.programsize)
@@ -89,7 +89,7 @@ def with_unicode_classes(pattern: str, subject: str, spend: Callable[[int], None
 def steps_for(pattern: Any, subject_bytes: int) -> int:
     """Return the number of steps that one search counts as. Raises RedisError if the search could take too long."""
     instructions: int = pattern.programsize
-    if instructions * subject_bytes > MOST_PRODUCT:
-        most = MOST_PRODUCT // instructions
+    if instructions * subject_bytes > MAX_PRODUCT:
+        most = MAX_PRODUCT // instructions
         raise RedisError(b"ERR this regular expression can search strings of at most %d bytes" % most)
     return 1 + instructions * subject_bytes // _PRODUCT_PER_STEP

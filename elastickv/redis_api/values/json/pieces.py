@@ -15,7 +15,7 @@ from typing import Any, Final
 from elastickv.redis_api.codecs import rdb, rdb_foreign
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.json import path_syntax
-from elastickv.redis_api.values.json.text import MOST_DEPTH, TOO_DEEP, encode, parse
+from elastickv.redis_api.values.json.text import MAX_DEPTH, TOO_DEEP, encode, parse
 from elastickv.redis_api.values.pieces import PIECE_BYTES, PIECE_ELEMENTS, Edit, Following, Piece
 
 Command = list[bytes]
@@ -49,7 +49,7 @@ def document_pieces(key: bytes, text: bytes) -> Iterator[Piece]:
         root = parse(text)
     except RedisError as error:
         if error is TOO_DEEP:
-            raise rdb_foreign.Unsupported(f"a JSON document of more than {MOST_DEPTH} levels") from None
+            raise rdb_foreign.Unsupported(f"a JSON document of more than {MAX_DEPTH} levels") from None
         raise rdb.BadFormat(error.text.decode().removeprefix("ERR ")) from None
     size = len(encode(root))
     beginning, is_complete = _beginning(b"$", root)
@@ -68,7 +68,7 @@ def _beginning(path: bytes, value: Any) -> tuple[bytes, bool]:
 
 def _has_paths(path: bytes, value: Any) -> bool:
     """Whether the paths that `_fill` needs are short enough."""
-    room = path_syntax.MOST_BYTES - len(path)
+    room = path_syntax.MAX_BYTES - len(path)
     if isinstance(value, dict):
         return all(len(_step(name)) <= room for name in value)
     return room >= _LONGEST_INDEX

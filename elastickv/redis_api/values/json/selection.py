@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from operator import itemgetter
 from typing import Any, Final
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.json import patterns
 from elastickv.redis_api.values.json.document import Document, Location
@@ -23,14 +24,14 @@ from elastickv.redis_api.values.json.stored import (
     type_of,
 )
 
-MOST_MATCHES: Final = 1_000_000
+MAX_MATCHES: Final = 1_000_000
 FREE_STEPS: Final = 100_000
 STEPS_PER_BYTE: Final = 4
-MOST_STEPS: Final = 20_000_000
+MAX_STEPS: Final = 20_000_000
 """A path may take FREE_STEPS, and for each byte of the document STEPS_PER_BYTE and one for each condition, but not more
 than this. That is enough to visit and test each value a few times, and too little for `$..*..*..*`."""
 
-_TOO_MANY: Final = RedisError(b"ERR the path matches more than %d values" % MOST_MATCHES)
+_TOO_MANY: Final = RedisError(b"ERR the path matches more than %d values" % MAX_MATCHES)
 _TOO_COSTLY: Final = b"ERR the path needs more than the %d steps that are allowed for this document"
 _CONTAINERS: Final = frozenset((ARRAY, OBJECT))
 _NUMBERS: Final = frozenset((INTEGER, NUMBER))
@@ -74,12 +75,12 @@ class _Selection:
     def __init__(self, document: Document, conditions: int) -> None:
         self._document = document
         self._values = document.values
-        self._allowed = min(FREE_STEPS + (STEPS_PER_BYTE + conditions) * document.size_bytes, MOST_STEPS)
+        self._allowed = min(FREE_STEPS + (STEPS_PER_BYTE + conditions) * document.size_bytes, MAX_STEPS)
         self._spent = 0
 
     def all(self, query: Query) -> Iterator[Match]:
         for number, match in enumerate(self._matches(query, self._document.root())):
-            if number == MOST_MATCHES:
+            if number == MAX_MATCHES:
                 raise _TOO_MANY
             yield match
 
@@ -197,3 +198,6 @@ class _Selection:
             compiled = patterns.compiled(widened, self._spend)
             self._spend(patterns.steps_for(compiled, length_of(subject)))
         return compiled.search(text.encode()) is not None
+
+
+add_former_names(globals())

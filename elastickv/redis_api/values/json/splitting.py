@@ -18,7 +18,7 @@ from elastickv.redis_api.values.json.parts import BYTES_PER_STEP
 from elastickv.redis_api.values.json.stored import Values, reference_to
 from elastickv.redis_api.values.json.strings import StoredString
 from elastickv.redis_api.values.json.text import (
-    MOST_DEPTH,
+    MAX_DEPTH,
     QUOTED_MARK,
     STRING,
     TOO_DEEP,
@@ -43,7 +43,7 @@ _CHARACTERS: Final = re.compile(
 def _members(pattern: bytes) -> Callable[[bytes, int, int], re.Match[bytes] | None]:
     """Compile a pattern in which %b stands for a member of an array or object. Only large texts need this."""
     inner = b""
-    for _ in range(MOST_DEPTH):
+    for _ in range(MAX_DEPTH):
         inner = rb'|[\[{](?>(?:[^"\[\]{}]++|%b%b)*)[\]}]' % (STRING, inner)
     return re.compile(pattern % (rb'(?>(?:[^",\[\]{}]++|%b%b)*)' % (STRING, inner)), re.DOTALL).match
 
@@ -107,7 +107,7 @@ class _Splitter:
             return self._token(_STRING) if self._text.startswith(QUOTED_MARK, self.at) else self._string(always)
         if first not in _CLOSING:
             return self._token(_SCALAR)
-        if depth >= MOST_DEPTH:
+        if depth >= MAX_DEPTH:
             raise TOO_DEEP
         runs: list[Child] = []
         stored: StoredObject | None = None

@@ -18,11 +18,12 @@ from typing import Any, Final
 
 import orjson
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 
-MOST_DEPTH: Final = 128
+MAX_DEPTH: Final = 128
 """The maximum depth of nested arrays and objects, as in Redis."""
-TOO_DEEP: Final = RedisError(b"ERR the document would be nested more than %d levels deep" % MOST_DEPTH)
+TOO_DEEP: Final = RedisError(b"ERR the document would be nested more than %d levels deep" % MAX_DEPTH)
 
 MARK: Final = secrets.token_hex(16)
 QUOTED_MARK: Final = b'"' + MARK.encode()
@@ -49,10 +50,10 @@ def parse(text: bytes, depth: int = 0, position: int = 0) -> Any:
     try:
         value = orjson.loads(text)
     except orjson.JSONDecodeError as error:
-        if _is_deeper(text, MOST_DEPTH - depth):
+        if _is_deeper(text, MAX_DEPTH - depth):
             raise TOO_DEEP from None
         raise _explained(text, error, position) from None
-    if _is_deeper(text, MOST_DEPTH - depth):
+    if _is_deeper(text, MAX_DEPTH - depth):
         raise TOO_DEEP
     return value
 
@@ -98,3 +99,6 @@ def to_stored(text: bytes) -> bytes:
 
 def from_stored(stored: bytes) -> Any:
     return orjson.loads(stored.replace(STORED_MARK, QUOTED_MARK))
+
+
+add_former_names(globals())

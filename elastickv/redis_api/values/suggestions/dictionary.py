@@ -27,7 +27,7 @@ from elastickv.thresholds import THRESHOLDS
 _HEADER: Final = Struct(f">{SPLIT_FIELDS}QQQ")
 _NO_NODE: Final = 0
 _STEPS_PER_NODE: Final = 8
-_MOST_RECENT: Final = 256
+_MAX_RECENT: Final = 256
 _RANKING_BYTES: Final = 16
 """What the cache of decoded records counts for the rankings of one entry."""
 
@@ -57,7 +57,7 @@ class Dictionary:
     def node(self, id: int) -> Node:
         node = self._recent.get(id)
         if node is None:
-            if len(self._recent) == _MOST_RECENT:
+            if len(self._recent) == _MAX_RECENT:
                 self._recent.clear()
             node = self._recent[id] = self._read_node(id)
         return node

@@ -11,8 +11,8 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 
-MOST_TEXT_BYTES: Final = 1024
-MOST_PAYLOAD_BYTES: Final = 1 << 20
+MAX_TEXT_BYTES: Final = 1024
+MAX_PAYLOAD_BYTES: Final = 1 << 20
 SEPARATOR: Final = "\0"
 FIRST_CHARACTER: Final = "\1"
 AFTER_ALL: Final = "\U0010ffff"
@@ -24,8 +24,8 @@ _LARGEST_SCORE: Final = 3.4028234663852886e38
 
 def decoded(text: bytes) -> str:
     """Decode a suggestion or a prefix. Raises RedisError."""
-    if len(text) > MOST_TEXT_BYTES:
-        raise RedisError(b"ERR a suggestion or prefix can have at most %d bytes" % MOST_TEXT_BYTES)
+    if len(text) > MAX_TEXT_BYTES:
+        raise RedisError(b"ERR a suggestion or prefix can have at most %d bytes" % MAX_TEXT_BYTES)
     try:
         string = text.decode()
     except UnicodeDecodeError:
@@ -57,5 +57,5 @@ def rounded(score: float) -> float:
 
 
 def check_payload(payload: bytes) -> None:
-    if len(payload) > MOST_PAYLOAD_BYTES:
-        raise RedisError(b"ERR the payload of a suggestion can have at most %d bytes" % MOST_PAYLOAD_BYTES)
+    if len(payload) > MAX_PAYLOAD_BYTES:
+        raise RedisError(b"ERR the payload of a suggestion can have at most %d bytes" % MAX_PAYLOAD_BYTES)

@@ -19,9 +19,9 @@ import orjson
 from elastickv.redis_api.values.suggestions.entries import lengths_of
 from elastickv.thresholds import THRESHOLDS
 
-_MOST_CHARACTERS: Final = 4096
+_MAX_CHARACTERS: Final = 4096
 """A node whose keys have more characters is split, unless it has very few keys."""
-_MOST_RANKINGS: Final = 4
+_MAX_RANKINGS: Final = 4
 
 Ranking = list[tuple[float, int]]
 """Pairs of a negated rank and a position in a node, best first."""
@@ -54,7 +54,7 @@ class Node:
     def split(self) -> list[Node]:
         """Return the entries in nodes that are neither empty nor too large."""
         count = len(self.keys)
-        if count > THRESHOLDS.suggestion_entries or (count > 3 and sum(map(len, self.keys)) > _MOST_CHARACTERS):
+        if count > THRESHOLDS.suggestion_entries or (count > 3 and sum(map(len, self.keys)) > _MAX_CHARACTERS):
             return self.part(0, count // 2).split() + self.part(count // 2, count).split()
         return [self] if count else []
 
@@ -77,7 +77,7 @@ class Node:
         """Rank some entries for a prefix of `typed` characters. A child gets an upper bound of the ranks below it."""
         ranking = self._rankings.get((start, end, typed))
         if ranking is None:
-            if len(self._rankings) == _MOST_RANKINGS:
+            if len(self._rankings) == _MAX_RANKINGS:
                 self._rankings.clear()
             ranks = self._negated_ranks(start, end, typed)
             ranking = self._rankings[start, end, typed] = sorted(zip(ranks, range(start, end), strict=True))

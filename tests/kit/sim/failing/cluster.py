@@ -20,10 +20,10 @@ from tests.kit.sim.violation import Violation, expect
 
 LASTING_SECONDS = 13.0
 """After this time, a leader has named the members that cannot catch up."""
-MOST_LAG_SECONDS = 0.5
+MAX_LAG_SECONDS = 0.5
 LIMITS = {
-    "elastickv.redis_api.execution.dispatch.MOST_WORDS": range(8, 40),
-    "elastickv.redis_api.execution.footprint.MOST_AT_ONCE": [1],
+    "elastickv.redis_api.execution.dispatch.MAX_WORDS": range(8, 40),
+    "elastickv.redis_api.execution.footprint.MAX_AT_ONCE": [1],
 }
 """Limits without a flag, and values that the clients reach: the words of a transaction, and the keys that a client
 watches or waits for."""
@@ -100,14 +100,14 @@ class FailingCluster(ServerCluster):
     async def _leave_behind(self, follower: SimNode, leader: SimNode, *, truncate: bool) -> None:
         """Stop the follower while the leader commits some entries. It starts again when this returns."""
         follower.crash()
-        await self.wait_for_replies(self._own_rng.randint(2, 5), MOST_LAG_SECONDS)
+        await self.wait_for_replies(self._own_rng.randint(2, 5), MAX_LAG_SECONDS)
 
         async def make_snapshot() -> None:
             with suppress(KvError):
                 await leader.control.snapshot()
 
         if truncate and leader.up:
-            await asyncio.wait([self._on(leader, make_snapshot())], timeout=MOST_LAG_SECONDS)
+            await asyncio.wait([self._on(leader, make_snapshot())], timeout=MAX_LAG_SECONDS)
         self.world.after(0.0, lambda: follower.running or follower.start())
         await asyncio.sleep(0.0001)
 

@@ -33,7 +33,7 @@ SMALL_ENCODINGS = {name: value for group in GROUPS.values() for name, value in g
 """Parameters with which a few elements are too many for a compact encoding."""
 ROOMY_BYTES = 1 << 20
 """A limit of entries that no request reaches. A HyperLogLog is larger than the other limits."""
-MOST_COMMAND_BYTES = 1000
+MAX_COMMAND_BYTES = 1000
 _ONLY_ALONE = (b"SORT", b"SORT_RO", b"SCAN", b"HSCAN", b"SSCAN", b"ZSCAN", b"JSON.RESP")
 """They fail on only one server for some arguments, need `Group.correctives`, or have integers that Lua rounds."""
 
@@ -87,7 +87,7 @@ class Commands:
             else:
                 argv = command(rng, group) if may_be_malformed else rng.choice(group.makers)(rng)
             # What XREAD and XREADGROUP do when they begin to wait is not reported.
-            if sum(map(len, argv)) <= MOST_COMMAND_BYTES and b"BLOCK" not in argv and b"block" not in argv:
+            if sum(map(len, argv)) <= MAX_COMMAND_BYTES and b"BLOCK" not in argv and b"block" not in argv:
                 return argv
 
     def single(self) -> Words:

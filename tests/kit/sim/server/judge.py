@@ -18,7 +18,7 @@ from tests.kit.sim.server.reference import Reference
 from tests.kit.sim.server.replies import NILS, Comparison, elements, is_too_large
 from tests.kit.sim.violation import Violation, expect
 
-MOST_REPLAYS = 200
+MAX_REPLAYS = 200
 LOCAL = (b"SELECT", b"HELLO", b"CLIENT", b"SUBSCRIBE", b"ACL", b"AUTH")
 """Commands that change no data. Their effect shows in later requests."""
 
@@ -59,7 +59,7 @@ class Judge:
         options = {request: self._options(request) for request in requests if request.name not in LOCAL}
         first: Objection | None = None
         untried: list[tuple[tuple[int, int], Choices]] = [((0, 0), {})]
-        for _ in range(MOST_REPLAYS):
+        for _ in range(MAX_REPLAYS):
             _, choices = untried.pop()
             order = in_order(filter(None, (choices.get(request, some[0]) for request, some in options.items())))
             objection = self._replay(order)
