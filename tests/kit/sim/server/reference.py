@@ -6,6 +6,8 @@ from contextlib import ExitStack, closing
 from functools import cache
 from multiprocessing.util import Finalize
 
+from elastickv.redis_api.codecs.errors import WRONG_TYPE
+from elastickv.redis_api.codecs.replies import encode
 from tests.conformance.differential import Rules
 from tests.conformance.words import Words
 from tests.kit.clients.resp import OK, decode
@@ -45,6 +47,8 @@ class Reference:
         """Return the reply to a command, or to a transaction with this queue. Blocking commands do not wait."""
         if request.argv == TURN_ON:
             return OK
+        if request.name == b"HGETALL" and request.argv[-1] in bloom_and_suggestions.FINAL_READS:
+            return encode(WRONG_TYPE)  # otherwise the model of search would index the hash that stands in for the value
         before = [[b"SELECT", b"%d" % request.database]]
         if request.name == b"WATCH":
             client = self._watching[request] = self._spare.pop() if self._spare else self._connect()
