@@ -68,7 +68,7 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("tools.load", "ask_load", "admin.load"),
         ("admin.top", "top", "tools.top"),
         ("backups.command", "restore", "tools.restore"),
-        ("backups.directories", "Contents", "tools.backups.directories"),
+        ("backups.directories", "Contents", "tools.recovery.directories"),
         ("drill.command", "REPORT_JSON", "tools.drill"),
         ("config.load", "FLAGS", "config.merging"),
         ("config.tls_client", "STRICT_CHECKS", "tools.migration.source"),

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from elastickv.config import BOOLEAN, UsageError, duration, flag
-from elastickv.tools.backups import locations
+from elastickv.tools import archive_locations
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import SecretSettings
 
@@ -55,16 +55,16 @@ machines run this command with the same directory, one machine archives, and ano
 
 The cluster keeps the log entries that the archive still needs, and warns when the archive is behind.
 
-{locations.HELP}
+{archive_locations.HELP}
 """
 
 
 def _archive(call: Call[ArchiveSettings]) -> None:
     from elastickv.observability.logs import Logging
     from elastickv.pb import raftadmin_pb2 as pb
-    from elastickv.tools.backups.archiver import Archiver
+    from elastickv.tools.archiving.archiver import Archiver
+    from elastickv.tools.archiving.follower import Schedule
     from elastickv.tools.backups.client import call_leader
-    from elastickv.tools.backups.follower import Schedule
 
     settings, secret = call.settings, call.use_credentials()
     if settings.forget + settings.check + settings.change_password > 1:
@@ -80,7 +80,7 @@ def _archive(call: Call[ArchiveSettings]) -> None:
     def credentials() -> tuple[str, str]:
         return _cluster_of(settings.secret_dir), call.use_credentials(again=True)
 
-    with closing(locations.open_store(call.operands[0])) as store:
+    with closing(archive_locations.open_store(call.operands[0])) as store:
         if settings.check:
             call.warn_unused("with --check", "every", "keep")
             name = store.prepare()

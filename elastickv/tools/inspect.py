@@ -20,7 +20,7 @@ which `elastickv recover` can combine with the database file of another node.
 
 
 def _inspect(call: Call[DirectorySettings]) -> None:
-    from elastickv.tools.backups import directories
+    from elastickv.tools.recovery import directories
 
     try:
         _show(call, asdict(directories.inspect(call.settings.data_dir, check=True)))

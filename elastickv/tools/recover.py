@@ -48,7 +48,7 @@ class RecoverSettings(NodeSettings):
 
 
 def _recover(call: Call[RecoverSettings]) -> None:
-    from elastickv.tools.backups import combining, directories
+    from elastickv.tools.recovery import combining, directories
 
     settings, discarded = call.settings, 0
     path, address = settings.data_dir, str(settings.address)

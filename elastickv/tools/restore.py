@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from elastickv.config import BOOLEAN, NODE_ID, SINGLE_NODE_ID, STRING, UsageError, flag
 from elastickv.config.kinds import OPTIONAL_TIME
-from elastickv.tools.backups import locations
+from elastickv.tools import archive_locations
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import NodeSettings
 
@@ -54,19 +54,19 @@ The data directory must be empty. Afterwards, start the node with the same flags
 cluster. Then add the other nodes with empty data directories (elastickv member add). Members of the old cluster cannot
 join the new cluster.
 
-{locations.HELP}
+{archive_locations.HELP}
 """
 
 
 def _restore(call: Call[RestoreSettings]) -> None:
-    from elastickv.tools.backups import restoring
+    from elastickv.tools.recovery import restoring
 
     settings, file = call.settings, call.operands[0]
     if "until" in call.given and settings.until is None:
         raise UsageError("--until is empty; to restore the newest data, omit it")
     if "asOf" in call.given and settings.as_of is None:
         raise UsageError("--asOf is empty; to read the archive as it is now, omit it")
-    if settings.as_of and not locations.is_bucket(file):
+    if settings.as_of and not archive_locations.is_bucket(file):
         raise UsageError(f"--asOf needs an archive in a bucket with versioning, and {file} is not in a bucket")
     if settings.as_of and settings.as_of > datetime.now(UTC):
         raise UsageError(
@@ -75,7 +75,7 @@ def _restore(call: Call[RestoreSettings]) -> None:
         )
     if settings.only_list and (settings.until or settings.cluster_id):
         raise UsageError("--list shows all times of all clusters; omit --until and --cluster")
-    if (settings.until or settings.only_list or settings.cluster_id) and not locations.is_archive(file):
+    if (settings.until or settings.only_list or settings.cluster_id) and not archive_locations.is_archive(file):
         wanted = "--list" if settings.only_list else "--until" if settings.until else "--cluster"
         raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
     if settings.only_list:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, OPTIONAL_PATH, STRING, Address, UsageError, flag, secret_files
 from elastickv.config.kinds import OPTIONAL_TIME, integer, optional
 from elastickv.formats import Since, needs_finalize
-from elastickv.tools.backups import locations
+from elastickv.tools import archive_locations
 from elastickv.tools.frame import Action, Call, Failure, Tool
 from elastickv.tools.settings import RedisClientSettings
 
@@ -91,7 +91,7 @@ becomes exactly what it was: later changes are lost, and selected keys and items
 --dryRun first. Search indexes of the selected keys are created again. After an interruption, run the same command
 again.
 
-{locations.HELP}
+{archive_locations.HELP}
 """
 
 

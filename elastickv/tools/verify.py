@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from elastickv.config import OPTIONAL_PATH, flag
-from elastickv.tools.backups import locations
+from elastickv.tools import archive_locations
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import ProtectedSettings
 
@@ -34,15 +34,15 @@ standard input, or an archive.
 With --address, the time of the backup is recorded in that cluster. All nodes then show this time as the metric
 elastickv_backup_verified_timestamp_seconds, so that an alert can fire when the newest verified backup is too old.
 
-{locations.HELP}
+{archive_locations.HELP}
 """
 
 
 def _verify(call: Call[VerifySettings]) -> None:
+    from elastickv.tools.archives.restore_points import Source
     from elastickv.tools.backups.client import record
-    from elastickv.tools.backups.restore_points import Source
-    from elastickv.tools.backups.restoring import with_source
     from elastickv.tools.backups.verify import Verified, verify
+    from elastickv.tools.recovery.restoring import with_source
 
     settings, secret = call.settings, call.use_credentials()
     if "address" not in call.given:

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from elastickv.tools.backups.s3 import Location
+from elastickv.tools.object_storage.s3 import Location
 from tests.ansible.plugins import filters, module, run_module
 from tests.kit.restic import create_repository
 

@@ -26,10 +26,10 @@ from elastickv.storage.codec import Corruption, encode_conf_change
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
-from elastickv.tools.backups import restore_points
-from elastickv.tools.backups.archive import BACKUP, ENTRIES, Status
-from elastickv.tools.backups.directory_store import DirectoryStore, DirectoryTimeline
-from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
+from elastickv.tools.archives import restore_points
+from elastickv.tools.archives.archive import BACKUP, ENTRIES, Status
+from elastickv.tools.archives.directory_store import DirectoryStore, DirectoryTimeline
+from elastickv.tools.archiving.follower import Diverged, Follower, Schedule, Truncated
 from elastickv.tools.restore import restore
 
 DAY_MS = 86_400_000

@@ -14,9 +14,9 @@ import pytest
 from elastickv.admin.client import AdminError
 from elastickv.admin.notices import notices
 from elastickv.metadata.archives import Archives, Report
-from elastickv.tools.backups.archiver import Archiver
-from elastickv.tools.backups.directory_store import DirectoryStore
-from elastickv.tools.backups.follower import Follower, Schedule
+from elastickv.tools.archives.directory_store import DirectoryStore
+from elastickv.tools.archiving.archiver import Archiver
+from elastickv.tools.archiving.follower import Follower, Schedule
 from tests.kit.fakes.reports import report, three
 
 

@@ -17,9 +17,9 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.tools.backups import directories
 from elastickv.tools.inspect import inspect
 from elastickv.tools.recover import recover
+from elastickv.tools.recovery import directories
 from tests.kit.clusters.damage import StateFile
 from tests.kit.clusters.group_cluster import cluster
 

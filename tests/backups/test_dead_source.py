@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from elastickv.admin.client import AdminError
-from elastickv.tools.backups import archiver
-from elastickv.tools.backups.directory_store import DirectoryStore
-from elastickv.tools.backups.follower import Follower, Schedule
+from elastickv.tools.archives.directory_store import DirectoryStore
+from elastickv.tools.archiving import archiver
+from elastickv.tools.archiving.follower import Follower, Schedule
 
 NODE = """
 import grpc, threading

@@ -12,7 +12,7 @@ from elastickv.kv.view import View
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectoryError
-from elastickv.tools.backups.directories import Contents, inspect, recover, restore
+from elastickv.tools.recovery.directories import Contents, inspect, recover, restore
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
 

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from elastickv.tools.backups.encryption import KEY
-from elastickv.tools.backups.key_history import KeyHistory
+from elastickv.tools.object_storage.encryption import KEY
+from elastickv.tools.object_storage.key_history import KeyHistory
 
 
 def history_of(requests):

@@ -20,10 +20,11 @@ from elastickv.metadata import archives
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.tools.backups import restore_points, restoring
-from elastickv.tools.backups.archive import BACKUP, ENTRIES
-from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
-from elastickv.tools.backups.locations import open_store
+from elastickv.tools.archive_locations import open_store
+from elastickv.tools.archives import restore_points
+from elastickv.tools.archives.archive import BACKUP, ENTRIES
+from elastickv.tools.archiving.follower import Diverged, Follower, Schedule, Truncated
+from elastickv.tools.recovery import restoring
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
 from tests.kit.fakes.clock import OffClock
@@ -270,9 +271,9 @@ async def test_every_time_that_is_offered_restores_the_data_of_that_time(seed, t
 async def test_the_same_in_a_bucket(seed, tmp_path, monkeypatch):
     use_password(monkeypatch, "password")
     for name, value in {"save_seconds": 0, "note_seconds": 0, "start": lambda _: None}.items():
-        monkeypatch.setattr(f"elastickv.tools.backups.bucket_writer.BucketWriter.{name}", value)
-    monkeypatch.setattr("elastickv.tools.backups.bucket_writer._STATUS_SECONDS", 0)
-    monkeypatch.setattr("elastickv.tools.backups.bucket_writer._MERGE_COUNT", 2)
+        monkeypatch.setattr(f"elastickv.tools.object_storage.bucket_writer.BucketWriter.{name}", value)
+    monkeypatch.setattr("elastickv.tools.object_storage.bucket_writer._STATUS_SECONDS", 0)
+    monkeypatch.setattr("elastickv.tools.object_storage.bucket_writer._MERGE_COUNT", 2)
     monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
     (tmp_path / "server").mkdir()
     with seaweedfs(tmp_path / "server") as server, closing(Proxy(server)) as proxy:

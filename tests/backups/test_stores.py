@@ -6,10 +6,10 @@ from contextlib import ExitStack, closing
 import pytest
 
 from elastickv.config import UsageError
-from elastickv.tools.backups.directory_store import DirectoryStore
-from elastickv.tools.backups.encryption import passwords_in
-from elastickv.tools.backups.locations import open_store
-from elastickv.tools.backups.s3 import Location
+from elastickv.tools.archive_locations import open_store
+from elastickv.tools.archives.directory_store import DirectoryStore
+from elastickv.tools.object_storage.encryption import passwords_in
+from elastickv.tools.object_storage.s3 import Location
 
 
 @pytest.mark.parametrize(

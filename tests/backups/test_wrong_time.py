@@ -16,9 +16,9 @@ from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log_archive import encode_entries
-from elastickv.tools.backups import restoring
-from elastickv.tools.backups.archive import BACKUP, ENTRIES
-from elastickv.tools.backups.directory_store import DirectoryTimeline
+from elastickv.tools.archives.archive import BACKUP, ENTRIES
+from elastickv.tools.archives.directory_store import DirectoryTimeline
+from elastickv.tools.recovery import restoring
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.dynamo_node import running_node
 from tests.kit.clusters.group_cluster import cluster

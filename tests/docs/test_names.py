@@ -111,7 +111,13 @@ def test_metrics_and_the_names_of_the_collection_exist(page):
 @each_page
 def test_environment_variables_exist(page):
     known = {flag.environment for each in SUBCOMMANDS for flag in flags(each)}
-    known |= words(r"\bELASTICKV_\w+", "Makefile", ".ci/", "elastickv/tools/backups/")
+    known |= words(
+        r"\bELASTICKV_\w+",
+        "Makefile",
+        ".ci/",
+        "elastickv/tools/object_storage/",
+        "elastickv/tools/archive_locations.py",
+    )
     known |= words(r"\bELASTICKV_\w+", "tests/e2e/test_networks.py", "tests/e2e/test_alerts.py")
     assert set(re.findall(r"\bELASTICKV_\w*[A-Z]\b", text(page))) - known == set()
 

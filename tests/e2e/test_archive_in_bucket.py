@@ -24,12 +24,14 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
 from elastickv.tools.archive import archive
-from elastickv.tools.backups import bucket_store, bucket_writer, restore_points, restoring
-from elastickv.tools.backups.archive import Status
-from elastickv.tools.backups.bucket_timeline import read_head
-from elastickv.tools.backups.follower import Diverged, Follower, Schedule
-from elastickv.tools.backups.s3 import Objects
-from elastickv.tools.backups.store import Displaced
+from elastickv.tools.archives import restore_points
+from elastickv.tools.archives.archive import Status
+from elastickv.tools.archives.store import Displaced
+from elastickv.tools.archiving.follower import Diverged, Follower, Schedule
+from elastickv.tools.object_storage import bucket_store, bucket_writer
+from elastickv.tools.object_storage.bucket_timeline import read_head
+from elastickv.tools.object_storage.s3 import Objects
+from elastickv.tools.recovery import restoring
 from elastickv.tools.restore import restore
 from elastickv.tools.verify import verify
 from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, empty_archive, entry
@@ -288,8 +290,8 @@ def test_merged_entries_are_not_listed_again_and_large_ones_are_not_copied(place
 
 def test_an_idle_cluster_writes_one_object_in_a_minute_and_replaces_none(place, monkeypatch):
     writer, clock = place.begun(), SimpleNamespace(now=time.monotonic())
-    for module in ("follower", "bucket_writer"):
-        monkeypatch.setattr(f"elastickv.tools.backups.{module}.time", SimpleNamespace(monotonic=lambda: clock.now))
+    for module in ("archiving.follower", "object_storage.bucket_writer"):
+        monkeypatch.setattr(f"elastickv.tools.{module}.time", SimpleNamespace(monotonic=lambda: clock.now))
     monkeypatch.setattr(bucket_writer, "_RENEW_SECONDS", 7)
     append(writer, 11)
     follower = Follower(writer, Schedule(10**6, 10**6))
@@ -357,7 +359,9 @@ def test_old_objects_and_abandoned_parts_are_deleted(place, monkeypatch):
 HURRIED = """
 import sys
 from elastickv import cli
-from elastickv.tools.backups import bucket_store, bucket_writer, reporting
+from elastickv.tools.object_storage import bucket_store
+from elastickv.tools.object_storage import bucket_writer
+from elastickv.tools.archiving import reporting
 reporting._REPORT_SECONDS = bucket_store.BucketStore.poll_seconds = 0.3
 reporting._SILENT_SECONDS = bucket_writer._IDLE_SECONDS = 1
 bucket_writer._RENEW_SECONDS, bucket_store._LOCK_SECONDS = 0.5, 2.5

@@ -10,8 +10,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from elastickv.tools.archive import archive
-from elastickv.tools.backups import bucket_writer, object_lock
-from elastickv.tools.backups.archive import Status
+from elastickv.tools.archives.archive import Status
+from elastickv.tools.object_storage import bucket_writer, object_lock
 from tests.kit import object_storage
 from tests.kit.bucket_archives import CLUSTER, append, empty_archive, entry
 from tests.kit.forks import Running, elastickv

@@ -12,9 +12,10 @@ from botocore.exceptions import ClientError
 from elastickv.config import UsageError
 from elastickv.storage.codec import Corruption
 from elastickv.tools.archive import archive
-from elastickv.tools.backups import bucket_writer, encryption, restore_points, s3
-from elastickv.tools.backups.archive import Status
-from elastickv.tools.backups.store import Displaced
+from elastickv.tools.archives import restore_points
+from elastickv.tools.archives.archive import Status
+from elastickv.tools.archives.store import Displaced
+from elastickv.tools.object_storage import bucket_writer, encryption, s3
 from elastickv.tools.restore import restore
 from tests.ansible.plugins import run_module
 from tests.kit import object_storage
@@ -182,7 +183,7 @@ def test_the_lifecycle_rule_that_is_suggested_is_accepted_and_a_harmful_one_is_r
 
 def test_a_rule_for_glacier_gets_a_warning(place, monkeypatch):
     rule = {"Status": "Enabled", "Filter": {}, "Transitions": [{"Days": 30, "StorageClass": "GLACIER"}]}
-    monkeypatch.setattr("elastickv.tools.backups.bucket_check._setting", lambda *_: {"Rules": [rule]})
+    monkeypatch.setattr("elastickv.tools.object_storage.bucket_check._setting", lambda *_: {"Rules": [rule]})
     assert "a lifecycle rule moves objects to GLACIER" in checked(place)["warnings"][0]
 
 

@@ -20,7 +20,7 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.tools.backups import directories
+from elastickv.tools.recovery import directories
 from tests.formats import contents, released
 
 

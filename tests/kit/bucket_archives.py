@@ -12,8 +12,9 @@ from elastickv.kv.layers import Layer
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log_archive import encode_entries
-from elastickv.tools.backups import bucket_writer, restoring
-from elastickv.tools.backups.locations import open_store
+from elastickv.tools.archive_locations import open_store
+from elastickv.tools.object_storage import bucket_writer
+from elastickv.tools.recovery import restoring
 from tests.kit.object_storage import BUCKET, Proxy, cheap_key, use_password
 
 PASSWORD = "the pässword"

@@ -16,7 +16,7 @@ from elastickv.runtime.repair import snapshots, stragglers
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
-from elastickv.tools.backups.directories import recover, restore
+from elastickv.tools.recovery.directories import recover, restore
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually

@@ -15,7 +15,7 @@ from elastickv.raft.types import Kind, Message, SnapshotMeta
 from elastickv.runtime.repair import snapshots
 from elastickv.storage.data_dir import DataDirectoryError
 from elastickv.storage.losses import AWAITS_SNAPSHOT
-from elastickv.tools.backups.directories import recover
+from elastickv.tools.recovery.directories import recover
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually

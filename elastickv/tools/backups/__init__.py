@@ -1,1 +1,1 @@
-"""Backups, archives, and the work on data directories whose nodes do not run."""
+"""Receives backups from a running cluster, and verifies that they can be restored."""

@@ -34,8 +34,8 @@ from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.tools.backups.directories import restore
 from elastickv.tools.backups.index_check import check_dictionaries, check_indexes
+from elastickv.tools.recovery.directories import restore
 
 _START_SECONDS: Final = 120.0
 _KEYS_OF_EACH_TYPE: Final = 3

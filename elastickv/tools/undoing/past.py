@@ -14,9 +14,9 @@ from elastickv.config import UsageError
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.view import View
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.tools.backups import directories
-from elastickv.tools.backups.restore_points import Source, time_text
-from elastickv.tools.backups.restoring import unix_ms, with_source
+from elastickv.tools.archives.restore_points import Source, time_text
+from elastickv.tools.recovery import directories
+from elastickv.tools.recovery.restoring import unix_ms, with_source
 
 
 class Past(NamedTuple):

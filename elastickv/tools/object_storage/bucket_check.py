@@ -7,9 +7,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from elastickv.tools.backups.encryption import KEY, Encrypted
-from elastickv.tools.backups.key_history import KeyHistory
-from elastickv.tools.backups.object_lock import (
+from elastickv.tools.object_storage.encryption import KEY, Encrypted
+from elastickv.tools.object_storage.key_history import KeyHistory
+from elastickv.tools.object_storage.object_lock import (
     COMPLIANCE,
     PERMISSIONS,
     Retention,
@@ -18,7 +18,7 @@ from elastickv.tools.backups.object_lock import (
     try_versions,
     weakly_locked,
 )
-from elastickv.tools.backups.s3 import Conflict, Objects, Refused, Unsupported
+from elastickv.tools.object_storage.s3 import Conflict, Objects, Refused, Unsupported
 
 NONCURRENT_DAYS: Final = 7
 """For so long, the suggested rule keeps what was deleted or overwritten."""

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from itertools import groupby
 from typing import Any, Final, Literal, NamedTuple
 
-from elastickv.tools.backups.encryption import KEY
-from elastickv.tools.backups.restore_points import time_text
-from elastickv.tools.backups.s3 import Objects, Unsupported
+from elastickv.tools.archives.restore_points import time_text
+from elastickv.tools.object_storage.encryption import KEY
+from elastickv.tools.object_storage.s3 import Objects, Unsupported
 
 _SHOWN: Final = 3
 """Of a long history, so many of the first and of the last changes are shown."""

@@ -20,8 +20,8 @@ from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import Header
 from elastickv.storage.codec import Corruption
 from elastickv.storage.log_archive import decode_entries
-from elastickv.tools.backups.archive import BACKUP, Status, timestamp_of
-from elastickv.tools.backups.store import Draft, Writer
+from elastickv.tools.archives.archive import BACKUP, Status, timestamp_of
+from elastickv.tools.archives.store import Draft, Writer
 
 _log = logging.getLogger(__name__)
 

@@ -21,7 +21,7 @@ from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.log_segment import SUFFIX
 from elastickv.storage.losses import has_entry
-from elastickv.tools.backups import directories
+from elastickv.tools.recovery import directories
 
 
 def cluster_of(path: Path) -> str:

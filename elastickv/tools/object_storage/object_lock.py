@@ -17,9 +17,9 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from elastickv.tools.backups.bucket_timeline import CLUSTERS, BucketTimeline, Head, timeline_numbers
-from elastickv.tools.backups.encryption import KEY, Encrypted
-from elastickv.tools.backups.s3 import CONNECTIONS, Listed, Objects, Refused
+from elastickv.tools.object_storage.bucket_timeline import CLUSTERS, BucketTimeline, Head, timeline_numbers
+from elastickv.tools.object_storage.encryption import KEY, Encrypted
+from elastickv.tools.object_storage.s3 import CONNECTIONS, Listed, Objects, Refused
 
 COMPLIANCE: Final = "COMPLIANCE"
 _DAY_SECONDS: Final = 86_400

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from typing import Any, BinaryIO, Protocol
 
-from elastickv.tools.backups.archive import Status, Timeline
+from elastickv.tools.archives.archive import Status, Timeline
 
 
 class Displaced(OSError):

@@ -16,10 +16,10 @@ from elastickv.admin.client import AdminClient, AdminError
 from elastickv.admin.cluster import ask_members
 from elastickv.errors import KvError
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.tools.archives.store import Displaced, Store, Writer
+from elastickv.tools.archiving.follower import Diverged, Follower, NewBackup, Schedule, Truncated
+from elastickv.tools.archiving.reporting import Cluster, Reporter
 from elastickv.tools.backups.client import STATUS_SECONDS, candidates, receive
-from elastickv.tools.backups.follower import Diverged, Follower, NewBackup, Schedule, Truncated
-from elastickv.tools.backups.reporting import Cluster, Reporter
-from elastickv.tools.backups.store import Displaced, Store, Writer
 
 _log = logging.getLogger(__name__)
 

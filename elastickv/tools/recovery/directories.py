@@ -41,7 +41,7 @@ from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import AWAITS_SNAPSHOT, has_entry, lost_part
-from elastickv.tools.backups.archive import timestamp_of
+from elastickv.tools.archives.archive import timestamp_of
 
 CLOCK_TOLERANCE_MS: Final = 500
 """The default of --maxClockOffset."""

@@ -16,8 +16,8 @@ from elastickv.metadata.events import EVENTS_KEY, Event, events_in
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
-from elastickv.tools.backups.archive import BACKUP, Timeline, timestamp_of
-from elastickv.tools.backups.store import Store
+from elastickv.tools.archives.archive import BACKUP, Timeline, timestamp_of
+from elastickv.tools.archives.store import Store
 
 _log = logging.getLogger(__name__)
 

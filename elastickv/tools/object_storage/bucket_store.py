@@ -13,8 +13,10 @@ from typing import Any, Final
 
 from elastickv.config import UsageError
 from elastickv.formats import Since
-from elastickv.tools.backups import bucket_check, encryption
-from elastickv.tools.backups.bucket_timeline import (
+from elastickv.tools.archives.restore_points import time_text
+from elastickv.tools.archives.store import Displaced
+from elastickv.tools.object_storage import bucket_check, encryption
+from elastickv.tools.object_storage.bucket_timeline import (
     CLUSTERS,
     FIRST_FORMAT,
     BucketTimeline,
@@ -22,14 +24,12 @@ from elastickv.tools.backups.bucket_timeline import (
     read_head,
     timeline_numbers,
 )
-from elastickv.tools.backups.bucket_writer import BucketWriter
-from elastickv.tools.backups.encryption import KEY, DamagedKey, Encrypted, WrongPassword
-from elastickv.tools.backups.key_history import KeyHistory
-from elastickv.tools.backups.object_lock import Renewals
-from elastickv.tools.backups.restore_points import time_text
-from elastickv.tools.backups.s3 import Location, Objects
-from elastickv.tools.backups.s3_history import PastObjects
-from elastickv.tools.backups.store import Displaced
+from elastickv.tools.object_storage.bucket_writer import BucketWriter
+from elastickv.tools.object_storage.encryption import KEY, DamagedKey, Encrypted, WrongPassword
+from elastickv.tools.object_storage.key_history import KeyHistory
+from elastickv.tools.object_storage.object_lock import Renewals
+from elastickv.tools.object_storage.s3 import Location, Objects
+from elastickv.tools.object_storage.s3_history import PastObjects
 
 _log = logging.getLogger(__name__)
 

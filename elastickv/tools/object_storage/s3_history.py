@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from elastickv.tools.backups.s3 import Listed, Location, Objects
+from elastickv.tools.object_storage.s3 import Listed, Location, Objects
 
 
 class PastObjects(Objects):

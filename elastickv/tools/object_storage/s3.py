@@ -20,8 +20,8 @@ from botocore.config import Config
 from botocore.parsers import ResponseParserError
 
 from elastickv.config import UsageError
-from elastickv.tools.backups.archive import InColdStorage
-from elastickv.tools.backups.s3_credentials import connect
+from elastickv.tools.archives.archive import InColdStorage
+from elastickv.tools.object_storage.s3_credentials import connect
 
 T = TypeVar("T")
 

@@ -26,8 +26,9 @@ from elastickv.errors import KvError
 from elastickv.formats import Since
 from elastickv.storage.codec import Corruption
 from elastickv.storage.log_archive import records_in
-from elastickv.tools.backups.archive import Status
-from elastickv.tools.backups.bucket_timeline import (
+from elastickv.tools.archives.archive import Status
+from elastickv.tools.archives.store import Displaced, Writer
+from elastickv.tools.object_storage.bucket_timeline import (
     CLUSTERS,
     PART_BYTES,
     UNKNOWN_WRITER,
@@ -37,9 +38,8 @@ from elastickv.tools.backups.bucket_timeline import (
     read_head,
     timeline_numbers,
 )
-from elastickv.tools.backups.encryption import Encrypted, with_retry
-from elastickv.tools.backups.s3 import Conflict
-from elastickv.tools.backups.store import Displaced, Writer
+from elastickv.tools.object_storage.encryption import Encrypted, with_retry
+from elastickv.tools.object_storage.s3 import Conflict
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer

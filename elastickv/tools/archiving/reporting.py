@@ -14,8 +14,8 @@ from elastickv.admin.client import AdminClient, AdminError
 from elastickv.formats import Since
 from elastickv.observability.status import ArchiverReport
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.tools.archiving.follower import Follower
 from elastickv.tools.backups.client import STATUS_SECONDS, leader_address
-from elastickv.tools.backups.follower import Follower
 
 _log = logging.getLogger(__name__)
 

@@ -26,8 +26,8 @@ import orjson
 from elastickv.config import UsageError
 from elastickv.files import sync_path, writing
 from elastickv.storage.durable import remove_tree, rename, write_file
-from elastickv.tools.backups.archive import BACKUP, ENTRIES, Status, Timeline
-from elastickv.tools.backups.store import Writer
+from elastickv.tools.archives.archive import BACKUP, ENTRIES, Status, Timeline
+from elastickv.tools.archives.store import Writer
 
 _STATUS: Final = "status.json"
 _FILE_BYTES: Final = 64 << 20

@@ -15,9 +15,10 @@ from elastickv.formats import Since
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
-from elastickv.tools.backups import directories, restore_points
-from elastickv.tools.backups.locations import is_archive, open_store
-from elastickv.tools.backups.restore_points import Source, time_text
+from elastickv.tools.archive_locations import is_archive, open_store
+from elastickv.tools.archives import restore_points
+from elastickv.tools.archives.restore_points import Source, time_text
+from elastickv.tools.recovery import directories
 
 T = TypeVar("T")
 Result = tuple[dict[str, Any], str]

@@ -25,7 +25,7 @@ import pyrage
 from elastickv.config import UsageError, secret_files
 from elastickv.config.text_files import unquoted
 from elastickv.storage.codec import Corruption
-from elastickv.tools.backups.s3 import CONNECTIONS, Conflict, Listed, Objects
+from elastickv.tools.object_storage.s3 import CONNECTIONS, Conflict, Listed, Objects
 
 _log = logging.getLogger(__name__)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from elastickv.tools.backups.store import Store
+    from elastickv.tools.archives.store import Store
 
 HELP: Final = """\
 An archive can also be in object storage: s3:https://HOST[:PORT]/BUCKET/PREFIX, or s3://BUCKET/PREFIX at AWS. It is then
@@ -23,11 +23,11 @@ def is_archive(text: str) -> bool:
 def open_store(location: str, as_of_ms: int | None = None) -> Store:
     """With `as_of_ms`, a bucket is read as it was at this time. Raises UsageError."""
     if is_bucket(location):
-        from elastickv.tools.backups.bucket_store import BucketStore
+        from elastickv.tools.object_storage.bucket_store import BucketStore
 
         return BucketStore(location.strip(), os.environ, as_of_ms)
     from elastickv.config import UsageError
-    from elastickv.tools.backups.directory_store import DirectoryStore
+    from elastickv.tools.archives.directory_store import DirectoryStore
 
     if "://" in location and not Path(location).is_dir():
         raise UsageError("an archive is a directory, or in object storage: s3:https://HOST[:PORT]/BUCKET/PREFIX")

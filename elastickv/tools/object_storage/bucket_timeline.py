@@ -27,9 +27,9 @@ from typing import TYPE_CHECKING, BinaryIO, Final, Literal
 import orjson
 
 from elastickv.storage.codec import Corruption, load_object
-from elastickv.tools.backups.archive import BACKUP, InColdStorage, Status, Timeline
-from elastickv.tools.backups.encryption import Encrypted
-from elastickv.tools.backups.s3 import Listed
+from elastickv.tools.archives.archive import BACKUP, InColdStorage, Status, Timeline
+from elastickv.tools.object_storage.encryption import Encrypted
+from elastickv.tools.object_storage.s3 import Listed
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer

@@ -1,0 +1,1 @@
+"""Inspects, restores and recovers data directories while their nodes are stopped."""
