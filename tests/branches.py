@@ -8,7 +8,7 @@ import sys
 from collections import Counter, defaultdict
 from pathlib import Path
 
-COMPLETE = ("kv", "relay", "redis_api/client", "redis_api/execution")
+COMPLETE = ("kv", "relay", "redis_api/client", "redis_api/cluster", "redis_api/execution")
 
 
 def package_of(path):

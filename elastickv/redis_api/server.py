@@ -22,17 +22,17 @@ from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.relay_service import RelayService
 from elastickv.redis_api.client.stopping import close_between_commands
+from elastickv.redis_api.cluster.member_questions import MemberQuestions
+from elastickv.redis_api.cluster.peers import Peers
+from elastickv.redis_api.cluster.required_password import RequiredPassword
+from elastickv.redis_api.cluster.topology import SentinelEvents
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
 from elastickv.redis_api.commands.other_clients import answer_member
 from elastickv.redis_api.commands.parameters import apply_shared, shared_defaults
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.login import apply_user_changes
-from elastickv.redis_api.execution.member_questions import MemberQuestions
-from elastickv.redis_api.execution.peers import Peers
-from elastickv.redis_api.execution.required_password import RequiredPassword
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
-from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.search.upkeep.chores import IndexUpkeep

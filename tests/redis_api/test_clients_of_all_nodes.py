@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack
 import pytest
 
 from elastickv.config import RedisSettings
-from elastickv.redis_api.execution.member_questions import SERVICE
+from elastickv.redis_api.cluster.member_questions import SERVICE
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.clusters.redis_node import RedisNode

@@ -9,7 +9,7 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.redis_api.acl.users import hash_passwords
-from elastickv.redis_api.execution import required_password
+from elastickv.redis_api.cluster import required_password
 from elastickv.redis_api.messages import streams
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.thresholds import THRESHOLDS

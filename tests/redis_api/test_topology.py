@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.config import RedisSettings
-from elastickv.redis_api.execution import topology
+from elastickv.redis_api.cluster import topology
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.socket_client import SocketClient

@@ -5,7 +5,7 @@ A user can have so many rules that parsing them takes a second. So the leader pa
 a follower in several turns of the event loop, during which its Redis clients wait (`Users.is_behind`).
 
 When a node starts or receives SIGHUP, it sends the hashes of its --redisRequirePass to the leader. If they are not the
-same as before, they become the passwords of the default user (`execution.required_password`).
+same as before, they become the passwords of the default user (`cluster.required_password`).
 """
 
 from __future__ import annotations

@@ -14,6 +14,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
+from elastickv.redis_api.cluster.topology import Instance, Topology, run_id, topology, with_master
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import NO_LEADER, RedisError
@@ -22,7 +23,6 @@ from elastickv.redis_api.commands.help import help_lines
 from elastickv.redis_api.commands.keys import scan_keys
 from elastickv.redis_api.commands.scan_options import cursor, scan_options
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.execution.topology import Instance, Topology, run_id, topology, with_master
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, KeySpec, Reply
 from elastickv.redis_api.values import key_scans

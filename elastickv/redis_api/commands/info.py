@@ -20,11 +20,11 @@ from typing import Final
 
 from elastickv.observability.memory import total_memory
 from elastickv.problems import Code
+from elastickv.redis_api.cluster.topology import run_id
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.commands.server import redis_address, replicas
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.execution.topology import run_id
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.search.commands.figures import search_figures

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hmac
 from typing import Final
 
+from elastickv.redis_api.cluster.peers import Peers
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import (
     DB_OUT_OF_RANGE,
@@ -18,7 +19,6 @@ from elastickv.redis_api.codecs.replies import NO_REPLY, NULL_ARRAY, OK
 from elastickv.redis_api.commands.transactions import is_dirty
 from elastickv.redis_api.execution.dispatch import queue_in
 from elastickv.redis_api.execution.older_follower import OlderFollower
-from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.transaction import run_queue
 from elastickv.redis_api.table.registry import Flag, Registry, Reply
@@ -83,7 +83,7 @@ def elastickv_session(call: Call) -> Reply:
 def elastickv_peer(call: Call) -> Reply:
     """node secret
 
-    Makes this connection the stream of messages of an older node (`execution.older_nodes`).
+    Makes this connection the stream of messages of an older node (`cluster.older_nodes`).
     """
     session = call.session
     state = call.state

@@ -1,7 +1,7 @@
 """CLIENT LIST, KILL and UNBLOCK, which find other clients.
 
 They cover the clients of this node. With --redisClusterWideClients, this node also sends the command to the other
-members (`execution.member_questions`), each of which applies it to its own clients in `answer_member`.
+members (`cluster.member_questions`), each of which applies it to its own clients in `answer_member`.
 """
 
 from __future__ import annotations

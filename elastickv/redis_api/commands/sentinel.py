@@ -9,11 +9,11 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
+from elastickv.redis_api.cluster.topology import Instance, Topology, topology, with_master
 from elastickv.redis_api.codecs.errors import NO_LEADER, RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Simple
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.execution.topology import Instance, Topology, topology, with_master
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 

@@ -16,6 +16,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.metadata import events
 from elastickv.observability.status import MemberStatus
+from elastickv.redis_api.cluster.topology import topology
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import integer_between, positive, string_to_integer, timeout_milliseconds
 from elastickv.redis_api.codecs.errors import (
@@ -28,7 +29,6 @@ from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Simple
 from elastickv.redis_api.codecs.resp import INT_MAX
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.execution.topology import topology
 from elastickv.redis_api.messages.tracking import FLUSHED
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag, Reply, timeout_at

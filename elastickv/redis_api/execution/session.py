@@ -232,7 +232,7 @@ class SavedSession:
 
 
 class Receiver(Protocol):
-    """Handles the messages of another node (`older_nodes`)."""
+    """Handles the messages of another node (`cluster.older_nodes`)."""
 
     def handle(self, commands: list[list[bytes]]) -> None: ...
 

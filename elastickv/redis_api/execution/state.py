@@ -68,7 +68,7 @@ class ScriptHost(Protocol):
 
 
 class Members(Protocol):
-    """The other members of the cluster (`member_questions.MemberQuestions`)."""
+    """The other members of the cluster (`cluster.member_questions.MemberQuestions`)."""
 
     async def ask(self, argv: list[bytes], *, first: bool = False) -> list[bytes]:
         """Return the answers of the members to a command. Members that are down or cut off are left out. With `first`,

@@ -57,7 +57,7 @@ class NodeLink(Protocol):
 
 
 class Nodes(Protocol):
-    """The other nodes (`execution.peers.Peers`)."""
+    """The other nodes (`cluster.peers.Peers`)."""
 
     @property
     def reachable(self) -> bool:

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from elastickv.redis_api.execution.member_questions import SERVICE
+from elastickv.redis_api.cluster.member_questions import SERVICE
 from elastickv.redis_api.search.aggregation import cursors, replies
 from elastickv.redis_api.search.commands.cursors import answer_about_cursor
 from elastickv.thresholds import THRESHOLDS

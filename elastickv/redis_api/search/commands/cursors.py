@@ -1,7 +1,7 @@
 """FT.CURSOR.
 
 A cursor is on the node that has executed its FT.AGGREGATE. Any other node asks the members for it
-(`execution.member_questions`), and then confirms that the page has arrived. Without this confirmation the cursor ends,
+(`cluster.member_questions`), and then confirms that the page has arrived. Without this confirmation the cursor ends,
 so a client that repeats a failed READ cannot skip a page.
 """
 

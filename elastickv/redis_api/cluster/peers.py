@@ -19,7 +19,7 @@ from typing import Final
 from elastickv.kv.ports import Leader
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
-from elastickv.redis_api.execution.older_nodes import OlderNodes
+from elastickv.redis_api.cluster.older_nodes import OlderNodes
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.streams import Incoming, Outgoing, Streams

@@ -17,7 +17,7 @@ from elastickv.errors import KvError
 from elastickv.kv.ports import Leader
 from elastickv.network.nodes import Network
 from elastickv.process.tasks import cancel
-from elastickv.redis_api.execution import older_nodes
+from elastickv.redis_api.cluster import older_nodes
 from elastickv.redis_api.execution.state import ServerState
 
 log = logging.getLogger(__name__)
