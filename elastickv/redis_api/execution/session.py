@@ -257,7 +257,7 @@ class Clients(dict[int, "Session"]):
 
 
 class Session:
-    """The state of one client."""
+    """The state of one client. `__init__` and `reset` define the attributes, grouped by subject."""
 
     __slots__ = (
         "_user",
@@ -320,39 +320,52 @@ class Session:
     def __init__(
         self, state: ServerState, clients: Clients, link: Link, perform: Callable[[Call, list[bytes], Policy], object]
     ) -> None:
+        # The server
         self.state = state
         self.perform = perform
         """`Router.perform`, for EXEC."""
         self.clients = clients
+
+        # The connection
         self.link = link
         self.id = clients.next_id()
+        self.address = b""
+        self.local_address = b""
+        self.closing = False
+        """No more commands are executed, and the connection closes after all replies have been sent."""
+
+        # The client library
+        self.library_name = b""
+        self.library_version = b""
+        """Of CLIENT SETINFO. RESET keeps both, because the library stays the same."""
+        self.follows_redirects = False
+        """CLIENT CAPA REDIRECT was sent. Only CLIENT LIST shows it, because no node redirects clients."""
+
+        # The user
+        self._user = state.users.default
+        self._user_name = self._user.name
+        self.permits: Permits | None = state.users.permits_of(self._user)
+        """None if the user may do everything."""
+
+        # The current command
         self.call = Call(self, state.databases, state.view)
+        self.in_exec = False
+        """The current command runs in EXEC or a script, where nothing may block."""
+        self.wrote = False
+        """A command that writes was executed since `GeneralLoop` has reset this."""
+
+        # Activity and statistics
         self.last_command: list[bytes] = []
         self.last_active_at = state.stopwatch_ns()
         """When the execution of the client's last commands began, in `stopwatch_ns()`."""
         self.arrived_at = self.last_active_at
         """When the last commands arrived that could not be executed at once, in `stopwatch_ns()`."""
-        self.wrote = False
-        """A command that writes was executed since `GeneralLoop` has reset this."""
         self.commands = self.bytes_in = self.bytes_out = 0
         """Totals for CLIENT LIST."""
-        self.follows_redirects = False
-        """CLIENT CAPA REDIRECT was sent. Only CLIENT LIST shows it, because no node redirects clients."""
-        self.library_name = b""
-        self.library_version = b""
-        """Of CLIENT SETINFO. RESET keeps both, because the library stays the same."""
-        self.address = b""
-        self.local_address = b""
-        self.forwarded_from = ""
-        """The node of the client, if that is another one; else empty."""
-        self.older_follower: OlderFollower | None = None
-        """Set if that node has a connection of its own for the client."""
         self.measured = True
         """Its commands count for the load of this node. Those of other nodes and of the web console do not."""
-        self._user = state.users.default
-        self._user_name = self._user.name
-        self.permits: Permits | None = state.users.permits_of(self._user)
-        """None if the user may do everything."""
+
+        # Blocking commands
         self.blocked: object = None
         """What the present request waits for: `Unfinished`, or `blocking.Blocked`."""
         self.blocked_bytes = 0
@@ -360,25 +373,32 @@ class Session:
         self.waiting_in: list[bytes] | None = None
         """The last blocking command. If this very list is executed again, it only has the rest of its timeout."""
         self.waiting_since = 0.0
-        self.closing = False
-        """No more commands are executed, and the connection closes after all replies have been sent."""
-        self.in_exec = False
-        """The current command runs in EXEC or a script, where nothing may block."""
+
+        # WATCH
         self.watched: Watches | None = None
         self.remote_watch = False
         """The leader watches keys for this client."""
         self.dirty = False
         """A change of a watched key may have been missed: EXEC answers nil."""
+
+        # Pub/Sub and client-side caching
+        self.subscriptions = Subscriptions()
+        self.held_pushes: list[bytes] | None = None
+        """Messages that arrived while SUBSCRIBE waits for the other nodes. They are sent after its confirmation."""
         self.tracking: TrackingOptions | None = None
         self.unsent_reads: UnsentReads | None = None
         """Set together with `tracking`."""
+
+        # Sessions that serve another node
+        self.forwarded_from = ""
+        """The node of the client, if that is another one; else empty."""
+        self.older_follower: OlderFollower | None = None
+        """Set if that node has a connection of its own for the client."""
         self.origin = b""
         """The cluster-wide name of the client that another node forwards for, if it tracks keys; else empty."""
         self.peer: Receiver | None = None
         """Handles the input when another node uses this connection for messages (ELASTICKV.PEER)."""
-        self.subscriptions = Subscriptions()
-        self.held_pushes: list[bytes] | None = None
-        """Messages that arrived while SUBSCRIBE waits for the other nodes. They are sent after its confirmation."""
+
         self.reset()
 
     @property
@@ -393,6 +413,7 @@ class Session:
 
     def reset(self) -> None:
         """Set everything to the state of a new connection, for RESET."""
+        # MULTI
         self.queue: list[list[bytes]] | None = None
         """Commands between MULTI and EXEC; None outside."""
         self.queue_bytes = self.queue_words = 0
@@ -403,19 +424,27 @@ class Session:
         """The database that is selected after these commands; only kept for users with restrictions."""
         self.queue_failed = False
         """A command was refused after MULTI: EXEC answers EXECABORT."""
+
+        # CLIENT REPLY
         self.muted = False
         """CLIENT REPLY OFF was used."""
         self.skip_next = False
         """CLIENT REPLY SKIP was the last command, so the next one gets no reply."""
         self.skipping = False
+
+        # Other settings of the connection
         self.no_evict = False
         self.no_touch = False
         self.rdb_request = NO_REQUEST
         self.name = b""
         self.call.db = self.state.databases.numbered[0]
         self.call.protocol = 2
+
+        # The user
         self.user = self.state.users.default
         self.authenticated = self.user.needs_no_password
+
+        # What the server has registered for the client
         self.unwatch()
         self.dirty = False
         self.state.pubsub.forget(self)
