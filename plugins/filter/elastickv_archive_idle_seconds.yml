@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_archive_idle_seconds
   author: The Elastickv authors
-  short_description: Return how long it takes until a cluster that still runs, but is idle, has written to the archive again
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return how long it takes until a cluster that still runs, but is idle, has written to the archive again.
-  options:
-    _input:
-      description: The input, C(archive), is a dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ archive | elastickv.cluster.elastickv_archive_idle_seconds }}
-RETURN:
-  _value:
-    description: A whole number.
-    type: int

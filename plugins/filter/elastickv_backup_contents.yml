@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_backup_contents
   author: The Elastickv authors
-  short_description: Return a line for each cluster that has data in the archive or the repository, and for each error
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return a line for each cluster that has data in the archive or the repository, and for each error.
-  positional: _input, repository
-  options:
-    _input:
-      description: The input, C(archive), is a dictionary.
-      type: dict
-      required: true
-    repository:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ archive | elastickv.cluster.elastickv_backup_contents(repository) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_backup_obstacles
   author: The Elastickv authors
-  short_description: Return why no new cluster may be created, and the choices
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return why no new cluster may be created, and the choices; nothing if the archive and the repository are free.
-  positional: _input, repository
-  options:
-    _input:
-      description: The input, C(archive), is a dictionary.
-      type: dict
-      required: true
-    repository:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ archive | elastickv.cluster.elastickv_backup_obstacles(repository) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_broken
   author: The Elastickv authors
-  short_description: Return the IDs of the nodes that do not answer or have a problem
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the IDs of the nodes that do not answer or have a problem.
-  options:
-    _input:
-      description: The input, C(status), is a dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ status | elastickv.cluster.elastickv_broken }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,19 +3,8 @@
 DOCUMENTATION:
   name: elastickv_cluster_name
   author: The Elastickv authors
-  short_description: Return the value of elastickv_cluster_name in lower case and without spaces around it
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the value of elastickv_cluster_name in lower case and without spaces around it. An invalid name is an error,
       so that it never becomes a part of a path.
-  options:
-    _input:
-      description: The input, C(written), is a value of any type.
-      type: raw
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ written | elastickv.cluster.elastickv_cluster_name }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

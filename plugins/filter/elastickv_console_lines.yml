@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_console_lines
   author: The Elastickv authors
-  short_description: Say how to open the web console of this node, unless it is off
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Say how to open the web console of this node, unless it is off.
-  positional: _input, tls
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-    tls:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_console_lines(tls) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_container_states
   author: The Elastickv authors
-  short_description: Return the state of each container by node ID, from the results of C(elastickv_host) by host
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the state of each container by node ID, from the results of C(elastickv_host) by host.
-  positional: _input, facts
-  options:
-    _input:
-      description: The input, C(nodes), is a list of dictionaries.
-      type: list
-      required: true
-    facts:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ nodes | elastickv.cluster.elastickv_container_states(facts) }}
-RETURN:
-  _value:
-    description: A dictionary of strings.
-    type: dict

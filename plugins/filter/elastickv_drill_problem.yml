@@ -3,35 +3,7 @@
 DOCUMENTATION:
   name: elastickv_drill_problem
   author: The Elastickv authors
-  short_description: Say why a drill cannot stop these hosts
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Say why a drill cannot stop these hosts; empty when it can. C(chosen) are the hosts of the play.
-  positional: _input, hosts, chosen, beyond_quorum, learners
-  options:
-    _input:
-      description: The input, C(stopped), is a list of strings.
-      type: list
-      required: true
-    hosts:
-      description: A list of strings.
-      type: list
-      required: true
-    chosen:
-      description: A list of strings.
-      type: list
-      required: true
-    beyond_quorum:
-      description: True or false.
-      type: bool
-      required: true
-    learners:
-      description: A list of strings.
-      type: list
-      default: []
-EXAMPLES: |
-  result: >-
-    {{ stopped | elastickv.cluster.elastickv_drill_problem(hosts, chosen, beyond_quorum) }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

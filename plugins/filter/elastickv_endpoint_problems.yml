@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_endpoint_problems
   author: The Elastickv authors
-  short_description: Return the mistakes in the settings of the endpoints
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the mistakes in the settings of the endpoints.
-  positional: _input, hostvars
-  options:
-    _input:
-      description: The input, C(groups), is a dictionary of lists of strings.
-      type: dict
-      required: true
-    hostvars:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ groups | elastickv.cluster.elastickv_endpoint_problems(hostvars) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

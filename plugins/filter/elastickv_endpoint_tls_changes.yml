@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_endpoint_tls_changes
   author: The Elastickv authors
-  short_description: Report whether a running node has another value of --tls than the inventory
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Report whether a running node has another value of --tls than the inventory.
-  positional: _input, hostvars
-  options:
-    _input:
-      description: The input, C(groups), is a dictionary of lists of strings.
-      type: dict
-      required: true
-    hostvars:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ groups | elastickv.cluster.elastickv_endpoint_tls_changes(hostvars) }}
-RETURN:
-  _value:
-    description: True or false.
-    type: bool

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_endpoint_warnings
   author: The Elastickv authors
-  short_description: Return what works, but is not advisable
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return what works, but is not advisable. The settings must have no C(problems).
-  positional: _input, hostvars
-  options:
-    _input:
-      description: The input, C(groups), is a dictionary of lists of strings.
-      type: dict
-      required: true
-    hostvars:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ groups | elastickv.cluster.elastickv_endpoint_warnings(hostvars) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

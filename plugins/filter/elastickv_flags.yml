@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_flags
   author: The Elastickv authors
-  short_description: Return the command of the container, with the flags in the order of the guide
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the command of the container, with the flags in the order of the guide.
-  positional: _input, settings
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-    settings:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_flags(settings) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_former_secrets
   author: The Elastickv authors
-  short_description: Return the C(passwords) and C(access_keys) that were in the files C(before), and are not any more
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the C(passwords) and C(access_keys) that were in the files C(before), and are not any more.
-  positional: _input, files
-  options:
-    _input:
-      description: The input, C(before), is a dictionary of strings.
-      type: dict
-      required: true
-    files:
-      description: A dictionary of strings.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ before | elastickv.cluster.elastickv_former_secrets(files) }}
-RETURN:
-  _value:
-    description: A dictionary.
-    type: dict

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_grouped
   author: The Elastickv authors
-  short_description: Show a problem that several hosts have in one line
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Show a problem that several hosts have in one line. Each text begins with its host and a colon.
-  options:
-    _input:
-      description: The input, C(texts), is a list of strings.
-      type: list
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ texts | elastickv.cluster.elastickv_grouped }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

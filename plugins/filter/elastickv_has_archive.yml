@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_has_archive
   author: The Elastickv authors
-  short_description: Report whether a machine has the image, and has loaded it from the archive with this checksum
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Report whether a machine has the image, and has loaded it from the archive with this checksum.
-  positional: _input, sha256
-  options:
-    _input:
-      description: The input, C(seen), is a dictionary.
-      type: dict
-      required: true
-    sha256:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ seen | elastickv.cluster.elastickv_has_archive(sha256) }}
-RETURN:
-  _value:
-    description: True or false.
-    type: bool

@@ -3,31 +3,7 @@
 DOCUMENTATION:
   name: elastickv_host_problems
   author: The Elastickv authors
-  short_description: Return the problems of one host, from the result of C(elastickv_host)
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the problems of one host, from the result of C(elastickv_host).
-  positional: _input, seen, limits, window
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-    seen:
-      description: A dictionary.
-      type: dict
-      required: true
-    limits:
-      description: A dictionary.
-      type: dict
-      required: true
-    window:
-      description: A list of numbers.
-      type: list
-      default: []
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_host_problems(seen, limits) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_in_bucket
   author: The Elastickv authors
-  short_description: Report whether an archive is in object storage, and not in a directory
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Report whether an archive is in object storage, and not in a directory.
-  options:
-    _input:
-      description: The input, C(archive), is a value of any type.
-      type: raw
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ archive | elastickv.cluster.elastickv_in_bucket }}
-RETURN:
-  _value:
-    description: True or false.
-    type: bool

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_is_rehearsal
   author: The Elastickv authors
-  short_description: Report whether the hosts have a rehearsed copy of another cluster, whose backups they must not touch
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Report whether the hosts have a rehearsed copy of another cluster, whose backups they must not touch.
-  options:
-    _input:
-      description: The input, C(facts), is a dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ facts | elastickv.cluster.elastickv_is_rehearsal }}
-RETURN:
-  _value:
-    description: True or false.
-    type: bool

@@ -1,20 +1,21 @@
 ---
-# `make docs` writes this file from the docstring of the filter.
 DOCUMENTATION:
   name: elastickv_learner_ids
   author: The Elastickv authors
-  short_description: Return the IDs of the members that do not vote now, from a result of elastickv_info
+  short_description: List the learners of a running cluster
   description:
-    - Return the IDs of the members that do not vote now, from a result of elastickv_info.
+    - Finds the members that have no vote at present, whatever the inventory says.
   options:
     _input:
-      description: The input, C(status), is a dictionary.
+      description: The registered result of the module M(elastickv.cluster.elastickv_info).
       type: dict
       required: true
 EXAMPLES: |
-  result: >-
-    {{ status | elastickv.cluster.elastickv_learner_ids }}
+  # n2
+  learners: >-
+    {{ info | elastickv.cluster.elastickv_learner_ids | join(',') }}
 RETURN:
   _value:
-    description: A list of strings.
+    description:
+      - The node IDs of the learners.
     type: list

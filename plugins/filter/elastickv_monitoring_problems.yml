@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_monitoring_problems
   author: The Elastickv authors
-  short_description: Return the mistakes in the settings with which Prometheus would monitor these hosts
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the mistakes in the settings with which Prometheus would monitor these hosts.
-  positional: _input, hostvars
-  options:
-    _input:
-      description: The input, C(hosts), is a list of strings.
-      type: list
-      required: true
-    hostvars:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ hosts | elastickv.cluster.elastickv_monitoring_problems(hostvars) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_neighbor_warnings
   author: The Elastickv authors
-  short_description: Warn about clusters without a memory limit on shared machines
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Warn about clusters without a memory limit on shared machines. C(facts) has the results of elastickv_host.
-  options:
-    _input:
-      description: The input, C(facts), is a dictionary of dictionaries.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ facts | elastickv.cluster.elastickv_neighbor_warnings }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_own_cluster
   author: The Elastickv authors
-  short_description: Return which of the given clusters has taken the place of the others
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return which of the given clusters has taken the place of the others.
-  positional: _input, given
-  options:
-    _input:
-      description: The input, C(facts), is a dictionary.
-      type: dict
-      required: true
-    given:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ facts | elastickv.cluster.elastickv_own_cluster(given) }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

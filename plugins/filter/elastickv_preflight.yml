@@ -3,27 +3,7 @@
 DOCUMENTATION:
   name: elastickv_preflight
   author: The Elastickv authors
-  short_description: Return the problems of one host, with the limits in its variables
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the problems of one host, with the limits in its variables.
-  positional: _input, seen, decision
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-    seen:
-      description: A dictionary.
-      type: dict
-      required: true
-    decision:
-      description: A dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_preflight(seen, decision) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

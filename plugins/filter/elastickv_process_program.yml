@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_process_program
   author: The Elastickv authors
-  short_description: Return the command that runs elastickv with the credentials of a node that is a process on the controller
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the command that runs elastickv with the credentials of a node that is a process on the controller.
-  positional: _input, tls
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-    tls:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_process_program(tls) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

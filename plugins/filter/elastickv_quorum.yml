@@ -1,20 +1,21 @@
 ---
-# `make docs` writes this file from the docstring of the filter.
 DOCUMENTATION:
   name: elastickv_quorum
   author: The Elastickv authors
-  short_description: Return the size of a majority
+  short_description: Calculate the size of a majority
   description:
-    - Return the size of a majority.
+    - Says how many voters must work for the cluster to answer requests.
   options:
     _input:
-      description: The input, C(count), is a whole number.
+      description: The number of voters, without the learners.
       type: int
       required: true
 EXAMPLES: |
-  result: >-
-    {{ count | elastickv.cluster.elastickv_quorum }}
+  # 3
+  needed_voters: >-
+    {{ 5 | elastickv.cluster.elastickv_quorum }}
 RETURN:
   _value:
-    description: A whole number.
+    description:
+      - The smallest number that is more than half of the voters.
     type: int

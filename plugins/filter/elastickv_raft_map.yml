@@ -1,29 +1,28 @@
 ---
-# `make docs` writes this file from the docstring of the filter.
 DOCUMENTATION:
   name: elastickv_raft_map
   author: The Elastickv authors
-  short_description: Return the value of --raftRedisMap or --raftDynamoMap
+  short_description: Build the value of --raftRedisMap or --raftDynamoMap
   description:
-    - Return the value of --raftRedisMap or --raftDynamoMap. C(door) is the old name of C(api).
+    - Maps the Raft address of each node to the address of its Redis or DynamoDB listener.
   positional: _input, api, door
   options:
     _input:
-      description: The input, C(nodes), is a list of dictionaries.
+      description: The nodes, as the filter C(elastickv_topology) returns them.
       type: list
       required: true
     api:
-      description: A string.
+      description: Either C(redis) or C(dynamo). Required unless C(door) is given.
       type: str
-      default: ''
     door:
-      description: A string.
+      description: The old name of C(api).
       type: str
-      default: ''
 EXAMPLES: |
-  result: >-
-    {{ nodes | elastickv.cluster.elastickv_raft_map }}
+  # 10.0.0.11:50051=10.0.0.11:6379,10.0.0.12:50051=10.0.0.12:6379
+  redis_map: >-
+    {{ groups['elastickv'] | elastickv.cluster.elastickv_topology(hostvars) | elastickv.cluster.elastickv_raft_map('redis') }}
 RETURN:
   _value:
-    description: A string.
+    description:
+      - C(RAFT_ADDRESS=API_ADDRESS) for each node, separated by commas.
     type: str

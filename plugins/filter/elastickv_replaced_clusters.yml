@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_replaced_clusters
   author: The Elastickv authors
-  short_description: Return the clusters whose data a restore has replaced on these hosts
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the clusters whose data a restore has replaced on these hosts.
-  options:
-    _input:
-      description: The input, C(facts), is a dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ facts | elastickv.cluster.elastickv_replaced_clusters }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_restic_settings
   author: The Elastickv authors
-  short_description: Return the option C(settings) of the module elastickv_restic for the present host
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the option C(settings) of the module elastickv_restic for the present host.
-  options:
-    _input:
-      description: The input, C(host), is a string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ host | elastickv.cluster.elastickv_restic_settings }}
-RETURN:
-  _value:
-    description: A dictionary.
-    type: dict

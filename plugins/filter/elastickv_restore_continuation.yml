@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_restore_continuation
   author: The Elastickv authors
-  short_description: Return the command that continues an unfinished restore
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the command that continues an unfinished restore. C(ansible) is ansible-playbook with its options.
-  positional: _input, ansible
-  options:
-    _input:
-      description: The input, C(record), is a dictionary.
-      type: dict
-      required: true
-    ansible:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ record | elastickv.cluster.elastickv_restore_continuation(ansible) }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

@@ -3,31 +3,7 @@
 DOCUMENTATION:
   name: elastickv_restore_report
   author: The Elastickv authors
-  short_description: Return the lines that say what a restore has done, and what remains to be done
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the lines that say what a restore has done, and what remains to be done.
-  positional: _input, excluded, config_path, own_backups
-  options:
-    _input:
-      description: The input, C(record), is a dictionary.
-      type: dict
-      required: true
-    excluded:
-      description: A list of strings.
-      type: list
-      required: true
-    config_path:
-      description: A string.
-      type: str
-      required: true
-    own_backups:
-      description: True or false.
-      type: bool
-      default: true
-EXAMPLES: |
-  result: >-
-    {{ record | elastickv.cluster.elastickv_restore_report(excluded, config_path) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,20 +3,8 @@
 DOCUMENTATION:
   name: elastickv_secrets
   author: The Elastickv authors
-  short_description: Return the text of the C(files) with secrets by their paths in this directory, the Redis C(passwords),
-    and the text of a file for clients, C(passwords_oldest_first)
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the text of the C(files) with secrets by their paths in this directory, the Redis C(passwords), and the text
       of a file for clients, C(passwords_oldest_first).
-  options:
-    _input:
-      description: The input, C(directory), is a string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ directory | elastickv.cluster.elastickv_secrets }}
-RETURN:
-  _value:
-    description: A dictionary.
-    type: dict

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_snapshot
   author: The Elastickv authors
-  short_description: Return the ID of a backup in the result of C(elastickv-backup list)
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the ID of a backup in the result of C(elastickv-backup list). It gets a new ID when it is verified.
-  positional: _input, wanted
-  options:
-    _input:
-      description: The input, C(listed), is a dictionary.
-      type: dict
-      required: true
-    wanted:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ listed | elastickv.cluster.elastickv_snapshot(wanted) }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

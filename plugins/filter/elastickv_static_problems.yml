@@ -3,30 +3,7 @@
 DOCUMENTATION:
   name: elastickv_static_problems
   author: The Elastickv authors
-  short_description: Return all mistakes that the controller can find
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return all mistakes that the controller can find. C(known) are the names of all variables.
-  positional: _input, hostvars, known, resolve
-  options:
-    _input:
-      description: The input, C(hosts), is a list of strings.
-      type: list
-      required: true
-    hostvars:
-      description: A dictionary.
-      type: dict
-      required: true
-    known:
-      description: A list of strings.
-      type: list
-      required: true
-    resolve:
-      description: A Python function.
-      type: raw
-EXAMPLES: |
-  result: >-
-    {{ hosts | elastickv.cluster.elastickv_static_problems(hostvars, known) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

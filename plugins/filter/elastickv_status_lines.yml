@@ -1,34 +1,32 @@
 ---
-# `make docs` writes this file from the docstring of the filter.
 DOCUMENTATION:
   name: elastickv_status_lines
   author: The Elastickv authors
-  short_description: Return the output of C(elastickv status), and the containers that do not run
+  short_description: Format the status of a cluster for people
   description:
-    - Return the output of C(elastickv status), and the containers that do not run.
-    - When no node runs, C(status) is empty. Then the cluster ID comes from C(hosts), the results of C(elastickv_host). C(facts)
-      has them by host.
+    - Adds the containers that do not work, and any unfinished restore, to the output of C(elastickv status).
   positional: _input, containers, hosts, facts
   options:
     _input:
-      description: The input, C(status), is a list of strings.
+      description: The value C(lines) of the module M(elastickv.cluster.elastickv_info), or an empty list if no node runs.
       type: list
       required: true
     containers:
-      description: A dictionary of strings.
+      description: The state of each container by node ID, such as C(running) or C(exited).
       type: dict
       required: true
     hosts:
-      description: A list of dictionaries.
+      description: Results of the module M(elastickv.cluster.elastickv_host), which supply the cluster ID if no node runs.
       type: list
-      default: []
     facts:
-      description: A dictionary, or none.
-      type: raw
+      description: The same results by host name, which show whether a restore is unfinished.
+      type: dict
 EXAMPLES: |
-  result: >-
-    {{ status | elastickv.cluster.elastickv_status_lines(containers) }}
+  # n2: exited
+  last_line: >-
+    {{ info.lines | elastickv.cluster.elastickv_status_lines({'n1': 'running', 'n2': 'exited'}) | last }}
 RETURN:
   _value:
-    description: A list of strings.
+    description:
+      - The lines to show. Their wording may change in any release.
     type: list

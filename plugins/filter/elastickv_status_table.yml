@@ -3,22 +3,7 @@
 DOCUMENTATION:
   name: elastickv_status_table
   author: The Elastickv authors
-  short_description: Format the result of the module elastickv_info
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Format the result of the module elastickv_info. C(containers) has the state of each container by node ID.
-  positional: _input, containers
-  options:
-    _input:
-      description: The input, C(info), is a dictionary.
-      type: dict
-      required: true
-    containers:
-      description: A dictionary of strings, or none.
-      type: raw
-EXAMPLES: |
-  result: >-
-    {{ info | elastickv.cluster.elastickv_status_table }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_stop_seconds
   author: The Elastickv authors
-  short_description: Return how long Docker must wait for a stopping node, which first drains and then needs C(to_end) seconds
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return how long Docker must wait for a stopping node, which first drains and then needs C(to_end) seconds.
-  options:
-    _input:
-      description: The input, C(to_end), is a whole number.
-      type: int
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ to_end | elastickv.cluster.elastickv_stop_seconds }}
-RETURN:
-  _value:
-    description: A whole number.
-    type: int

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_suffix
   author: The Elastickv authors
-  short_description: Return what a value of elastickv_cluster_name adds to the default names, such as -shop
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return what a value of elastickv_cluster_name adds to the default names, such as -shop; empty without a name.
-  options:
-    _input:
-      description: The input, C(written), is a value of any type.
-      type: raw
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ written | elastickv.cluster.elastickv_suffix }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

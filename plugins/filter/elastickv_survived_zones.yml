@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_survived_zones
   author: The Elastickv authors
-  short_description: Return the zones without which the voters still have a majority
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the zones without which the voters still have a majority.
-  options:
-    _input:
-      description: The input, C(nodes), is a list of dictionaries.
-      type: list
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ nodes | elastickv.cluster.elastickv_survived_zones }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,19 +3,7 @@
 DOCUMENTATION:
   name: elastickv_texts
   author: The Elastickv authors
-  short_description: Return the values as a program expects them in flags and in its environment, whatever YAML has made of
-    them
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the values as a program expects them in flags and in its environment, whatever YAML has made of them.
-  options:
-    _input:
-      description: The input, C(values), is a dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ values | elastickv.cluster.elastickv_texts }}
-RETURN:
-  _value:
-    description: A dictionary of strings.
-    type: dict

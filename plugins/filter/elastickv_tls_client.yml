@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_tls_client
   author: The Elastickv authors
-  short_description: Return the options of C(docker run) with which subcommands of elastickv use the certificate of this node
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the options of C(docker run) with which subcommands of elastickv use the certificate of this node.
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_tls_client }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

@@ -3,23 +3,7 @@
 DOCUMENTATION:
   name: elastickv_tls_environment
   author: The Elastickv authors
-  short_description: Return the environment variables with which subcommands of elastickv use the certificate of this node
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the environment variables with which subcommands of elastickv use the certificate of this node.
-  positional: _input, directory
-  options:
-    _input:
-      description: The input, C(node), is a dictionary.
-      type: dict
-      required: true
-    directory:
-      description: A string.
-      type: str
-      default: /run/tls
-EXAMPLES: |
-  result: >-
-    {{ node | elastickv.cluster.elastickv_tls_environment }}
-RETURN:
-  _value:
-    description: A dictionary of strings.
-    type: dict

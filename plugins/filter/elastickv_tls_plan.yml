@@ -3,28 +3,8 @@
 DOCUMENTATION:
   name: elastickv_tls_plan
   author: The Elastickv authors
-  short_description: Return the modes of all nodes after each step from the present ones to the wanted one
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return the modes of all nodes after each step from the present ones to the wanted one. In each step, the nodes can be
       restarted one after the other. C(facts) has the results of elastickv_host by host.
-  positional: _input, facts, wanted
-  options:
-    _input:
-      description: The input, C(hosts), is a list of strings.
-      type: list
-      required: true
-    facts:
-      description: A dictionary.
-      type: dict
-      required: true
-    wanted:
-      description: A string.
-      type: str
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ hosts | elastickv.cluster.elastickv_tls_plan(facts, wanted) }}
-RETURN:
-  _value:
-    description: A list of dictionaries of strings.
-    type: list

@@ -3,32 +3,8 @@
 DOCUMENTATION:
   name: elastickv_valid_credentials
   author: The Elastickv authors
-  short_description: Say which credentials are valid and what to do next
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Say which credentials are valid and what to do next. C(previous) is the number of previous Redis passwords, and C(excluded)
       are the hosts that were not changed.
-  positional: _input, has_password, previous, excluded
-  options:
-    _input:
-      description: The input, C(keys), is a list of strings.
-      type: list
-      required: true
-    has_password:
-      description: True or false.
-      type: bool
-      required: true
-    previous:
-      description: A whole number.
-      type: int
-      required: true
-    excluded:
-      description: A list of strings.
-      type: list
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ keys | elastickv.cluster.elastickv_valid_credentials(has_password, previous, excluded) }}
-RETURN:
-  _value:
-    description: A list of strings.
-    type: list

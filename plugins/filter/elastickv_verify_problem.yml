@@ -3,27 +3,7 @@
 DOCUMENTATION:
   name: elastickv_verify_problem
   author: The Elastickv authors
-  short_description: Say what is wrong with the results of C(elastickv_verify) on these hosts
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Say what is wrong with the results of C(elastickv_verify) on these hosts; empty when nothing is.
-  positional: _input, nodes, hosts
-  options:
-    _input:
-      description: The input, C(answers), is a list of dictionaries.
-      type: list
-      required: true
-    nodes:
-      description: A list of dictionaries.
-      type: list
-      required: true
-    hosts:
-      description: A list of strings.
-      type: list
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ answers | elastickv.cluster.elastickv_verify_problem(nodes, hosts) }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

@@ -3,18 +3,7 @@
 DOCUMENTATION:
   name: elastickv_without_group
   author: The Elastickv authors
-  short_description: Return a host pattern that matches only if the inventory has no host in the group elastickv
+  short_description: Internal to the roles
   description:
+    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
     - Return a host pattern that matches only if the inventory has no host in the group elastickv.
-  options:
-    _input:
-      description: The input, C(groups), is a dictionary of lists of strings.
-      type: dict
-      required: true
-EXAMPLES: |
-  result: >-
-    {{ groups | elastickv.cluster.elastickv_without_group }}
-RETURN:
-  _value:
-    description: A string.
-    type: str

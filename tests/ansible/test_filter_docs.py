@@ -1,8 +1,13 @@
-"""ansible-doc describes every public filter."""
+"""ansible-doc describes the filters for operators, and marks the other released filters as internal."""
 
+import inspect
 import json
 import os
 import subprocess
+
+import jinja2
+import pytest
+import yaml
 
 from tests.ansible import filter_docs
 from tests.ansible.plugins import PLUGINS, this_collection
@@ -11,6 +16,8 @@ from tests.kit.tools import program
 
 def test_the_files_are_current():
     found = {path: path.read_text(encoding="utf-8") for path in (PLUGINS / "filter").glob("*.yml")}
+    for name in filter_docs.FOR_OPERATORS:
+        del found[filter_docs.documentation_file(name)]
     assert found == filter_docs.wanted(), "run: python -m tests.ansible.filter_docs"
 
 
@@ -24,9 +31,32 @@ def test_ansible_doc_shows_each_filter(tmp_path):
     assert b"WARNING" not in done.stderr
 
 
-def test_the_texts_come_from_the_signature():
-    found = filter_docs.description("elastickv_raft_map", filter_docs.all_filters()["elastickv_raft_map"])
-    options = found["DOCUMENTATION"]["options"]
-    assert options["_input"]["description"] == "The input, C(nodes), is a list of dictionaries."
-    assert options["api"] == {"description": "A string.", "type": "str", "default": ""}
-    assert found["RETURN"]["_value"] == {"description": "A string.", "type": "str"}
+def test_only_the_internal_filters_of_earlier_releases_have_public_names():
+    assert len(filter_docs.wanted()) == 88, "begin the new filter's name with an underscore, or add it to FOR_OPERATORS"
+
+
+def documentation(name):
+    return yaml.safe_load(filter_docs.documentation_file(name).read_text(encoding="utf-8"))
+
+
+@pytest.mark.parametrize("name", filter_docs.FOR_OPERATORS)
+def test_the_options_are_the_parameters_of_the_filter(name):
+    _, *parameters = inspect.signature(filter_docs.all_filters()[name]).parameters.values()
+    expected = [("_input", True), *((parameter.name, parameter.default is parameter.empty) for parameter in parameters)]
+    options = documentation(name)["DOCUMENTATION"]["options"]
+    assert [(key, option.get("required", False)) for key, option in options.items()] == expected
+
+
+@pytest.mark.parametrize("name", filter_docs.FOR_OPERATORS)
+def test_the_example_has_the_result_that_its_comment_shows(name):
+    environment = jinja2.Environment(undefined=jinja2.StrictUndefined)
+    environment.filters |= {f"elastickv.cluster.{key}": function for key, function in filter_docs.all_filters().items()}
+    example = documentation(name)["EXAMPLES"]
+    (template,) = yaml.safe_load(example).values()
+    members = [{"id": "n1", "suffrage": "voter"}, {"id": "n2", "suffrage": "learner"}]
+    result = environment.from_string(template).render(
+        groups={"elastickv": ["n1", "n2"]},
+        hostvars={"n1": {"ansible_host": "10.0.0.11"}, "n2": {"ansible_host": "10.0.0.12"}},
+        info={"members": members, "lines": ["cluster 8b1f"]},
+    )
+    assert example.startswith(f"# {result}\n")
