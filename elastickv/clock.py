@@ -1,9 +1,9 @@
-"""Time as an argument: everything that needs a clock is handed one.
+"""The clock interface. Code that needs the time receives a clock as an argument.
 
 Two times exist. `monotonic()` measures durations and leases; it counts suspended time too (CLOCK_BOOTTIME), because a
 leader that was suspended must not believe that its lease still runs. No clock counts a pause that the hypervisor hides
 from the guest; that needs --raftLeaseReads=false. `wall_ms()` is Unix time for deadlines that users see. A machine's
-may jump: what the front ends are handed is the cluster's (`runtime.cluster_clock`).
+wall clock may jump, so the APIs get the cluster's clock (`runtime.cluster_clock`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class Clock(Protocol):
         ...
 
     def wall_us(self) -> int:
-        """The same in microseconds."""
+        """Unix time in microseconds."""
         ...
 
 

@@ -29,7 +29,7 @@ class Fault(Enum):
     TOO_LARGE = auto()
     """A key, value or request is over its limit; nothing was done."""
     BAD_REQUEST = auto()
-    """The request makes no sense; nothing was done."""
+    """The request is invalid; nothing was done."""
     WRONG_TYPE = auto()
     """The key holds a value of another type."""
     CONFLICT = auto()
@@ -43,7 +43,7 @@ class Fault(Enum):
     SHUTTING_DOWN = auto()
     """This node is stopping; nothing was done."""
     INTERNAL = auto()
-    """A defect of ours. Logged with its traceback; the client never sees one."""
+    """A bug in the server. The traceback is logged, and never sent to the client."""
 
 
 class KvError(CodedError):

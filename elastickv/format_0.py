@@ -272,7 +272,7 @@ def _tree_kind(key: bytes) -> bytes:
 
 
 def _converted(old: Puts, get: Get, flag: bytes) -> Puts:
-    """Return the records that replace these. `get` reads the old state in which they are."""
+    """Convert the records in `old`. `get` reads the state of format 0 that contains them."""
     new: Puts = {}
     for key, value in old.items():
         kind = _tree_kind(key)

@@ -6,5 +6,5 @@ REACHED: Final[set[str]] = set()
 
 
 def reached(mark: str) -> None:
-    """`mark` must be a literal, so that the simulation finds it in the source."""
+    """Record that a rare branch has run. `mark` must be a literal, so that the simulation finds it in the source."""
     REACHED.add(mark)

@@ -141,7 +141,7 @@ class Code(StrEnum):
 
     @classmethod
     def _missing_(cls, value: object) -> Code:
-        """A later release may know more codes."""
+        """Map unknown values to UNKNOWN, because a later release may have more codes."""
         return cls.UNKNOWN
 
 

@@ -20,13 +20,13 @@ class Thresholds:
     slice_ns: int = _threshold(4_000_000, least=0)
     """How long a job, or the commands of one client, may run before the other work of the node continues."""
     steps_between_pauses: int = _threshold(64, least=1)
-    """After so many reads and writes, a job checks whether its slice is over."""
+    """After this many reads and writes, a job checks whether its slice is over."""
     gather_ns: int = _threshold(250_000, least=0)
     """How long replies may wait for those to other clients, so that they are sent together."""
     many_elements: int = _threshold(4096, least=0)
     """A command that takes more steps starts again as a job. Each record or element is a step."""
     bytes_per_step: int = _threshold(1024, least=1)
-    """So many bytes are a step, too."""
+    """The number of bytes that count as one step."""
     many_arguments: int = _threshold(1024, least=1)
     """A command with more words is a job. Each of them may change several records."""
     reading_jobs: int = _threshold(2, least=1)
@@ -34,23 +34,23 @@ class Thresholds:
     first_attempt_ns: int = _threshold(20_000_000, least=0)
     """A read that has taken longer gives its snapshot up for a new read, if all places are taken."""
     half_closed_ns: int = _threshold(1_000_000_000, least=10_000_000)
-    """A read is cancelled so long after its client has closed its side of the connection. Clients can notice this."""
+    """A read is cancelled this long after its client has closed its side of the connection. Clients can notice this."""
     lagging_ns: int = _threshold(1_000_000_000, least=0)
-    """When background work has been busy for so long, writers may only add less than it removes (`kv.scheduler`)."""
+    """When background work has been busy for this long, writers may only add less than it removes (`kv.scheduler`)."""
     debt_records: int = _threshold(1000, least=0)
-    """Then writers wait while it has to remove more records than this to make up for theirs."""
+    """Writers wait while a lagging chore must remove more records than this to make up for their writes."""
     bulk_writes: int = _threshold(24, least=1)
     precedence_ns: int = _threshold(40_000_000, least=0)
-    """A search that depends on a batch with so many writes holds further writes for this long at most."""
+    """A search that depends on a batch of at least `bulk_writes` writes delays further writes for at most this long."""
     job_poll_ns: int = _threshold(20_000_000, least=2_000_000)
     """How often a job that cannot begin yet, such as a search in an index that is being filled, looks again."""
     piece_items: int = _threshold(512, least=1)
     piece_bytes: int = _threshold(128 << 10, least=1)
-    """A large reply is encoded, written and freed in such pieces."""
+    """A large reply is encoded, written and freed in pieces of about `piece_items` items or `piece_bytes` bytes."""
     turn_commands: int = _threshold(1000, least=1)
     """Commands of the backlog that the hot loop is given at a time."""
     turn_reply_bytes: int = _threshold(1 << 20, least=0)
-    """It stops after replies of this size, because the client may not read them."""
+    """The hot loop stops after replies of this size, because the client may not read them."""
     single_command_bytes: int = _threshold(512, least=0)
     """Input up to this size is first parsed as one command."""
     backlog_commands: int = _threshold(1024, least=0)
@@ -63,25 +63,26 @@ class Thresholds:
     unsent_bytes: int = _threshold(64 << 10, least=0)
     """More writes to one client, and larger ones, do not wait for the end of the turn."""
     socket_buffer_bytes: int = _threshold(256 << 10, least=1)
-    """While a client has not read so much, its next commands wait."""
+    """A client's next commands wait while more output than this is unread."""
     handed_bytes: int = _threshold(65_536, least=0)
     """A longer element is not handed to a blocked client without a log entry."""
     forwarded_commands: int = _threshold(2048, least=1)
     forwarded_bytes: int = _threshold(1 << 20, least=1)
     """Further commands of a follower's client stay in its backlog."""
     forwarded_reply_bytes: int = _threshold(1 << 20, least=0)
-    """The leader executes no further command of such a request, because the client may not read the replies."""
+    """After replies of this size, the leader executes no further command of a forwarded request, because the client may
+    not read them."""
     logged_read_bytes: int = _threshold(64 << 10, least=0)
     """A larger reply to a forwarded read ends its request, so that it need not become part of the log."""
     spare_sessions: int = _threshold(256, least=0)
     """Sessions that the leader keeps for forwarded requests."""
     gather_writes: int = _threshold(256, least=0)
-    """After an entry with so many writes, the next batch does not wait for clients (`Executor.committed`)."""
+    """After an entry with this many writes, the next batch does not wait for clients (`Executor.committed`)."""
     spacing_ns: int = _threshold(2_000_000, least=100_000)
-    """The least time between entries, or questions for reads, that are in flight together. With a round trip of less
-    than twice as much, each waits for the one before (`kv.spacing`)."""
+    """The minimum time between entries, or ReadIndex requests, that are in flight together. If a round trip takes less
+    than twice this time, each waits for the answer to the previous one (`kv.spacing`)."""
     untracked_keys: int = _threshold(1000, least=1)
-    """So many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
+    """This many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
     tracked_at_once: int = _threshold(1 << 16, least=3)
     """After a read with more words, the client is told to drop all keys, because remembering them would take long."""
     watched_singly: int = _threshold(1 << 14, least=1)
@@ -90,7 +91,7 @@ class Thresholds:
     few_key_patterns: int = _threshold(32, least=0)
     """Up to this many patterns of a user are compared with a key one by one."""
     step_rules: int = _threshold(1024, least=1)
-    """A follower parses so many rules of changed users in one turn of the event loop."""
+    """A follower parses this many rules of changed users in one turn of the event loop."""
     budget_steps: int = _threshold(16, least=1)
     """While clients nearly use up their budget of memory, they are counted again after this fraction of it."""
     idle_command_bytes: int = _threshold(64 << 10, least=0)
@@ -103,15 +104,16 @@ class Thresholds:
     string_bytes: int = _threshold(65_536, least=1)
     """A longer string is stored in chunks."""
     edited_string_bytes: int = _threshold(8192, least=1)
-    """The same for a string of which a part is changed."""
+    """A longer string is stored in chunks when a part of it is changed."""
     page_bytes: int = _threshold(480, least=2)
-    """The size of a string's pages. Eight of them with their keys fill a page of LMDB. Each string stores its own."""
+    """The size of a string's pages. Eight of them with their keys fill a page of LMDB. Each string stores its page
+    size."""
     block_pages: int = _threshold(136, least=5)
-    """The size of a string's blocks. One fills 16 pages of LMDB. Each string stores its own."""
+    """The number of pages in a string's block, which fills 16 pages of LMDB. Each string stores its block size."""
     few_pages: int = _threshold(16, least=1)
-    """So many pages are read one by one, and more with a scan."""
+    """Up to this many pages are read one by one, and more with a scan."""
     few_blocks: int = _threshold(17, least=1)
-    """So many blocks are deleted at once, which costs less than to find them in the background."""
+    """Up to this many blocks are deleted immediately, which costs less than finding them in the background."""
     part_bytes: int = _threshold(128 << 10, least=8)
     """A string without chunks is read in parts of this size, and RDB is written in them."""
     inline_bytes: int = _threshold(8192, least=0)
@@ -127,13 +129,13 @@ class Thresholds:
     inserted_members: int = _threshold(1000, least=0)
     """An insertion moves all later entries. So an inline sorted set with more members is sorted when it is saved."""
     waiting_members: int = _threshold(1000, least=1)
-    """So many changes of a sorted set are applied to its tree together."""
+    """This many changes of a sorted set are applied to its tree together."""
     waiting_deadlines: int = _threshold(256, least=1)
-    """The same for the deadlines of a hash."""
+    """This many changes of a hash's field deadlines are applied to their tree together."""
     leaf_entries: int = _threshold(128, least=4)
     """The entries in a leaf of a tree. The stored format allows 255."""
     leaf_bytes: int = _threshold(8192, least=1)
-    """Their total size. A leaf with very few entries may be larger."""
+    """The total size of a leaf's entries. A leaf with very few entries may be larger."""
     lower_children: int = _threshold(32, least=3)
     """The children of a node directly above leaves. The stored format allows 255."""
     upper_children: int = _threshold(128, least=4)
@@ -147,23 +149,23 @@ class Thresholds:
     deleted_singly: int = _threshold(1000, least=0)
     """Up to this many records of a stream are deleted one by one, because a deleted range slows down reads."""
     trimmed_singly: int = _threshold(4096, least=0)
-    """The same for trimming, which is more frequent."""
+    """Like `deleted_singly`, for trimming, which is more frequent."""
     few_pending: int = _threshold(128, least=1)
-    """A trim reads so many pending entries before it skips any. This is more than a node of Redis has by default."""
+    """A trim reads this many pending entries before it skips any. This is more than a node of Redis has by default."""
     draw_cost: int = _threshold(16, least=1)
     """Drawing a random member costs about as much as reading this many successive ones."""
     expiring_draw_cost: int = _threshold(32, least=1)
-    """The same for a hash with deadlines."""
+    """Like `draw_cost`, for a hash with field deadlines."""
     drawn_at_once: int = _threshold(1024, least=1)
-    """So many random elements are drawn without a pause."""
+    """This many random elements are drawn without a pause."""
     whole_reservoir: int = _threshold(1 << 14, least=32)
     """SPOP keeps all members of a set in memory if it has no more than this."""
     drained_reservoir: int = _threshold(1 << 16, least=0)
-    """The same for a set that once had far more."""
+    """Like `whole_reservoir`, for a set that once had far more members."""
     sorted_at_once: int = _threshold(16_384, least=2)
-    """So many elements are sorted without a pause."""
+    """This many elements are sorted without a pause."""
     combined_at_once: int = _threshold(128, least=1)
-    """ZUNION and similar commands read so many entries without a pause."""
+    """ZUNION and similar commands read this many entries without a pause."""
     dumped_members: int = _threshold(1024, least=0)
     """DUMP expects that a hash or set with up to this many members is small enough for the compact forms."""
     few_sketch_elements: int = _threshold(64, least=0)
@@ -181,29 +183,29 @@ class Thresholds:
     document_bucket_members: int = _threshold(96, least=1)
     """The average number of members in a bucket of a large JSON object."""
     document_decoded_parts: int = _threshold(32, least=1)
-    """So many parts of a document stay decoded during a command."""
+    """This many parts of a document stay decoded during a command."""
     document_packed_locations: int = _threshold(1024, least=1)
-    """So many matches of a JSON path, or their results, are encoded together."""
+    """This many matches of a JSON path, or their results, are encoded together."""
     suggestion_entries: int = _threshold(32, least=3)
     """The entries in a node of a dictionary of suggestions."""
     frontier_pairs: int = _threshold(12, least=1)
     """The pairs of a length and a score that bound the ranks below such a node. Fewer pairs give a looser bound."""
     cleared_records: int = _threshold(1000, least=2)
-    """One step of housekeeping removes so many expired keys, or records of deleted ones."""
+    """One step of housekeeping removes this many expired keys, or records of deleted ones."""
     cleared_hashes: int = _threshold(200, least=1)
-    """It removes the expired fields of so many hashes."""
+    """One step of housekeeping removes the expired fields of this many hashes."""
     cleared_bytes: int = _threshold(2 << 20, least=1)
-    """A step that removes deleted data ends when it has read so much, because each value is copied."""
+    """A step that removes deleted data ends when it has read this much, because each value is copied."""
 
     # search
 
     block_rows: int = _threshold(256, least=1)
     block_row_bytes: int = _threshold(512 << 10, least=1)
-    """A block is closed, and then sealed, when it has so many rows or bytes."""
+    """A block is closed, and then sealed, when it has this many rows or bytes."""
     open_block_ns: int = _threshold(10_000_000_000, least=1_000_000)
-    """A block is also closed so long after its first row. With over 100 indexes, the time grows with them."""
+    """A block is also closed this long after its first row. With over 100 indexes, the time grows with them."""
     deleted_data_ns: int = _threshold(60_000_000_000, least=10_000_000)
-    """A segment with deleted documents is written again at this age, and so much later for each MiB of its size."""
+    """A segment with deleted documents is written again at this age, and this much later for each MiB of its size."""
     large_row_bytes: int = _threshold(4096, least=1)
     """A row of this size has the deadline of its key beside it. Each document stores where its deadline is."""
     recent_rows: int = _threshold(32, least=1)
@@ -211,52 +213,52 @@ class Thresholds:
     unsealed_blocks: int = _threshold(24, least=1)
     """While an index has more closed blocks, writes wait."""
     unmerged_segments: int = _threshold(48, least=1)
-    """While so many segments were sealed since the running merge began, sealing waits."""
+    """While this many segments were sealed since the running merge began, sealing waits."""
     merged_segments: int = _threshold(8, least=2)
-    """So many segments are merged into one, and so many blocks are sealed together at most."""
+    """This many segments are merged into one, and this many blocks are sealed together at most."""
     idle_index_ns: int = _threshold(1_000_000_000, least=1_000_000)
-    """When nothing of an index has been sealed for so long, fewer segments are merged, too."""
+    """When nothing of an index has been sealed for this long, fewer segments are merged, too."""
     upkeep_retry_ns: int = _threshold(200_000_000, least=10_000_000)
-    """Filling, sealing or merging is tried again so long after it was refused or interrupted."""
+    """Filling, sealing or merging is tried again this long after it was refused or interrupted."""
     upkeep_fault_retry_ns: int = _threshold(10_000_000_000, least=100_000_000)
-    """The same after a fault that has been logged."""
+    """Like `upkeep_retry_ns`, after a failure that has been logged."""
     segment_documents: int = _threshold(1 << 16, least=8)
     """No merge makes a larger segment. The stored format allows no more than the default."""
     segment_bytes: int = _threshold(64 << 20, least=16 << 10)
     merged_page_bytes: int = _threshold(4 << 20, least=1024)
     """The largest pages of the merged segments together. The postings of one term are merged without a pause."""
     segment_chunk_bytes: int = _threshold(16_320, least=64)
-    """The size of a segment's records, which fill four pages of LMDB. Each segment stores its own."""
+    """The size of a segment's records, which fill four pages of LMDB. Each segment stores its chunk size."""
     page_terms: int = _threshold(1024, least=1)
     page_postings: int = _threshold(16_384, least=1)
     """The size of a page of a dictionary."""
     text_piece_bytes: int = _threshold(64 << 10, least=1)
-    """So much of a text is split into words without a pause."""
+    """This much of a text is split into words without a pause."""
     copied_keys: int = _threshold(1024, least=1)
-    """So many keys are copied into a new segment at a time."""
+    """This many keys are copied into a new segment at a time."""
     listed_matches: int = _threshold(256, least=1)
-    """The keys and scores of so many matches are read at a time."""
+    """The keys and scores of this many matches are read at a time."""
     bisected_match_share: int = _threshold(32, least=1)
-    """If a segment has so many times more documents than one side of an intersection, it uses a binary search."""
+    """If a segment has this many times more documents than one side of an intersection, it uses a binary search."""
     bisected_score_share: int = _threshold(8, least=1)
-    """The same if a word is in so many times more documents than are scored."""
+    """Scoring uses a binary search if a word is in this many times more documents than are scored."""
     compared_sign_words: int = _threshold(1 << 15, least=1)
-    """So many words of 64 signs are compared with those of a query vector at a time."""
+    """This many words of 64 signs are compared with those of a query vector at a time."""
     vector_piece_numbers: int = _threshold(128 << 10, least=1)
-    """So many numbers of vectors are converted to floats at a time."""
+    """This many numbers of vectors are converted to floats at a time."""
     code_page_bytes: int = _threshold(2 << 20, least=1)
-    """The codes of vectors are cached in such pages."""
+    """The codes of vectors are cached in pages of this size."""
     centre_rows: int = _threshold(32, least=1)
-    """Blocks with few rows share the centre of their vectors, which is renewed after so many rows."""
+    """Blocks with few rows share the centre of their vectors, which is renewed after this many rows."""
     cluster_vectors: int = _threshold(8, least=1)
-    """So many vectors of a block that are close together get a centre of their own."""
+    """This many vectors of a block that are close together get a centre of their own."""
     signed_vectors: int = _threshold(1024, least=1)
-    """A segment with so many vectors of an HNSW field has their signs."""
+    """A segment with this many vectors of an HNSW field has their signs."""
     candidates_per_result: int = _threshold(20, least=1)
-    """An approximate KNN looks at so many documents more closely. Clients can notice this, as they can with any index
+    """An approximate KNN looks at this many documents more closely. Clients can notice this, as they can with any index
     of type HNSW."""
     filled_documents: int = _threshold(64, least=1)
-    """So many existing documents are added to a new index in one step."""
+    """This many existing documents are added to a new index in one step."""
     few_prefixes: int = _threshold(8, least=1)
     """If the indexes of a database have more prefixes, each write is first compared with their beginnings."""
     search_jobs: int = _threshold(4, least=1)
@@ -267,37 +269,37 @@ class Thresholds:
     large_item_bytes: int = _threshold(16 << 10, least=0)
     """A smaller item needs no checkpoints of its own."""
     many_values: int = _threshold(32, least=0)
-    """The same for the number of elements of a list or map."""
+    """A list or map with fewer elements needs no checkpoints of its own."""
     checkpoint_values: int = _threshold(256, least=1)
-    """So many of them are handled between two checkpoints."""
+    """This many elements of a list or map are handled between two checkpoints."""
     checkpoint_bytes: int = _threshold(1 << 16, least=0)
-    """Query and Scan read so much between two checkpoints."""
+    """Query and Scan read this much between two checkpoints."""
     copied_bytes: int = _threshold(1 << 20, least=16)
-    """So much of a request or response is copied in one step."""
+    """This much of a request or response is copied in one step."""
     long_answer_bytes: int = _threshold(2 << 20, least=0)
     """A BatchGetItem with a larger response is a job."""
     long_record_bytes: int = _threshold(256 << 10, least=0)
-    """The same for a GetRecords with a larger record."""
+    """A GetRecords request with a larger record is a job."""
     large_body_bytes: int = _threshold(1 << 18, least=0)
     """A larger request is parsed in steps, and a follower forwards a larger write without parsing it."""
     json_piece_bytes: int = _threshold(64 << 10, least=1)
-    """So much JSON is parsed in one step."""
+    """This much JSON is parsed in one step."""
     json_members: int = _threshold(100, least=1)
     """An object or array with up to this many members is encoded member by member."""
     much_syntax_bytes: int = _threshold(150_000, least=0)
-    """If the JSON is so much larger than its item, it has many values, and takes milliseconds to decode."""
+    """If the JSON is this much larger than its item, it has many values, and takes milliseconds to decode."""
     kept_entries: int = _threshold(8, least=1)
-    """When long keys are sorted, so many entries of a digest are kept. If there are more, they are read again."""
+    """When long keys are sorted, this many entries of a digest are kept. If there are more, they are read again."""
     housekeeping_records: int = _threshold(1000, least=10)
     """The records in one step of DynamoDB's housekeeping."""
     filled_items: int = _threshold(500, least=1)
     """The items in one step that fills an index or restores a table."""
     housekeeping_read_bytes: int = _threshold(1 << 20, least=1)
-    """A step that does not decode records ends when it has read so much."""
+    """A step that does not decode records ends when it has read this much."""
     housekeeping_decoded_bytes: int = _threshold(1 << 17, least=1)
-    """The same for a step that decodes them."""
+    """A step that decodes records ends when it has read this much."""
     expired_bytes: int = _threshold(1 << 19, least=1)
-    """The same for a step that deletes expired items. Streams and backups write them again."""
+    """A step that deletes expired items ends after this many bytes. Streams and backups write the items again."""
     inline_raw_bytes: int = _threshold(1024, least=0)
     """A larger value of RawKV is written as a version at once. Each record says where its value is."""
 
@@ -324,50 +326,51 @@ class Thresholds:
     # layers, the log and the engine
 
     first_window: int = _threshold(16, least=1)
-    """A scan first merges so many keys of each layer, and then twice as many each time."""
+    """A scan first merges this many keys of each layer, and then twice as many each time."""
     largest_window: int = _threshold(512, least=2)
     window_bytes: int = _threshold(1 << 20, least=1)
-    """A window also ends with so many bytes from the engine, because each value is copied."""
+    """A window also ends with this many bytes from the engine, because each value is copied."""
     keys_per_jump: int = _threshold(16, least=1)
     """A jump over a gap costs as much as walking over this many deleted keys."""
     layer_gaps: int = _threshold(4096, least=2)
-    """A layer remembers so many ranges without a value."""
+    """A layer remembers this many ranges without a value."""
     layer_inserts: int = _threshold(8, least=1)
     """Up to this many new keys are inserted into the sorted keys of a layer one by one."""
     layer_merge_share: int = _threshold(16, least=1)
     """New keys are merged into those of a layer if it has more than this many times as many. Else all are sorted."""
     step_writes: int = _threshold(4096, least=1)
-    """So many writes are sorted or encoded in one step."""
+    """This many writes are sorted or encoded in one step."""
     step_bytes: int = _threshold(1 << 20, least=16)
-    """So much of a batch is encoded in one step."""
+    """This much of a batch is encoded in one step."""
     taken_field_bytes: int = _threshold(1024, least=1)
-    """Of a larger entry, one field for each so many bytes is decoded without protobuf, which saves a copy."""
+    """In an entry above `step_bytes`, one field per this many bytes is decoded without Protobuf, which saves a copy."""
     buffer_step_keys: int = _threshold(1024, least=1)
-    """So many keys move to the write buffer in one step."""
+    """This many keys move to the write buffer in one step."""
     commit_bytes: int = _threshold(4 << 20, least=64)
-    """So much of the write buffer is committed at once. A block of this size has large values, which share no pages."""
+    """This much of the write buffer is committed at once. A block of this size has large values, which share no
+    pages."""
     engine_sorted_puts: int = _threshold(2048, least=1)
-    """The engine sorts so many puts at a time. Sorting holds the interpreter lock, and so blocks the event loop."""
+    """The engine sorts this many puts at a time. Sorting holds the interpreter lock, and so blocks the event loop."""
     large_neighbour_bytes: int = _threshold(16 << 10, least=0)
-    """Beside missing keys, the checksum of such a record is tested only once in a transaction."""
+    """Beside missing keys, the checksum of a record of this size is tested only once in a transaction."""
     large_neighbours: int = _threshold(4096, least=1)
-    """How many of these records a transaction remembers."""
+    """How many large neighbours a transaction remembers."""
     known_gap_bytes: int = _threshold(4 << 20, least=0)
     """The memory for pairs of neighbours whose checksums were right, so that further misses there test nothing."""
     checksum_step_records: int = _threshold(2048, least=1)
-    """So many older records, of at most `commit_bytes`, get their checksums in one commit."""
+    """This many older records, of at most `commit_bytes`, get their checksums in one commit."""
     log_mark_bytes: int = _threshold(1 << 20, least=1)
     """The size of the log is noted at this distance, to find how many entries may be kept."""
     lag_marks: int = _threshold(512, least=2)
     """When the leader has noted more times of commits, it joins those that are close to each other."""
     log_batch_bytes: int = _threshold(16 << 20, least=1)
-    """So much is written to the log at once. The first entry waits until all of it is written."""
+    """This much is written to the log at once. The first entry waits until all of it is written."""
     log_wait_bytes: int = _threshold(256 << 10, least=0)
     """The event loop never waits for a larger write to the log."""
     log_joined_bytes: int = _threshold(1 << 20, least=0)
     """A larger entry is written from where it is, because a copy would cost more than a further system call."""
     past_step_pairs: int = _threshold(512, least=1)
-    """Backups and digests read so many pairs in one step."""
+    """Backups and digests read this many pairs in one step."""
     past_step_bytes: int = _threshold(256 << 10, least=1)
     paced_entry_bytes: int = _threshold(16 << 10, least=0)
     """A larger entry is sent to all followers at once, because batches of such entries would save little."""
@@ -375,33 +378,33 @@ class Thresholds:
     # connections
 
     many_words: int = _threshold(32, least=2)
-    """If so many words of a command are missing, they are parsed together."""
+    """If this many words of a command are missing, they are parsed together."""
     joined_word_bytes: int = _threshold(1 << 20, least=4)
     """When more of a word has arrived, its chunks are copied as they arrive, because joining them would take long."""
     split_input_bytes: int = _threshold(4 << 20, least=0)
     """More input is a forwarded command with a long word, which the parser's fast path would copy in vain."""
     step_command_words: int = _threshold(8192, least=2)
-    """A longer command is encoded for another node in steps of so many words."""
+    """A longer command is encoded for another node in steps of this many words."""
     step_command_bytes: int = _threshold(128 << 10, least=32)
     """A larger forwarded request is parsed in steps of this size."""
     held_piece_bytes: int = _threshold(64 << 10, least=1)
     """Input that must wait is joined up to this size, so that it takes no more memory than it counts for."""
     http_piece_bytes: int = _threshold(16 << 10, least=16)
-    """So much HTTP is parsed at a time. It can contain several hundred requests."""
+    """This much HTTP is parsed at a time. It can contain several hundred requests."""
     http_pipelined: int = _threshold(64, least=1)
     """When this many requests wait for their responses, the server stops reading from the connection."""
     relay_piece_bytes: int = _threshold(128 << 10, least=16)
     """A larger frame is sent in pieces, between which other frames pass."""
     relay_pieces: int = _threshold(4, least=1)
-    """So many pieces are sent in one turn of the event loop."""
+    """This many pieces are sent in one turn of the event loop."""
     relay_reply_bytes: int = _threshold(4 << 20, least=0)
     """While more replies of DynamoDB and gRPC wait for a follower, so do its reads of these APIs."""
     channel_piece_bytes: int = _threshold(768 << 10, least=128)
-    """So much of one channel is sent before the other channels of its link have their turn."""
+    """This much of one channel is sent before the other channels of its link have their turn."""
     step_subscriptions: int = _threshold(1000, least=1)
-    """So many numbers of subscribers are sent to another node in one turn of the event loop."""
+    """This many numbers of subscribers are sent to another node in one turn of the event loop."""
     step_deliveries: int = _threshold(250_000, least=1)
-    """After so many deliveries and tried patterns, further messages of a request or a node wait for the next turn."""
+    """After this many deliveries and tried patterns, further messages of a request or a node wait for the next turn."""
     joined_packet_bytes: int = _threshold(16_380, least=0)
     """A packet of up to this size is joined with its header. With TLS, a further record would cost more than the
     copy."""

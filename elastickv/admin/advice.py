@@ -31,12 +31,13 @@ class Notice:
     remedy: str = ""
     """A sentence, if more than the text has to be said."""
     command: str = ""
-    """The command that fixes it. Empty if it depends on the cause, cannot work now, or nothing has to be done."""
+    """The command that fixes the problem. Empty if it depends on the cause, cannot work now, or nothing has to be
+    done."""
     alternatives: tuple[Alternative, ...] = ()
     """What to do instead, if the command cannot help."""
     code: Code = Code.UNKNOWN
     node: str = ""
-    """The ID of the node that it is about; empty if it is not about one node."""
+    """The ID of the affected node; empty if the notice is not about a single node."""
 
 
 def notice(
@@ -47,7 +48,7 @@ def notice(
     replaced: Sequence[str] | None = None,
     **values: str,
 ) -> Notice:
-    """Add the advice that the catalog has for the code, or these `ways`. `values` complete them.
+    """Return a notice with the catalog's advice for the problem, or with `ways`. `values` fill the placeholders.
 
     A command that replaces nodes is about those in `replaced`, by default the node of the problem."""
     ways = CATALOG[problem.code].ways if ways is None else ways
@@ -62,7 +63,7 @@ def warning(code: Code, text: str, node: str = "", playbooks: Playbooks = PLAIN,
 def complete(
     way: Way, playbooks: Playbooks, node: str = "", replaced: Sequence[str] | None = None, **values: str
 ) -> Alternative:
-    """Return a way of the catalog as a terminal shows it. See `notice`."""
+    """Fill the placeholders of a remedy and its command, and remove Markdown links. See `notice`."""
     # `Playbooks` checks and quotes the node and the host.
     command = way.command.format(node="{node}", host="{host}", prefix=playbooks.prefix, **values)
     if command == REPLACE:

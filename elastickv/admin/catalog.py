@@ -22,7 +22,8 @@ REPLACE: Final = f"{PLAYBOOK}scale -e elastickv_replace={{host}}"
 
 
 class Way(NamedTuple):
-    """In both parts, `{name}` is a value that the notice supplies. `{host}` is the node's name in the inventory."""
+    """A remedy and its command. In both, `{name}` is a value that the notice supplies. `{host}` is the node's name in
+    the inventory."""
 
     remedy: str
     command: str = ""
@@ -31,14 +32,14 @@ class Way(NamedTuple):
 @dataclass(frozen=True, slots=True)
 class Entry:
     messages: str
-    """As the page quotes them: `…` stands for any text, and n1 and n2 for nodes."""
+    """The messages as docs/problems.md quotes them: `…` stands for any text, and n1 and n2 for nodes."""
     meaning: str
     ways: tuple[Way, ...] = ()
     """The remedy, and then its alternatives."""
     cases: Mapping[str, tuple[Way, ...]] = field(default_factory=dict)
-    """The ways that take their place, by the circumstances in which they do."""
+    """The remedies that replace `ways` in special cases, by the description of the case."""
     more: str = ""
-    """Only on the page: details, and where to read on."""
+    """Details and links that only docs/problems.md shows."""
 
 
 _RECOVERY: Final = (
@@ -100,7 +101,7 @@ LINK_REMEDIES: Final = {
     Cause.LARGE_PACKETS: "Lower the MTU of both machines to the MTU of the path between them, or let ICMP pass "
     "the firewalls.",
 }
-"""For LINK_FAULT, and for the problems that such a fault explains."""
+"""The remedies for LINK_FAULT, and for the problems that such a fault explains."""
 
 _CLUSTER: Final = {
     Code.NO_LEADER: Entry(

@@ -46,7 +46,7 @@ class MemberChange(TypedDict):
 class UpgradeChange(TypedDict):
     changed: bool
     previous: int
-    """The format version before."""
+    """The format version before the change."""
     format_version: int
 
 

@@ -46,7 +46,7 @@ class Report(Facts, total=False):
     error: str
     error_code: str
     node_id: str
-    """What the node says. `id` is what the caller expects."""
+    """The ID that the node reports. `id` is the ID that the caller expects."""
     state: str
     leader_id: str
     leader_address: str
@@ -77,7 +77,7 @@ class Report(Facts, total=False):
     format_version: int
     """The format version of the cluster (docs/upgrades.md)."""
     next_format_version: int
-    """The one after the upgrade is finalized. 0 on followers, and on releases that cannot finalize it."""
+    """The format version after the upgrade is finalized. 0 on followers, and on releases that cannot finalize it."""
     upgrade_obstacle: str
     """Why the upgrade cannot be finalized yet."""
     redis_address: str
@@ -233,7 +233,7 @@ def with_codes(report: Report) -> Report:
 
 
 def no_report(node_id: str, address: str, error: AdminError) -> Report:
-    """Return what stands for the report of a node that has not answered."""
+    """Return a placeholder report for a node that has not answered."""
     return {"id": node_id, "address": address, "reachable": False, "error": str(error), "error_code": error.code}
 
 

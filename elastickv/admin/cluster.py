@@ -98,7 +98,8 @@ def ask_expected(nodes: Mapping[str, str], timeout: float) -> list[Report]:
 
 
 def with_lag(reports: list[Report], cluster_id: str = "") -> list[Report]:
-    """Add what follows from all reports together. They are about this cluster, by default the first of `clusters`."""
+    """Add the fields that depend on several reports: the lag, `other_cluster`, and the zones of unreachable nodes.
+    `cluster_id` defaults to the first of `clusters`."""
     cluster_id = cluster_id or next(iter(clusters(reports)), "")
     for report in reports:
         report["lag"] = report["lag_seconds"] = None
@@ -189,7 +190,7 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     members = source["members"] if source else []
     cluster_ids = sorted(clusters(reports))
     intact = [r["id"] for r in answers if r["members"] and _problem_code(r) not in _UNABLE]
-    # One that cannot catch up, or is cut off, does not help to commit entries.
+    # A node that cannot catch up, or is cut off, does not help to commit entries.
     stuck = stuck_members(reports)
     heard = leader.get("heard_members") if leader else None
     cut_off = [r["id"] for r in answers if heard is not None and r["id"] not in heard and not r["leader_id"]]

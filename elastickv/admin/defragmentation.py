@@ -33,7 +33,8 @@ def defragment(
     force: bool = False,
     dry_run: bool = False,
 ) -> Iterator[NodeChange]:
-    """Defragment these nodes, or all, and yield the result of each. The leader is the last, and hands over before.
+    """Defragment these nodes, or all, and yield the result of each. The leader comes last, after it has transferred its
+    leadership.
 
     Raises AdminError. This happens before the first node if the cluster is not healthy, or any node has no space.
     Learners that are not among the nodes need not be healthy, because no write waits for them.
@@ -72,7 +73,7 @@ def defragment(
 
 
 def _hand_over(addresses: Sequence[str], node_ids: Sequence[str], node_id: str, secret: str) -> None:
-    """Keep the copy away from the leader's disk, if there is another voter."""
+    """Transfer the leadership away from the node if there is another voter, to spare the leader's disk the copying."""
     if summary(_healthy(addresses, node_ids, wait=ELECTION_SECONDS))["quorum"] > 1:
         transfer_leadership(addresses, away_from=node_id, max_lag=MAX_LAG, timeout=ELECTION_SECONDS, secret=secret)
 

@@ -32,7 +32,7 @@ _UNTIL_RESTORED: Final = (
     Code.TOO_FEW_VOTERS, Code.EVEN_VOTERS, Code.ZONE_TOO_LARGE, Code.LEADER_ZONE_EMPTY, Code.ARCHIVE_BEHIND,
     Code.BACKUP_OLD, Code.RECENT_DELETION,
 )  # fmt: skip
-"""What the rest of a restore repairs, or what has no working remedy before its end."""
+"""The warnings that the rest of a restore resolves, or that have no working remedy before it ends."""
 
 
 def examine(

@@ -1,4 +1,4 @@
-"""Tells nodes that are stopped from faults of the network, with what all nodes report about their links."""
+"""Distinguishes stopped nodes from network faults, using what all nodes report about their links."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class LinkFaults:
         return node_id not in self.running and not self.hiding(node_id)
 
     def between_running_nodes(self) -> list[LinkFault]:
-        """Without the refusals of a node that is excluded, because its own problem says why."""
+        """Return the faults between running nodes, except refusals that a node's own problem already explains."""
         return [
             fault
             for fault in self.all

@@ -68,7 +68,7 @@ class Requests:
 
     per_second: float
     buckets: list[int]
-    """As in `Durations`."""
+    """The histogram of the durations, as in `Durations`."""
 
     def quantile(self, fraction: float) -> float:
         return quantile(self.buckets, fraction)

@@ -20,7 +20,8 @@ from elastickv.admin.playbooks import PLAIN, Playbooks
 from elastickv.problems import Code, Problem
 
 CERTIFICATE_SECONDS: Final = 14 * 86400
-"""Warn when the certificate of a node of an earlier release is valid for less than this. Later ones say when."""
+"""Warn when the certificate of a node of an earlier release is valid for less than this. Newer releases report when
+renewal is due."""
 BACKUP_SECONDS: Final = 2 * 86400
 """Warn when the newest verified backup is older than this. The playbook verifies one every night."""
 ARCHIVE_SECONDS: Final = 120
@@ -30,11 +31,11 @@ FREE_DISK: Final = 0.1
 NEW_ENTRIES: Final = 10_000
 """A cluster with fewer log entries is new, and may do without a backup."""
 REPAIRS: Final = 3
-"""Ask for a new disk when a node has needed so many repairs in 30 days."""
+"""Ask for a new disk when a node has needed this many repairs in 30 days."""
 LAG_ENTRIES: Final = 10_000
-"""Warn when a node has not applied more entries than this."""
+"""Warn when a node lags by more than this many entries."""
 LAG_SECONDS: Final = 30
-"""Or when it lacks an entry that is older than this."""
+"""Warn when a node lacks an entry that is older than this."""
 
 _UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
 
@@ -89,7 +90,7 @@ def notices(
 
 
 def _problem(problem: Problem, reports: Sequence[Report], links: LinkFaults, playbooks: Playbooks) -> Notice:
-    """Choose among the cases of the catalog."""
+    """Return the notice for a problem, with the advice for the case of the catalog that applies."""
     code, node = problem.code, problem.node
     members = [member["id"] for member in summary(reports)["members"]]
     if code is Code.NODE_SILENT and members and node not in members:
@@ -109,7 +110,7 @@ def _problem(problem: Problem, reports: Sequence[Report], links: LinkFaults, pla
 
 
 def _of_nodes(answers: Sequence[Report], leader: Report | None, playbooks: Playbooks) -> list[Notice]:
-    """Return the warnings that the nodes report, each with all nodes that do."""
+    """Return the warnings that the nodes report, each with the IDs of all nodes that report it."""
     right_clocks = leader.get("agreeing_clocks", ()) if leader else ()
     reporting: dict[tuple[Code, str], list[str]] = {}
     for report in map(with_codes, answers):
@@ -136,7 +137,7 @@ def _time(leader: Report | None, playbooks: Playbooks) -> list[Notice]:
 
 
 def difference_text(seconds: float) -> str:
-    """Unlike `age_text`, this rounds."""
+    """Format a time difference with one decimal. Unlike `age_text`, this rounds."""
     seconds = abs(seconds)
     size, unit = next(((size, unit) for least, size, unit in _UNITS if seconds >= least), (1, "s"))
     return f"{seconds / size:.1f} {unit}"

@@ -13,13 +13,13 @@ from typing import Final
 PLAYBOOKS_FILE: Final = "playbooks.json"
 """In a data directory, the playbooks note here how they were run. It is not part of the data."""
 _SPECIAL: Final = re.compile(r"^[-@~!&]|[{,*?\s]")
-"""Ansible would read a name with this as an option, a file, a pattern, a list or a template."""
+"""Ansible would read a name that matches this pattern as an option, a file, a pattern, a list or a template."""
 
 
 @dataclass(frozen=True, slots=True)
 class Playbooks:
     program: str = "ansible-playbook"
-    """With its options, quoted for the shell."""
+    """The program with its options, quoted for the shell."""
     hosts: Mapping[str, str] = field(default_factory=dict)
     """The name in the inventory, by node ID."""
     container: str = ""
@@ -44,7 +44,7 @@ class Playbooks:
     def command(self, playbook: str, options: str = "", node: str = "") -> str:
         """Return the command. In `options`, {node} is the ID of the node and {host} its name in the inventory.
 
-        IDs come from the network. There is no command for one that Ansible would take for more than a name.
+        IDs come from the network. There is no command for an ID that Ansible would take for more than a name.
         """
         names = {"node": node, "host": self.hosts.get(node, node)}
         if not all(map(_is_plain, names.values())):

@@ -15,12 +15,13 @@ class Zone(TypedDict):
     survives_loss: bool
     """Whether the voters that work now in the other zones are a majority."""
     survives_loss_when_healthy: bool
-    """The same if all voters worked."""
+    """Like `survives_loss`, assuming that all voters work."""
     message: str
 
 
 def zones_of(reports: Sequence[Report], members: Sequence[Member], working: Collection[str], quorum: int) -> list[Zone]:
-    """Return nothing for a cluster without zones. A voter without a zone might be in any, so it never counts."""
+    """Return the zones of the members, if any. A voter without a zone might be in any zone, so it never counts as a
+    survivor."""
     zone_of = {report["id"]: report.get("zone", "") for report in reports}
     voters = [member["id"] for member in members if member["suffrage"] == "voter"]
     zones: list[Zone] = []
@@ -58,7 +59,7 @@ def preference_of(leader: Report | None) -> str:
 
 
 def zone_lines(facts: Mapping[str, Any]) -> Iterator[str]:
-    """Format this part of a summary."""
+    """Format the zones and the leader preference of a summary."""
     for zone in facts["zones"]:
         yield f"zone {zone['name']} ({', '.join(zone['voters'] + zone['learners'])}): {zone['message']}"
     if facts["leader_preference"]:

@@ -40,5 +40,6 @@ class Shares:
 
     @property
     def process(self) -> int:
-        """The rest is for the kernel's buffers and the page cache, and for what one step of a request takes."""
+        """The limit for the resident memory. The rest is for the kernel's buffers and the page cache, and for what one
+        step of a request takes."""
         return self.total * 3 // 4

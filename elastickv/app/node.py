@@ -57,8 +57,8 @@ class Node(Parts):
         self.request_stop()
 
     def _on_unhandled(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        """A MemoryError can interrupt any change. Other exceptions that get here do not stop the node, because a client
-        that can cause one could then stop all nodes."""
+        """Stop the node after an unhandled MemoryError, which can interrupt any change. Other exceptions that get here
+        do not stop the node, because a client that can cause one could then stop all nodes."""
         error = context.get("exception")
         if isinstance(error, MemoryError) and not self.group.stopped:
             self.replica.on_error(error)

@@ -19,7 +19,8 @@ from elastickv.problems import Code, Problem
 from elastickv.relay.client import RelayClient
 
 TICKS: Final = 4
-"""In an election timeout. Ticks are counted instead of time, because a process that was paused knows nothing yet."""
+"""The number of ticks in an election timeout. Ticks are counted instead of time, because a process that was paused
+knows nothing yet."""
 
 
 class Readiness:
@@ -40,7 +41,7 @@ class Readiness:
         self._stopping = False
         self._leader = ""
         self._ticks = 0
-        """Since there was no obstacle, or another leader."""
+        """The number of ticks since the node last had no obstacle, or since the leader changed."""
         self._timer: asyncio.TimerHandle | None = None
         self.on_judged: Callable[[bool], None] = lambda ready: None
         """Called at each tick, and when the node stops."""

@@ -11,7 +11,7 @@ from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.group import Group
 
 _OVERDUE: Final = 2
-"""After so many intervals without agreement, several attempts have failed."""
+"""A comparison is overdue after this many intervals without agreement. Several attempts have failed by then."""
 _GRACE: Final = 1 / 4
 """A cluster that was stopped or restored has an old agreement, and gets this share of an interval for a new one."""
 _RECENT_MS: Final = 30 * 86400 * 1000

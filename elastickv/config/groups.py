@@ -22,12 +22,13 @@ class RaftGroup:
 class ShardRange:
     start: bytes
     end: bytes
-    """The first key after the range; empty: there is none."""
+    """The exclusive end of the range; empty for no upper bound."""
     group_id: int
 
 
 def _entries(text: str, form: str) -> list[tuple[str, str]]:
-    """Keys may have spaces and semicolons, so these only separate entries after a value."""
+    """Split a list of `key=value`. Keys may contain spaces and semicolons, which separate entries only after a
+    value."""
     entries = []
     with_commas = re.sub(r"(=\s*[^\s;,]+)[\s;]+", r"\1,", unquoted(text))
     for item in filter(None, map(str.strip, with_commas.split(","))):

@@ -141,7 +141,7 @@ OPTIONAL_PATH = Kind("path", _optional_path)
 
 
 def choice(*words: str, **other_names: Iterable[str]) -> Kind[str]:
-    """One of the words, in any case. Some may have other names."""
+    """Return a kind that accepts one of `words`, ignoring case. `other_names` has the aliases of each word."""
     meanings = {name: word for word in words for name in (word, *other_names.get(word, ()))}
 
     def parse(text: str) -> str:
@@ -153,7 +153,7 @@ def choice(*words: str, **other_names: Iterable[str]) -> Kind[str]:
 
 
 def optional(kind: Kind[T]) -> Kind[T | None]:
-    """The same, but without a value by default."""
+    """Return a kind like `kind` that parses an empty text as None."""
     return Kind(kind.placeholder, lambda text: kind.parse(text) if text else None, kind.shape)
 
 
@@ -181,7 +181,7 @@ def duration(*, least: float, most: float = 366 * 86400.0) -> Kind[float]:
 
 
 def whole(unit: Literal["seconds", "milliseconds"], *, most: int) -> Kind[int]:
-    """For settings that are a number without a unit in redis.conf. A duration such as 5m works, too."""
+    """Return a kind for settings that are a number without a unit in redis.conf. A duration such as 5m works, too."""
 
     def parse(text: str) -> int:
         is_number = re.fullmatch(f"[+-]?{NUMBER}", text)

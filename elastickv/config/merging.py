@@ -107,7 +107,7 @@ def _add_environment(written: dict[str, Written], environment: Mapping[str, str]
 
 
 def _add_file(written: dict[str, Written], path: Path, merged: _Merged) -> list[str]:
-    """Return warnings."""
+    """Add the settings of the configuration file to `written`, and return warnings."""
     from elastickv.config.config_file import read_settings, text_of  # most nodes have no file, and need no PyYAML
 
     try:

@@ -25,7 +25,7 @@ def parse_size(text: str) -> int:
 
 
 def parse_any_size(text: str) -> int:
-    """The same, but also 2GiB, 2Gi, 2 GB, 1.5gb and 1tb."""
+    """Like `parse_size`, but also accept 2GiB, 2Gi, 2 GB, 1.5gb and 1tb."""
     match = re.fullmatch(rf"({_DECIMAL})\s*([a-z]*)", text.lower())
     if match is None or match[2] not in _SIZE_UNITS:
         raise ValueError("a size is expected, such as 64mb, 1.5GiB or 1048576")
@@ -100,7 +100,8 @@ _TIME = re.compile(
 
 
 def parse_time(text: str) -> datetime | None:
-    """Without a zone, the time is UTC. Abbreviations of other zones are refused, because they are ambiguous."""
+    """Parse a point in time, which is UTC if it has no zone. Abbreviations of other zones are refused, because they are
+    ambiguous."""
     if not text:
         return None
     text = text.strip()

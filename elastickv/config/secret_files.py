@@ -1,6 +1,6 @@
 """The formats of the files with passwords, tokens and access keys (docs/credentials.md).
 
-All functions raise ValueError with the reason. It has the number of the line, but never its text.
+All functions raise ValueError with the reason. The reason has the number of the line, but never its text.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def passwords(path: Path, *, only_first: bool = False, may_begin_empty: bool = F
 
 
 def passwords_to_try(path: Path) -> list[str]:
-    """Return what a client should try, in this order. The server decides, so no line is ambiguous.
+    """Return the passwords that a client should try, in order. The server decides, so no line is ambiguous.
 
     A password of an ACL user or of another server may have spaces around it.
     """

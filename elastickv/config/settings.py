@@ -183,7 +183,7 @@ class RaftSettings:
 
     @property
     def named_members(self) -> list[tuple[str, Address]]:
-        """The Raft addresses in these settings, each after the name of its flag."""
+        """Pairs of a flag's name and a Raft address that the flag lists."""
         found = [("raftBootstrapMembers", member.address) for member in self.bootstrap_members if self.bootstrap]
         for name, addresses in (("raftRedisMap", self.redis_map), ("raftDynamoMap", self.dynamo_map)):
             found += [(name, ADVERTISED_ADDRESS.parse(address)) for address in addresses]
@@ -277,7 +277,7 @@ class RedisSettings:
         "Every user of the machine can see command lines, so prefer --redisRequirePassFile",
         secret=True,
     )
-    """Of several passwords, each has its own line."""
+    """One password per line."""
     require_pass_file: Path | None = flag(
         "redisRequirePassFile",
         OPTIONAL_PATH,
@@ -652,7 +652,7 @@ class Settings:
     warnings: tuple[str, ...] = ()
     """Probable mistakes in the settings, logged at the start."""
     notes: tuple[str, ...] = ()
-    """The same for what is probably no mistake. Unlike the warnings, they are not in the status."""
+    """Remarks on settings that are probably intended. Unlike the warnings, they are logged but not in the status."""
 
     @property
     def redis_for_members(self) -> str:
@@ -661,7 +661,7 @@ class Settings:
 
     @property
     def dynamo_for_members(self) -> str:
-        """The same for DynamoDB."""
+        """Like `redis_for_members`, for the DynamoDB listener."""
         return self._for_members(self.dynamo.address, self.raft.dynamo_map)
 
     def lacks_tls(self, *, redis_passwords: bool = False, access_keys: bool = False) -> bool:

@@ -65,7 +65,7 @@ class Drills:
             self.progress["running"] = False
 
     async def _drill(self, directory: Path, user: str, password: str) -> None:
-        """Run the clients, who store their report in the cluster. Raises KvError when there is none."""
+        """Run the clients, which store their report in the cluster. Raises KvError when there is no report."""
         # The clients read the password from /dev/stdin. This needs a pipe; asyncio would create a socket.
         reading, writing = os.pipe()
         try:

@@ -35,7 +35,7 @@ SAMPLES: Final = 300
 SLOW_ENTRIES: Final = 128
 HOT_KEYS: Final = 50
 CLIENTS: Final = 200
-"""A node lists so many of its clients."""
+"""The limit for the number of clients that a node lists."""
 _CLIENTS_PER_TURN: Final = 200
 _LONGEST_NAME: Final = 200
 _PARTS: Final = 20
@@ -54,7 +54,7 @@ class Recorder:
         self._totals: dict[str, list[int]] = {}
         self._cpu = time.process_time()
         self._samples: deque[tuple[int, bytes]] = deque(maxlen=SAMPLES)
-        """Each with its time in milliseconds since 1970, and as JSON."""
+        """The time of each sample in Unix milliseconds, and the sample as JSON."""
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
@@ -141,7 +141,7 @@ class NodeFigures:
         return orjson.dumps(figures)
 
     async def _largest_clients(self, text: bytes) -> dict[str, Any]:
-        """Count the clients that match, and describe those with the most memory; of equal ones, the last active."""
+        """Count the clients that match, and describe those with the most memory; ties go to the last active."""
         found = []
         for number, session in enumerate(list(self._clients.values()), 1):
             if any(text in each[:_LONGEST_NAME].lower() for each in (session.address, session.name, session.user.name)):

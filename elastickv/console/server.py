@@ -48,14 +48,15 @@ _REDIS_TYPES: Final = {
     }
     for type, kind in KINDS.items()
 }
-"""By the reply to TYPE."""
+"""How the page reads each Redis type, by the reply to TYPE."""
 _OF_ALL_KEYS: Final = {"dbsize", "memory|usage", "object|encoding", "pttl", "scan", "type"}
 REDIS_COMMANDS: Final = {"ft._list", "ft.info", "ft.search", *_OF_ALL_KEYS} | {
     name.decode().lower()
     for kind in KINDS.values()
     for name in filter(None, (kind.length_command, kind.read_command[0], *kind.browsing))
 }
-"""What the page needs for keys and indexes. None changes anything, and the page limits how much each returns."""
+"""The commands that the page needs for keys and indexes. None changes anything, and the page limits how much each
+returns."""
 DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "DescribeTimeToLive", "Query", "Scan"))
 MAX_COMMANDS: Final = 1000
 TRANSFER_SECONDS: Final = 5.0
@@ -93,7 +94,7 @@ class Console:
         self._node_id = node_id
         self._reports: list[bytes] = []
         self._newest_report = ""
-        """Changes when there is another report."""
+        """The SHA-256 of the newest drill report, by which the page notices a new report."""
         self._methods: Mapping[str, Callable[[Session, Any, Request], Awaitable[object]]] = {
             "state": self._state,
             "slow-log": self._slow_log,

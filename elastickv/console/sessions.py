@@ -33,12 +33,12 @@ from elastickv.redis_api.codecs.errors import RedisError
 
 IDLE_SECONDS: Final = 3600.0
 MAX_SESSIONS: Final = 100
-"""When there are more, the one that was not used for the longest time ends."""
+"""Above this limit, the least recently used session ends."""
 FREE_ATTEMPTS: Final = 5
 """Wrong passwords that a client may send before it must wait: 2 s, 4 s, and so on, up to LONGEST_WAIT."""
 LONGEST_WAIT: Final = 60.0
 FAILURE_SECONDS: Final = 3600.0
-"""How long a wrong password counts. A login does not end this, because it may be that of another user."""
+"""How long a wrong password counts. A successful login does not reset the count, because it may be another user's."""
 MAX_NETWORKS: Final = 10_000
 
 
@@ -53,9 +53,9 @@ class Session:
     """The hash of the password. For a user without a password, the token, which may be empty."""
     used_at: float
     access_key: AccessKey | None = None
-    """For the DynamoDB tables, if they need one."""
+    """The user's access key, if the DynamoDB API requires signatures."""
     shared: bool = False
-    """It serves all clients that have no cookie and need no login."""
+    """Whether this session serves all clients that have no cookie and need no login."""
 
     @property
     def user(self) -> str:
@@ -79,12 +79,12 @@ class Sessions:
         self._clock = clock
         self._token = token
         self._sessions: dict[str, Session] = {}
-        """By cookie, the one that was used last at the end. Clients that need no login share the session "",
-        which holds nothing of any of them (`own`)."""
+        """The sessions by cookie, most recently used last. Clients that need no login share the session "", which holds
+        no client's data (see `own`)."""
         self._failures: dict[str, list[float]] = {}
         """The times of wrong passwords, by the network of the client."""
         self.cookie = f"elastickv-{hub.state.facts.id.encode().hex()}"
-        """Browsers send the cookies of all ports of a machine, so the name contains the node."""
+        """The name of the cookie. It contains the node ID, because browsers share cookies between ports."""
 
     @property
     def needed(self) -> str:
@@ -137,7 +137,7 @@ class Sessions:
 
     @contextmanager
     def _attempt(self, request: Request) -> Iterator[None]:
-        """Surround the check of a password. Raises Refused when the client must wait.
+        """Rate-limit the check of a password. Raises Refused when the client must wait.
 
         The password counts as wrong until the check has succeeded, so that parallel attempts are limited, too."""
         network = _network(request.client)

@@ -59,15 +59,15 @@ class Batch(Layer):
         """The batch is proposed even if it is empty, because reads wait for its commit as proof of leadership."""
         self.waiters: list[BatchWaiter] = []
         self.further_clients = 0
-        """How many more clients than `waiters` wait for it, because the clients of a follower share one."""
+        """The number of waiting clients beyond `len(waiters)`. All clients of a follower share one waiter."""
         self.receipt_bytes = 0
         self.receipts: dict[object, Receipts] | None = None
         self.unwritten: dict[bytes, Unwritten] = {}
-        """Records that are newer than those in `puts`. Only the forming batch has some."""
+        """Records that are newer than those in `puts`. Only the forming batch has such records."""
         self.spoiled = False
-        """It may contain a part of a request, so it is dropped instead of proposed (`View.spoil`)."""
+        """The batch may contain a part of a request, so it is dropped instead of proposed (`View.spoil`)."""
         self.pins = False
-        """In the layer of a request: it has called `View.pin`."""
+        """Whether the request that owns this temporary layer has called `View.pin`."""
 
     def __bool__(self) -> bool:
         return bool(self.puts or self.unwritten or self.ranges or self.timestamp or self.must_log)

@@ -19,7 +19,7 @@ from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
 
 _PUT_VALUE_TAG: Final = 0x2A
-"""Field 5, with a length."""
+"""The Protobuf tag of `put_values`: field 5, length-delimited."""
 _WITH_LENGTH: Final = 2
 
 
@@ -31,7 +31,7 @@ class Effects:
     ranges: list[tuple[bytes, bytes]]
     timestamp: int
     receipts: dict[bytes, bytes] | None = None
-    """By origin."""
+    """The encoded replies to forwarded requests, by `Receipts.origin`."""
 
 
 def encode(layer: Layer, timestamp: int = 0, receipts: Iterable[Receipts] = ()) -> bytes:
@@ -131,8 +131,9 @@ def _value_header(size: int) -> bytes:
 
 
 def _take_values(data: bytes, values: list[bytes]) -> bytes:
-    """Move the values of a large entry to this list, and return its other fields. The library would copy each value
-    twice. It is faster for many small fields, so it gets what is left after a few, and whatever is invalid."""
+    """Append the put values of a large entry to `values`, and return the remaining fields. The Protobuf library would
+    copy each value twice. But it is faster for many small fields, so only a limited number of fields is read here. The
+    rest, and any invalid field, is left to the library."""
     others: list[bytes] = []
     copied = at = 0
     for _ in range(len(data) // THRESHOLDS.taken_field_bytes):

@@ -61,7 +61,8 @@ _PAUSED_SECONDS = 0.01
 
 def _call_all(hooks: list[Callable[[], None]]) -> None:
     for hook in hooks:
-        # It has met a damaged state. Nothing is served from that, and all hooks run again before this node serves.
+        # A hook raises NotServing if the state is damaged. Nothing is served from a damaged state, and all hooks run
+        # again before this node serves.
         with suppress(NotServing):
             hook()
 
@@ -82,7 +83,7 @@ class _Logged:
     proposed_at: float
     data_bytes: int
     timed_out: bool = False
-    """Its requests have failed with OUTCOME_UNKNOWN."""
+    """The requests of the batch have failed with OUTCOME_UNKNOWN."""
 
 
 class Executor:
@@ -114,7 +115,7 @@ class Executor:
         self.refusal: KvError | None = None
         """The error of all writes while the log cannot be written to disk. Reads still work."""
         self.distance = Distance()
-        """To the nearest majority. The group measures it."""
+        """The round-trip time to the nearest majority, which the Raft group measures."""
         self._spacing = Spacing(self.distance, later, self.seal)
         self._replicator = replicator
         self._clock = clock
@@ -138,7 +139,7 @@ class Executor:
         self._logged: list[_Logged] = []
         """The batches in flight of the present term, oldest first, as in `view.inflight`."""
         self._sealed: deque[Encoding] = deque()
-        """The batches that follow these in `view.inflight`, and are not in the log yet."""
+        """The batches that follow the logged batches in `view.inflight`, and are not in the log yet."""
         self._orphans: dict[int, _Logged] = {}
         """By log index, the batches that were in flight when this node lost leadership and may still be committed."""
         self._round: ReadRound | None = None
@@ -227,9 +228,11 @@ class Executor:
 
     def _seal_large(self, batch: Batch) -> None:
         """Propose the forming batch before other requests add to it. So entries do not become too large, and the
-        followers already write this one while the leader executes the next requests.
+        followers already write this entry while the leader executes the next requests.
 
-        If this fails, its requests fail at the end of the turn, because one of them is still being executed."""
+        If the proposal fails, the batch's requests fail at the end of the turn, because one of them is still being
+        executed.
+        """
         if self.refusal is not None or (self._replicator.proposals_paused() and not self.view.batch_is_large):
             self._schedule(self._seal_turn)
             return
@@ -330,7 +333,7 @@ class Executor:
     def check_load(self) -> None:
         """Let the writes of clients wait while too many bytes are not committed, or not flushed to the engine.
 
-        They do not wait for an entry that has timed out, nor for a disk that refuses writes, so that their clients
+        Writes do not wait for an entry that has timed out, nor for a disk that refuses writes, so that their clients
         receive an error.
         """
         view = self.view
@@ -411,7 +414,7 @@ class Executor:
         # of these costs less than two. So the next batch waits until most of the clients have sent a request: as long
         # as some do so every millisecond and more than an eighth is missing, but for 8 ms at most. It does not wait
         # after a large entry: it is faster to replicate the next one while the new requests are executed. Nor does it
-        # if the majority is far away, because late clients then get an entry of their own.
+        # wait if the majority is far away, because late clients then get an entry of their own.
         gathers = len(batch.puts) < THRESHOLDS.gather_writes and not self.distance.far
         clients = len(batch.waiters) + batch.further_clients
         self._expected = clients if gathers else 0

@@ -1,4 +1,4 @@
-"""The events of a store that the APIs act on. They add their functions to `Store.hooks`."""
+"""Callbacks for the events of a store. The APIs add their functions to `Store.hooks`."""
 
 from collections.abc import Callable
 
@@ -23,7 +23,7 @@ class Hooks:
         self.before_waiting_for_all: list[Callable[[], None]] = []
         """Called by an API whose request is going to wait for more followers than a majority."""
         self.before_setting_time_back: list[Callable[[list[Callable[[], None]]], bool]] = []
-        """Delete some of what counts as absent because it has expired, and return whether nothing of it is left. They
-        add to the list what is to be called after the commit."""
+        """Each function deletes some expired records, and returns whether none are left. It appends callbacks for after
+        the commit to the list that it is given."""
         self.on_receipts: list[Callable[[int, dict[bytes, bytes]], None]] = []
         """Called with the index and `Effects.receipts` of an entry of another leader, while it is being applied."""

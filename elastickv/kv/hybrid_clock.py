@@ -22,7 +22,7 @@ class HybridClock:
         self.headroom = 0
         """How many timestamps each log entry of this node reserves (`reserved_timestamps`)."""
         self.reserved = 0
-        """The timestamp of its last entry."""
+        """The timestamp of the last entry that this node has proposed."""
 
     def next(self) -> int:
         self.last = max((self._clock.wall_ms() + self.lead_ms) << _COUNTER_BITS, self.last + 1)

@@ -1,4 +1,4 @@
-"""What ends a request halfway. Handlers never catch these."""
+"""The exceptions that interrupt a request. Command handlers never catch them."""
 
 from collections.abc import Callable
 
@@ -8,7 +8,8 @@ class TooLong(BaseException):
 
 
 class Aborted(BaseException):
-    """Unwinds a job. Like TooLong it is no Exception, so that it cannot become the error reply of a single command."""
+    """Unwinds a job. Like TooLong it is not derived from Exception, so that it cannot become the error reply of a
+    single command."""
 
 
 class NotReady(TooLong):

@@ -43,7 +43,7 @@ log = logging.getLogger(__name__)
 NO_MEMORY: Final = "the request needs more memory than the node has left for clients; nothing was done"
 _RESTART: Final = KvError(Fault.OVERLOAD, "the read gives its place to a shorter one")
 _MAX_SLICES: Final = 4
-"""In one turn of the event loop."""
+"""The limit for the time that jobs get in one turn of the event loop, in slices."""
 _OLDEST_SHARE: Final = 4
 """The oldest read gets this fraction (1/4) of the slices of reads, so that a stream of short reads cannot starve it."""
 
@@ -66,21 +66,21 @@ class Job:
         self.result: object = None
         """What `work` has returned or raised."""
         self.fault: KvError | None = None
-        """Why it was aborted."""
+        """Why the job was aborted."""
         self.done = False
         self.slices = 0
         self.spent_ns = 0
         self.slice_end = 0
         self.worker: Any = None
         self.layers: list[Batch] = []
-        """Its writes while it is suspended."""
+        """The job's writes while it is suspended."""
         self.snapshot: SnapshotView | None = None
         self.ticket: Ticket | None = None
-        """What its snapshot waits for. The job does not end before that."""
+        """Confirms the data in the job's snapshot. The job does not end while this ticket is pending."""
         self.expected_bytes = 0
         self.grown_bytes = 0
         self.least_resident = 0
-        """The least memory of the process since the second slice began."""
+        """The lowest resident memory of the process since the job's second slice began."""
 
     @abstractmethod
     def work(self, view: View) -> object: ...
@@ -90,16 +90,16 @@ class Job:
         return store.committed(self.pause)[0]
 
     def enter(self) -> None:
-        """A slice begins. The view has the job's writes."""
+        """Called at the start of each slice. The view contains the job's writes."""
 
     def leave(self) -> None:
-        """A slice has ended. If the job is `done`, its writes were kept, unless it has a `fault`."""
+        """Called at the end of each slice. If the job is `done`, its writes were kept, unless it has a `fault`."""
 
     def ended(self) -> None:
-        """The job is done, later than in `Jobs.start`. Answer its request."""
+        """Answer the job's request. Called when the job is done, unless it was already done within `Jobs.start`."""
 
     def restarted(self) -> None:
-        """The read was unwound, and waits for another place. Forget what `work` has left."""
+        """Discard the partial results of `work`. Called when the read was unwound and waits for another place."""
 
     def can_restart(self) -> bool:
         return self.restartable and self.ticket is None and self.fault is None and not self.done
@@ -111,7 +111,7 @@ class Job:
             self.jobs.end_soon(self)
 
     def will_hold(self, size: int) -> None:
-        """Announce that the job needs this much memory in all. Raises Aborted if it may not have it."""
+        """Announce that the job needs `size` bytes in total. Raises Aborted if the budget does not allow that."""
         more = size - self.expected_bytes
         if more > 0:
             self.expected_bytes = size
@@ -162,7 +162,7 @@ def _run(job: Job) -> None:
 
 
 def _serve() -> None:
-    """The life of a greenlet. It is used again, because a new one costs more than most jobs."""
+    """Run one job after another in this greenlet, because creating a greenlet costs more than most jobs."""
     parent: Any = getcurrent().parent
     while True:
         _run(parent.switch())
@@ -196,7 +196,7 @@ class Jobs:
         self._arrivals = 0
         self._turns = 0
         self.snapshots = 0
-        """How many were taken."""
+        """The number of snapshots taken so far."""
         self._store = store
         self._clock = clock
         self._spare: list[Any] = []
@@ -240,7 +240,7 @@ class Jobs:
         return self._searches if job.searches else self._reads
 
     def end_soon(self, job: Job) -> None:
-        """An aborted read need not wait for a place or a slice."""
+        """Schedule the end of an aborted read, which need not wait for a place or a slice."""
         if not job.writes and (job in self.running or self._places_of(job).withdraw(job)):
             self.proceed(job)
 
@@ -279,7 +279,7 @@ class Jobs:
                 job.abort(KvError(Fault.OVERLOAD, "the disk is too full for a long read; nothing was done"))
 
     def _writes_dropped(self, cause: KvError) -> None:
-        """The writer may have read the dropped writes, so it shares their fate: after NOT_LEADER, both are repeated."""
+        """Abort the writing job, which may have read the dropped writes. After NOT_LEADER, both are repeated."""
         if self.writer is not None:
             self.writer.abort(KvError(cause.fault, cause.message, code=cause.code))
 
@@ -307,7 +307,7 @@ class Jobs:
             self._schedule()
 
     def _use_gap(self) -> None:
-        """A writer has ended. Reads and background work begin now, because the next writer may follow at once."""
+        """Start reads and background work right after a writer has ended, because the next may follow at once."""
         for places in (self._reads, self._searches):
             if (job := self._placed_read(places)) is not None:
                 self._continue(job)

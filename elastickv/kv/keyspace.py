@@ -36,13 +36,14 @@ BACKUP_KEY: Final = META + b"backup"
 """When the newest verified backup was made, in milliseconds since 1970."""
 
 SIZE_PREFIX: Final = META + b"redis-size"
-"""The record of each Redis database that begins with its number of keys (`redis_api.values.database`)."""
+"""The key prefix of each Redis database's size record, which begins with the number of keys in the database
+(`redis_api.values.database`)."""
 
 USERS_KEY: Final = META + b"redis-users"
 """The Redis users (`redis_api.acl.users`)."""
 
 MAX_ENGINE_KEY: Final = 511
-"""LMDB stores no longer keys."""
+"""LMDB's limit for the length of a key."""
 
 _U32: Final = Struct(">I")
 _U64: Final = Struct(">Q")

@@ -21,7 +21,7 @@ ENTRY_OVERHEAD: Final = 160
 _LARGEST_CACHED_SHARE: Final = 64
 """A record is not cached if it is larger than this fraction (1/64) of the cache."""
 _REFUSED_CACHES: Final = 16
-"""A full cache starts again when it has refused this many times its size, because other keys may be hot by then."""
+"""A full cache is cleared when it has been offered this many times its size, because other keys may be hot by then."""
 _LABEL_BYTES: Final = 2
 """The first bytes of a key that select its list. They distinguish the kinds of records (see `kv.keyspace`)."""
 
@@ -52,8 +52,9 @@ class Layer:
         self.logged_bytes = 0
         """In the applied layer: its approximate memory, and the size of its log entries (see `state_machine`)."""
         self.beneath: dict[bytes, bytes | None] = {}
-        """A cache of the flushed values, with None for missing keys. It only counts for keys that this layer does not
-        write. They cannot change while this is the lowest layer, because only this layer is flushed then."""
+        """A cache of the flushed values, with None for missing keys. It is valid only for keys that this layer does not
+        write. The flushed values cannot change while this is the lowest layer, because only this layer is flushed
+        then."""
         self._offered_bytes = 0
         """The size of all records that were offered to `beneath` since it was empty."""
         self.gaps: list[bytes] = []

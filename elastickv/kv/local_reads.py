@@ -2,8 +2,8 @@
 
 The leader tells the follower how much of the log it must have applied (ReadIndex). Then the copy contains every write
 that was acknowledged before the requests arrived, so the replies are as new as the leader's. All clients of an API
-share the question: requests that arrive while it is on its way wait for the next one, which
-follows its answer unless the leader is far away (`kv.spacing`).
+share one ReadIndex request: reads that arrive while it is in flight wait for the next request, which is sent after the
+answer unless the leader is far away (`kv.spacing`).
 
 Decision: docs/decisions/0030-forwarding.md#local-reads
 """
@@ -21,7 +21,7 @@ from elastickv.kv.spacing import Distance, Spacing
 from elastickv.marks import reached
 
 FORWARD_SECONDS: Final = 1.0
-"""For how long reads are forwarded after a question that was not confirmed in time."""
+"""For how long reads are forwarded after a ReadIndex request that was not confirmed in time."""
 
 Read = Callable[[bool], None]
 """Called with True when the requests of a client may be executed here, and with False when they must be forwarded."""
@@ -37,7 +37,7 @@ class LocalReads:
         self._clock = clock
         self._waiting: list[Read] = []
         self._asked_at: list[float] = []
-        """The times of the unanswered questions, oldest first."""
+        """When each unanswered ReadIndex request was sent, oldest first."""
         self._distance = Distance()
         self._spacing = Spacing(self._distance, _later, self._ask)
         self._forward_until = 0.0
@@ -57,7 +57,7 @@ class LocalReads:
             self._ask()
 
     def _ask(self) -> None:
-        """Ask for the reads that wait, unless they must wait for an earlier question."""
+        """Send a ReadIndex request for the waiting reads, unless an earlier request must be answered first."""
         if not self._waiting:
             return
         now = self._clock.monotonic()

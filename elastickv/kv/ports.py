@@ -28,7 +28,7 @@ class Leader:
     redis_address: str = ""
     """Where other members reach its Redis server; empty when this is unknown or they cannot reach it."""
     dynamo_address: str = ""
-    """The same for its DynamoDB server."""
+    """Like `redis_address`, for the leader's DynamoDB server."""
 
 
 class Waiter(Protocol):
@@ -56,7 +56,7 @@ class Applied(Protocol):
     index: int
     term: int
     snapshot_index: int
-    """This process has not seen the entries up to this one: they are in a snapshot, or in the state at its start."""
+    """This process has not seen the entries up to this index: they are in a snapshot, or in the state at its start."""
 
 
 class Store(Protocol):
@@ -169,7 +169,7 @@ class Store(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Defragmented:
-    """The size of the state on disk."""
+    """The size of the state on disk before and after a defragmentation."""
 
     bytes_before: int
     bytes_after: int
@@ -191,7 +191,7 @@ class Digest:
 
 @dataclass(frozen=True, slots=True)
 class TimeCorrection:
-    """The cluster time in Unix milliseconds. Both are equal if it was right."""
+    """The cluster time before and after a correction, in Unix milliseconds. The two are equal if it was right."""
 
     before_ms: int
     after_ms: int
@@ -224,7 +224,8 @@ class ClusterControl(Protocol):
         min_applied_index: int = 0,
         timeout: float | None = None,
     ) -> int:
-        """Raises CONFLICT when the learner has not reached `min_applied_index`, as far as the leader knows."""
+        """Make a learner a voter. Raises CONFLICT when the learner has not reached `min_applied_index`, as far as the
+        leader knows."""
         ...
 
     async def demote_voter(self, node_id: str, previous_index: int, *, timeout: float | None = None) -> int: ...
@@ -260,9 +261,9 @@ class ClusterControl(Protocol):
         ...
 
     async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
-        """Return the free pages of the state to the file system, if they are this share of it and 1 MiB; with `dry_run`
-        only check and estimate this. Works on every node. Raises DISK_FULL, CONFLICT or OVERLOAD, and then, as after a
-        cancellation, the data are intact."""
+        """Return the free pages of the state to the file system, if they are at least `min_percent` of the state and 1
+        MiB; with `dry_run` only check and estimate this. Works on every node. Raises DISK_FULL, CONFLICT or OVERLOAD,
+        and then, as after a cancellation, the data are intact."""
         ...
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
@@ -281,7 +282,7 @@ class ClusterControl(Protocol):
         ...
 
     def steady_ms(self) -> int:
-        """Return the time that the timestamps of log entries have (`time_corrections`)."""
+        """Return the current steady time, from which timestamps are made (`time_corrections`)."""
         ...
 
     async def entries(self, after: int) -> tuple[bytes, int]:
@@ -299,5 +300,6 @@ class ClusterControl(Protocol):
         ...
 
     def watch(self, callback: Callable[[], None]) -> Callable[[], None]:
-        """Call `callback` whenever the role, leader, term or membership changes. Returns a function that ends this."""
+        """Call `callback` whenever the role, leader, term or membership changes. Returns a function that
+        unsubscribes."""
         ...

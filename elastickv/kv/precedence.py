@@ -1,7 +1,8 @@
 """Lets a read go before a bulk load.
 
 A search that has seen uncommitted documents may only answer after their commit. That takes several turns of the event
-loop, and in each of them the loader and each chore would use a whole slice. So these wait until the search is served.
+loop, and in each of them the loader and each chore would use a whole slice. So writers and chores wait until the search
+is served.
 """
 
 from __future__ import annotations

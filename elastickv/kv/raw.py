@@ -283,7 +283,7 @@ def _depend_on_clock(view: View) -> None:
 
 
 def horizon(view: View) -> int:
-    """Reads before this timestamp are refused."""
+    """Return the timestamp up to which versions are purged. Reads before it are refused."""
     record = view.get(HORIZON)
     return 0 if record is None else read_u64(record)
 

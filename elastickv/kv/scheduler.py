@@ -46,7 +46,7 @@ SAMPLE_SECONDS: Final = 10.0
 _DEBT_PER_RECORD: Final = 2
 _SAMPLES: Final = 12
 _NEW_PEAKS: Final = 9
-"""A backlog keeps growing if so many of its last `_SAMPLES` samples were the highest since it was last empty."""
+"""A backlog keeps growing if this many of its last `_SAMPLES` samples were the highest since it was last empty."""
 _TEMPORARY: Final = frozenset(
     {Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.DISK_FULL, Fault.SHUTTING_DOWN}
 )
@@ -162,7 +162,8 @@ class Scheduler:
         return await self._store.execute(partial(self._without_debt, body) if self._lagging else body)
 
     def _without_debt(self, body: Callable[[View], T], view: View) -> T:
-        """`_add_debts` sees the whole batch, but the writes of background work are not those of clients."""
+        """Run `body`, and offset the debt for its writes: `_add_debts` charges the whole batch, but only the writes of
+        clients should count."""
         result = body(view)
         self._add_debts(-1)
         return result
@@ -277,7 +278,7 @@ class Scheduler:
     # backlogs
 
     def backlog_of(self, chore: Chore) -> float:
-        """Return 0 on a node that is not the leader, or whose state cannot be read."""
+        """Return the chore's backlog; 0 on a node that is not the leader, or whose state cannot be read."""
         if self._store.serving:
             with suppress(KvError):
                 return self._store.view.peek(lambda _: chore.backlog())

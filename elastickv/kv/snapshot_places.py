@@ -20,7 +20,7 @@ class Reader(Protocol):
     number: int
     """Jobs are numbered in the order of their arrival."""
     attempt_ns: int
-    """The time of its slices since it has got its place."""
+    """The total time of the job's slices since it got its place."""
     longest_ns: int
     """The longest `attempt_ns` so far. The job needs at least that."""
 
@@ -49,7 +49,7 @@ class Places(Generic[R]):
         (self._restarted if job.longest_ns else self._new)[job] = None
 
     def withdraw(self, job: R) -> bool:
-        """Remove a job from the queue. Return whether it has waited."""
+        """Remove a job from the queue. Return whether it was in the queue."""
         queue = self._new if job in self._new else self._restarted
         if job not in queue:
             return False

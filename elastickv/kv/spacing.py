@@ -1,8 +1,8 @@
-"""Decides whether an entry, or a question for reads, may be sent while earlier ones are unanswered.
+"""Decides whether an entry, or a ReadIndex request, may be sent while earlier ones are unanswered.
 
-Each costs the nodes about the same, however many requests share it. So between near nodes, only one is in flight, and
-the requests that arrive meanwhile share the next. Between distant nodes that would cost them a second round trip, so
-there the next one follows after a small part of the round trip.
+Each such message costs the nodes about the same, however many requests share it. So between near nodes, only one is in
+flight, and the requests that arrive meanwhile share the next. Between distant nodes that would cost them a second round
+trip, so there the next one follows after a small part of the round trip.
 
 Decision: docs/decisions/0011-fate-of-a-batch.md
 """
@@ -16,9 +16,10 @@ from typing import Final
 from elastickv.thresholds import THRESHOLDS
 
 PARTS: Final = 16
-"""At most so many are sent in one round trip."""
+"""The limit for the number of messages in one round trip."""
 OVERDUE_ROUND_TRIPS: Final = 3
-"""Nothing follows one that has waited so long. It would not be answered either, and its outcome would be unknown."""
+"""No message follows a message that is unanswered after this many round trips. The new message would not be answered
+either, and its outcome would be unknown."""
 MEMORY_SECONDS: Final = 5.0
 
 
@@ -51,12 +52,12 @@ class Spacing:
         self._pausing = False
 
     def allows(self, waited: float) -> bool:
-        """Whether the next one may be sent now, although the oldest has waited for so many seconds."""
+        """Whether the next message may be sent now, when the oldest has been unanswered for `waited` seconds."""
         distance = self._distance
         return distance.far and not self._pausing and waited < OVERDUE_ROUND_TRIPS * distance.seconds
 
     def pause(self) -> None:
-        """Call this when one has been sent."""
+        """Start the pause between two messages. Call this after sending a message."""
         if self._distance.far and not self._pausing:
             self._pausing = True
             self._later(max(THRESHOLDS.spacing_ns / 1e9, self._distance.seconds / PARTS), self._end_pause)

@@ -18,7 +18,7 @@ from elastickv.storage.codec import effects_in
 
 TIMESTAMP_KEY = META + b"timestamp"
 _LOGGED_SHARE: Final = 2
-"""The log entries of the applied layer may be this many times as large as the layer may be."""
+"""The log entries of the applied layer may reach this multiple of the layer's size limit."""
 
 
 Observer = Callable[[bytes | None], None]

@@ -22,7 +22,7 @@ _STEP: Final = Struct(">QQ")
 @dataclass(frozen=True, slots=True)
 class Corrections:
     steps: tuple[tuple[int, int], ...] = ()
-    """At which steady time the cluster time was set to which Unix time."""
+    """For each correction: its steady time, and the Unix time to which it set the cluster time."""
 
     @staticmethod
     def decode(record: bytes | None) -> Corrections:
@@ -37,8 +37,8 @@ class Corrections:
         return self.steps[-1][0] - self.steps[-1][1] if self.steps else 0
 
     def unix_ms(self, steady_ms: int) -> int:
-        """Return the time that is shown for a moment. A time that a later correction has put into the future is shown
-        as the time of that correction, so the order of all moments is kept."""
+        """Return the Unix time that clients see for a steady time. A time that a later correction has put into the
+        future is shown as the time of that correction, so the order of all moments is kept."""
         later = []
         for at, to in reversed(self.steps):
             if steady_ms >= at:
@@ -48,9 +48,9 @@ class Corrections:
         return min([steady_ms, *later])
 
     def first_steady_ms(self, unix_ms: int) -> int:
-        """Return the first moment that is shown as this time or a later one."""
+        """Return the first steady time that clients see as `unix_ms` or later."""
         return self.steady_ms(unix_ms - 1) + 1
 
     def steady_ms(self, unix_ms: int) -> int:
-        """Return the last moment that is shown as this time."""
+        """Return the last steady time that clients see as `unix_ms`."""
         return next((unix_ms + at - to for at, to in reversed(self.steps) if unix_ms >= to), unix_ms)

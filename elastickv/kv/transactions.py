@@ -93,12 +93,12 @@ class _State(IntEnum):
 class _Record:
     state: int
     time: int = 0
-    """While it is pending, its deadline in steady time; when it is committed, its commit timestamp."""
+    """The deadline of a pending transaction in steady time, or the commit timestamp of a committed transaction."""
     keys: int = 0
     size: int = 0
-    """The most bytes that its commit can write."""
+    """An upper bound for the bytes that the commit writes."""
     digest: int = 0
-    """Of its keys, when it is committed."""
+    """The digest of the keys of a committed transaction."""
 
 
 _ENDED: Final[Mapping[int, Failure]] = {
@@ -194,7 +194,7 @@ def check_count(keys: int) -> None:
 
 
 def purge(view: View, retention_ms: int, limit: int) -> int:
-    """Remove old transactions, until `limit` records and mutations are removed. Returns how many that were."""
+    """Remove old transactions, until `limit` records and mutations are removed. Returns their number."""
     low, high = RECORD + u64(_horizon(view) + 1), RECORD + u64(earliest(view.steady_ms - retention_ms - GRACE_MS))
     removed = 0
     for stored, data in list(islice(view.scan(low, high), limit)) if low < high else ():
@@ -275,7 +275,8 @@ def _mutations(view: View, start_ts: int) -> Mutations:
 
 
 def _commit_bytes(key: bytes, value: bytes | None) -> int:
-    """A commit writes up to six records with the key, and one of them may have the value before."""
+    """Return an upper bound for the bytes that committing a mutation writes: up to six records with the key, one of
+    which may hold the previous value."""
     return 6 * (len(key) + 64) + THRESHOLDS.inline_raw_bytes + len(value or b"")
 
 
@@ -296,7 +297,7 @@ def _conflicts(view: View, start_ts: int, mutations: Mutations) -> Iterator[Fail
 
 
 def _why_locked(view: View, holder: int) -> str:
-    """Describe a lock of this transaction; empty if it has expired."""
+    """Return the error message for a lock of the transaction `holder`; empty if the lock has expired."""
     record = _load(view, holder)
     if record is None or record.time <= view.steady_ms:
         return ""

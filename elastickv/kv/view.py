@@ -129,7 +129,7 @@ class View:
         self.depth = 0
         """The number of temporary layers."""
         self.attempt = NO_ATTEMPT
-        """Set, with `steps_left`, while a request is executed at once that can start again as a job."""
+        """READING or WRITING while a request that can restart as a job is executed inline. Set with `steps_left`."""
         self.steps_left = 0
         self._pause: Callable[[], None] | None = None
         self.now_ms = 0
@@ -302,7 +302,7 @@ class View:
 
     @property
     def unflushed_bytes(self) -> int:
-        """The approximate size of these writes."""
+        """The approximate size of the writes that `unflushed` counts."""
         return self.applied.size_bytes + (self.frozen.size_bytes if self.frozen is not None else 0)
 
     def growth(self, most: int) -> int:
@@ -329,7 +329,7 @@ class View:
     # steps
 
     def pause_with(self, pause: Callable[[], None] | None) -> None:
-        """A slice of a job begins or, with None, ends."""
+        """Set the function that suspends the running job at the start of a slice; None at its end."""
         self._pause = pause
         self.steps_left = THRESHOLDS.steps_between_pauses - 1
 
@@ -377,7 +377,7 @@ class View:
             raise NotServing("only the leader can change data")
 
     def put(self, key: bytes, value: bytes) -> None:
-        """Raises ValueError when the key is empty, because the engine cannot store it."""
+        """Store a value. Raises ValueError when the key is empty, because the engine cannot store it."""
         if not key or not self.writable:
             self._check_writable()
             raise ValueError("an empty key")
@@ -392,7 +392,8 @@ class View:
 
     @property
     def batch_is_large(self) -> bool:
-        """Call `Store.settle` before the next request, so that the entry does not grow much beyond one request."""
+        """Whether `Store.settle` must be called before the next request, so that the entry does not grow much beyond
+        the limit for one request."""
         return self.forming.size_bytes > self.most_bytes // SHARED
 
     def check_space(self) -> None:
@@ -480,7 +481,7 @@ class View:
 
     @property
     def steady_ms(self) -> int:
-        """`now_ms` in the time that is never set back, which is that of the timestamps."""
+        """`now_ms` in steady time, which timestamps use and which is never set back."""
         return self.now_ms + self.corrections.lead_ms
 
     @property

@@ -40,9 +40,9 @@ class Block(Layer):
         super().__init__()
         self.start = start
         self.since = 0
-        """Its changes are from log entries after this index."""
+        """The block's changes are from log entries after this index."""
         self.deleted = 0
-        """How many of its changes are deletions."""
+        """How many of the block's changes are deletions."""
         self.shared = False
         """A copy of the buffer has or had the same `puts`."""
 
@@ -81,10 +81,10 @@ class WriteBuffer:
         self._get = flushed.get
         self._scan = flushed.scan
         self.blocks: list[Block] = []
-        """In the order of their keys; the first one starts at b"". Scans hold this list, so it is never changed."""
+        """Sorted by key; the first block starts at b"". Scans hold this list, so it is never changed."""
         self._starts: list[bytes] = []
         self.size_bytes = 0
-        """The approximate memory."""
+        """The approximate memory that the blocks use."""
         self.key_count = 0
         self._original: WriteBuffer | None = None
         self._copies: set[WriteBuffer] = set()
@@ -155,7 +155,7 @@ class WriteBuffer:
                 yield
 
     def _put(self, key: bytes, value: bytes | None, since: int, most_keys: int) -> int:
-        """Return how many keys this has touched."""
+        """Add one change to its block. Return the cost as a number of keys, including copying and splitting."""
         work = 1
         block = self.blocks[bisect_right(self._starts, key) - 1]
         count, size = len(block.puts), block.size_bytes
@@ -214,7 +214,8 @@ class WriteBuffer:
         return copy
 
     def close(self) -> None:
-        """Close a copy. What only the copy has is left to `free_some`, because freeing all of it takes too long."""
+        """Close a copy. Blocks that only the copy has are left to `free_some`, because freeing them at once takes too
+        long."""
         original, self._original = self._original, None
         if original is not None:
             original._copies.discard(self)
@@ -239,7 +240,7 @@ def _over(blocks: list[Block], flushed: Iterator[Pair]) -> Iterator[Pair]:
 
 
 def _before(end: bytes, ahead: list[Pair | None], flushed: Iterator[Pair]) -> Iterator[Pair]:
-    """Yield the pairs before `end`. `ahead` holds the one that was taken from `flushed` last."""
+    """Yield the pairs before `end`. `ahead` holds the pair that was taken from `flushed` last."""
     while (pair := ahead[0]) is not None and (not end or pair[0] < end):
         ahead[0] = next(flushed, None)
         yield pair

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 UNSENT_BYTES: Final = 64 << 10
-"""Data that are on their way do not count, so this does not slow down a distant client."""
+"""The limit for unsent output. Data in flight does not count, so a distant client is not slowed down."""
 RECEIVE_BYTES: Final = 256 << 10
 """Linux doubles this for its bookkeeping. A client can send about this much in each round trip."""
 

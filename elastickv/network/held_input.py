@@ -18,7 +18,7 @@ class HeldInput:
         # Two lists instead of a deque, because an empty deque would cost each connection 600 bytes.
         self._newest: list[bytearray] = []
         self._oldest: list[bytearray] = []
-        """In reverse order."""
+        """The pieces that are taken next, in reverse order."""
 
     def add(self, data: bytes) -> None:
         self.size += len(data)

@@ -118,7 +118,8 @@ class Listener:
             task.add_done_callback(self._close_unless_accepted)
 
     def _close_unless_accepted(self, task: asyncio.Task[bool]) -> None:
-        """A task that is cancelled before it begins would not execute a `finally`."""
+        """Close the socket of a client that was not accepted. This is a callback, because a task that is cancelled
+        before it starts would not execute a `finally`."""
         connection, accepted = self._new.pop(task), False
         try:
             accepted = not task.cancelled() and task.result()

@@ -41,7 +41,7 @@ class Watched(Protocol):
 
     @property
     def late(self) -> bool:
-        """Two pings are missing. What cannot be taken back should not be sent."""
+        """Whether two pings are missing. Requests that cannot be undone should not be sent then."""
 
     @property
     def silent(self) -> bool:
@@ -49,7 +49,7 @@ class Watched(Protocol):
 
     @property
     def silent_seconds(self) -> float:
-        """For how long that is so, without the pauses of this process."""
+        """How long the link has been silent, not counting pauses of this process."""
 
 
 class Network(Protocol):
@@ -72,8 +72,8 @@ class Network(Protocol):
         """What is wrong between this node and the members. One direction can fail while `hears` is true."""
 
     def missed_members(self, leader: str, learners: Collection[str] = ()) -> list[str]:
-        """Return the followers that this one does not reach, although the leader does. Of two such followers, only the
-        one that reaches fewer members gets the other as a result, so that the clients have nodes to go to. A voter
+        """Return the followers that this follower does not reach, although the leader does. Of two such followers, only
+        the one that reaches fewer members gets the other as a result, so that the clients have nodes to go to. A voter
         never gets a learner."""
 
     def watch(self, changed: Callable[[], None]) -> None:

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 CIPHERS: Final = "ECDHE+AESGCM:ECDHE+CHACHA20"
-"""For TLS 1.2. All ciphers of TLS 1.3 are secure."""
+"""The ciphers for TLS 1.2. All ciphers of TLS 1.3 are secure."""
 
 
 _VERIFY_MODES: Final = {"no": ssl.CERT_NONE, "optional": ssl.CERT_OPTIONAL, "yes": ssl.CERT_REQUIRED}
@@ -170,7 +170,7 @@ class Tls:
         return context
 
     def _load(self, context: ssl.SSLContext, trusted: bytes | None = None) -> None:
-        """`trusted` replaces the file of the authorities."""
+        """Load the certificate, its key and the CA certificates. `trusted` replaces the CA file."""
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         context.set_ciphers(CIPHERS)
         # With an empty password, an encrypted key is an error. Otherwise OpenSSL would ask for its password.
@@ -187,7 +187,8 @@ def _expiry(certificate: Any) -> int:
 
 
 def _renewal_due(certificate: Any) -> int:
-    """A certificate that is meant to be short-lived gets a warning only in the last sixth of its time."""
+    """Return the Unix time at which expiry warnings begin: 90 days before the expiry or, for a short-lived certificate,
+    in the last sixth of its lifetime."""
     lifetime = _expiry(certificate) - ssl.cert_time_to_seconds(certificate.get_info()["notBefore"])
     return _expiry(certificate) - min(lifetime // 6, 90 * 86400)
 

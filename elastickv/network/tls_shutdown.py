@@ -12,14 +12,14 @@ import socket
 from contextlib import suppress
 
 CHECK_SECONDS = 0.5
-"""After the last output, the client has between one and two of these to close the connection."""
+"""After the last output, the client has between one and two such intervals to close the connection."""
 
 
 class TlsShutdown:
     def __init__(self) -> None:
         self._watched: set[asyncio.Transport] = set()
         self._waiting: set[asyncio.Transport] = set()
-        """Those that only waited for their client at the last check."""
+        """The closing transports that had sent all their output at the last check."""
 
     def watch(self, transport: asyncio.Transport) -> None:
         """Watch a new connection until its end. Nothing reports that a transport is being closed."""

@@ -9,9 +9,9 @@ log = logging.getLogger(__name__)
 
 
 def write_or_abort(transport: asyncio.Transport, data: bytes) -> None:
-    """If a write fails, for example for lack of memory, the other side would take the next bytes for the lost ones: a
-    reply for that to an earlier request, or a body for a header. So the connection ends, as after an error of its
-    socket."""
+    """Write the data, and abort the connection if that fails, for example for lack of memory. Otherwise the peer would
+    mistake the next bytes for the lost bytes: it would match a reply to an earlier request, or read a body as a
+    header."""
     try:
         transport.write(data)
     except Exception:

@@ -18,10 +18,10 @@ _M_ARENA_MAX: Final = -8
 
 _ARENAS: Final = 2
 _MAPPED_BYTES: Final = 32 << 20
-"""The default limit for an entry, and the largest value that glibc accepts. Mapping a new buffer takes longer than
-filling it, and blocks the event loop (docs/decisions/0011)."""
+"""The mmap threshold: the default limit for a log entry, and the largest value that glibc accepts. Mapping a new buffer
+takes longer than filling it, and blocks the event loop (docs/decisions/0011)."""
 _KEPT_BYTES: Final = 64 << 20
-"""So much at the end of the heap may stay free until the next `trim`, for the same reason."""
+"""This much may stay free at the end of the heap until the next `trim`, because mapping it again is slow."""
 
 
 def _library() -> ctypes.CDLL | None:
@@ -36,7 +36,7 @@ _LIBC: Final = _library()
 
 
 def configure() -> None:
-    """Once, before threads start."""
+    """Configure the allocator. Call this once, before threads start."""
     if _LIBC is not None:
         _LIBC.mallopt(_M_ARENA_MAX, _ARENAS)
         _LIBC.mallopt(_M_MMAP_THRESHOLD, _MAPPED_BYTES)

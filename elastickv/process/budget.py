@@ -27,7 +27,7 @@ FREEING_SECONDS: Final = 0.002
 _CONNECTION_BYTES: Final = 8 << 10
 _TLS_BYTES: Final = 40 << 10
 _LEAST_LIMIT: Final = 128 << 10
-"""As in Valkey, so that an operator can still connect to correct a limit."""
+"""The lowest effective limit, as in Valkey, so that an operator can still connect to correct a limit."""
 _TIDY_SHARE: Final = 32
 _ORDINARY_BYTES: Final = 1 << 20
 """A smaller holder is not the reason why the process runs out of memory."""
@@ -42,10 +42,10 @@ class Holder(Protocol):
     """A connection, a running request, or anything else that can give up its memory."""
 
     def held_bytes(self) -> int:
-        """Return 0 after `shed`, even if the memory is freed a little later."""
+        """Return the bytes that this holder uses; 0 after `shed`, even if the memory is freed a little later."""
 
     def is_protected(self) -> bool:
-        """Whether it is only shed when the process runs out of memory (CLIENT NO-EVICT)."""
+        """Whether this holder is only shed when the process runs out of memory (CLIENT NO-EVICT)."""
 
     def shed(self) -> str:
         """Give up the memory, and return for the log what was done. This may be called during any request."""
@@ -54,9 +54,10 @@ class Holder(Protocol):
 class Budget:
     def __init__(self) -> None:
         self.sources: list[Callable[[], Iterable[Holder]]] = []
-        """Each returns the present holders of one kind."""
+        """Functions that each return the current holders of one kind."""
         self.caches: list[Callable[[], object]] = []
-        """Each empties a cache. That comes before any holder is shed because the process runs out of memory."""
+        """Functions that each empty a cache. When the process runs out of memory, they are called before any holder is
+        shed."""
         self.setting = 0
         """The limit as it was given; 0 for none."""
         self.limit = UNLIMITED
@@ -74,9 +75,9 @@ class Budget:
         """How much may be noted before the holders are counted again."""
         self._counting = False
         self._tidy = 0
-        """The least memory of the process since garbage was freed."""
+        """The lowest resident memory since garbage was last freed."""
         self._emptied = 0
-        """The same since the caches were emptied."""
+        """The lowest resident memory since the caches were last emptied."""
 
     def set_limit(self, setting: int) -> None:
         if setting != self.setting:
@@ -84,13 +85,13 @@ class Budget:
             self.limit = min(max(setting, _LEAST_LIMIT), UNLIMITED) if setting else UNLIMITED
 
     def note(self, size: int) -> None:
-        """Holders have taken at most this much more."""
+        """Record that holders have grown by at most `size` bytes, and enforce the limit if it may be exceeded."""
         self._room -= size
         if self._room < 0:
             self.enforce()
 
     def reserve(self, holder: Holder, size: int) -> bool:
-        """The holder is about to take this much more. Return False if it was shed instead."""
+        """Record that the holder is about to grow by `size` bytes. Return False if it was shed instead."""
         self._room -= size
         if self._room < 0:
             self.enforce(holder, size)
@@ -101,7 +102,8 @@ class Budget:
         return sum([holder.held_bytes() for source in self.sources for holder in source()])
 
     def check_process(self) -> None:
-        """Call this regularly, because the rest of the process may grow while no client takes anything."""
+        """Enforce the limit of the process. Call this regularly, because the rest of the process may grow while no
+        client takes anything."""
         if self._spare(0) < 0:
             self.enforce()
 
@@ -162,6 +164,7 @@ class Budget:
                 if not self.crowded:
                     self._crowd(True)
                     asyncio.get_running_loop().call_later(FREEING_SECONDS, self._crowd, False)
-        # Counting takes as long as there are holders, so it must not happen for each request while they nearly fit.
+        # Counting takes time in proportion to the number of holders, so it must not happen for each request while they
+        # nearly fit.
         least = self.limit // THRESHOLDS.budget_steps
         self._room = min(max(self.limit - used, least), max(spare // 2, _ORDINARY_BYTES))

@@ -18,7 +18,7 @@ _allocate: Final[Callable[[None, int], bytes]] = ctypes.PYFUNCTYPE(ctypes.py_obj
 
 
 class Builder:
-    """Copies each piece once. Until then, its place takes only addresses and no memory."""
+    """Joins pieces into bytes, copying each piece once. The unfilled part takes address space, but no memory."""
 
     def __init__(self, size: int) -> None:
         # BytesIO neither copies bytes that only it refers to, nor the result.

@@ -11,7 +11,8 @@ from typing import Final
 _BITS: Final = {"pni": 0, "ssse3": 9, "cx16": 13, "sse4_1": 19, "sse4_2": 20, "popcnt": 23}
 """The flags as /proc/cpuinfo names them, with their bits in the register ECX of CPUID's leaf 1."""
 _USABLE_ECX: Final = 6
-"""Its index in glibc's `struct cpuid_feature`, which has the four registers, and then their usable bits."""
+"""The index of ECX's usable bits in glibc's `struct cpuid_feature`, which has the four registers, and then their usable
+bits."""
 
 
 def missing_flags() -> list[str]:

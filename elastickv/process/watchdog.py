@@ -33,7 +33,7 @@ _INTERVALS: Final = 10
 _CHILD_FACTOR: Final = 1.5
 """The child process waits this much longer than the thread, because the thread writes the better report."""
 _SECONDS_TO_REPORT: Final = 5
-"""Then the process ends without a report: writing the log may be what hangs."""
+"""After this time, the process ends without a report, because writing the log may be what hangs."""
 
 # The child ignores SIGINT and SIGTERM, which may be sent to all processes of a service, until the node has stopped.
 _CHILD_PROGRAM: Final = """

@@ -197,7 +197,7 @@ class RedisServer:
         self.on_users()
 
     def on_not_serving(self) -> None:
-        """This node is no longer the leader."""
+        """Unblock all clients and reload the cached state, because this node is no longer the leader."""
         self._was_leader = False
         self.hub.blocking.unblock_all()
         self.state.reload()

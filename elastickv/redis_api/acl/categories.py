@@ -94,7 +94,7 @@ def all_commands(commands: Mapping[str, Command] = COMMANDS) -> Iterator[Command
 
 @cache
 def members(category: str) -> tuple[Command, ...]:
-    """Finding them takes milliseconds, and each rule of each user asks."""
+    """Return the commands of a category. Cached, because this takes milliseconds and many ACL rules need it."""
     return tuple(command for command in all_commands() if category in categories(command))
 
 

@@ -197,7 +197,8 @@ def refused_prefix(
 
 
 def _covers_prefix(selector: Selector, prefix: bytes, needed: int) -> bool:
-    """A pattern that matches the prefix, and ends with a star that is not escaped, matches each longer key."""
+    """Whether the selector allows all keys with this prefix. A pattern that matches the prefix, and ends with a star
+    that is not escaped, matches each longer key."""
     return selector.all_keys or any(
         selector.keys[pattern] & needed == needed and _ENDS_WITH_STAR(pattern)
         for pattern in selector.key_patterns.matching(prefix)

@@ -59,7 +59,7 @@ class _Grant:
         return True
 
     def _has_all(self, keys: Iterable[bytes]) -> bool:
-        """Without a loop in Python, because this check cannot pause."""
+        """Whether all keys are allowed. This avoids a loop in Python, because the check cannot pause."""
         others: Iterator[bytes] = filterfalse(methodcaller("startswith", tuple(self._prefixes)), keys)
         for matches in self._matchers:
             others = filterfalse(matches, others)
@@ -87,7 +87,7 @@ class Permits:
     def __init__(self, user: User) -> None:
         self.user = user
         self._grants: dict[str, list[_Grant]] = {}
-        """By the full names of the commands that the user has sent."""
+        """The grants by the full names of the commands that the user has sent."""
 
     def cover(self, command: Command, argv: list[bytes], database: int) -> bool:
         """Return True if the user may run the command in this database; False if `denial` must decide."""

@@ -82,7 +82,7 @@ class Selector:
     """Patterns of keys, with READ and WRITE permissions."""
     channels: dict[bytes, None] = field(default_factory=dict)
     databases: frozenset[int] | None = None
-    """None for all."""
+    """The allowed databases; None for all."""
     rules: dict[bytes, bytes] = field(default_factory=dict)
     """The command rules, for `describe_commands`, by what follows their sign."""
     subrules: defaultdict[bytes, set[bytes]] = field(default_factory=partial(defaultdict, set))
@@ -90,7 +90,7 @@ class Selector:
 
     @cached_property
     def key_patterns(self) -> Patterns:
-        """Only for use after the last `apply`, like `channel_patterns`."""
+        """The index of the key patterns. Use it only after the last `apply`, like `channel_patterns`."""
         return Patterns(self.keys)
 
     @cached_property
@@ -246,7 +246,8 @@ class Selector:
         return b"db=" + b",".join(b"%d" % one for one in sorted(self.databases)) if self.databases else b""
 
     def describe(self) -> bytes:
-        """The default `alldbs` is left out, because Redis and nodes of format 1 do not know this rule."""
+        """Return the rules as ACL LIST shows them. The default `alldbs` is left out, because Redis and nodes of format
+        1 do not know this rule."""
         keys, channels = self.describe_keys(), self.describe_channels()
         parts = [keys] if keys else []
         if not self.all_channels:
@@ -321,7 +322,7 @@ class User:
 
 
 class Draft:
-    """A user while rules are applied. These change only the root selector."""
+    """A mutable user to which rules are applied. Of the existing selectors, rules modify only the root."""
 
     def __init__(self, user: User) -> None:
         self._begin_with(user)

@@ -90,7 +90,7 @@ class Users:
         return 0 if known is None else len(known[1])
 
     def put(self, user: User) -> None:
-        """The leader uses the user that it parses from the line, so that it agrees with the followers."""
+        """Store a user. The leader uses the user that it parses from the line, so that it agrees with the followers."""
         view = self._store.view
         line = lines.written(user, view.paced)
         try:
@@ -102,7 +102,7 @@ class Users:
             self._prepared.clear()
 
     def delete(self, names: list[bytes]) -> list[bytes]:
-        """Return the names of the users that existed."""
+        """Delete users, and return the names of those that existed."""
         kept = self._recorded_lines()
         deleted = [name for name in names if kept.pop(name, None) is not None]
         if deleted:
@@ -156,7 +156,7 @@ class Users:
     # on every node
 
     def use_passwords(self, require_pass: bytes) -> None:
-        """Send other passwords to the leader."""
+        """Set new passwords of --redisRequirePass, which are pending until the leader has them."""
         self.pending_passwords = hash_passwords(require_pass)
         self._changed(self._record.raw)
 
@@ -263,7 +263,8 @@ class Users:
 
 
 def _with_passwords(users: dict[bytes, User], pending_passwords: bytes) -> dict[bytes, User]:
-    """A node with the flag never accepts clients without a password, not even before it has found the leader."""
+    """Give a default user without a password the pending passwords. So a node with --redisRequirePass never accepts
+    clients without a password, not even before it has found the leader."""
     if not pending_passwords or not users[DEFAULT].needs_no_password:
         return users
     rules = [b"#" + digest for digest in pending_passwords.split(b",")]

@@ -44,7 +44,7 @@ class Commits:
             ticket.wait(self)
 
     def hold(self, pending: PendingReplies, then: Callable[[], None]) -> None:
-        """Let later requests wait for the fate of these. If they are committed, `then` sends the last reply."""
+        """Make later requests wait for the outcome of `pending`. After its commit, `then` sends the last reply."""
         self._held, self._then = pending, then
         self._output.reply_owed = True
 

@@ -8,7 +8,7 @@ A command is executed in one of three places:
 - On this node without the store, by `GeneralLoop`: commands with Flag.LOCAL, refused commands, and commands that MULTI
   queues.
 - On the leader, by `Forwarder`, when another node is the leader. But if all commands are reads, `ClientReads` has them
-  executed here after a question to the leader.
+  executed here after a ReadIndex request.
 
 Commands that cannot be executed yet wait in `backlog`: the client has used up its turn, an earlier command takes time,
 or there is no leader. Commands are forwarded only when `outbox` is empty, and executed here only when the leader has
@@ -58,7 +58,7 @@ _NAME_BYTES: Final = 64
 
 
 class State(Enum):
-    """What a connection does. Only in the first two states it takes commands from its backlog."""
+    """The state of a connection. It takes commands from its backlog only while EXECUTING or FOLLOWING."""
 
     EXECUTING = auto()
     """This node is the leader."""
@@ -178,7 +178,8 @@ class Connection(asyncio.Protocol):
         return waits and self.transport is not None and self.transport.can_write_eof()  # TLS always closes both sides
 
     def _cancel_read(self) -> None:
-        """A client that has gone looks like `nc`, which only closes its side. So a read may take a little longer."""
+        """Cancel the long read of a client that has closed its side. This is called after a delay, because a client
+        that has gone looks like `nc`, which closes its side and still waits for replies."""
         if self._own_bytes:
             self._general_loop.cancel_read()
             self.forwarder.cancel_read()
@@ -293,8 +294,8 @@ class Connection(asyncio.Protocol):
         self.input.adjust_reading()
 
     def _rest(self) -> None:
-        """If all is answered, close the connection of a client that has ended its side. Others must not keep their
-        last request, which may be large."""
+        """When all commands are answered, close a half-closed connection, and free the last request, which may be
+        large."""
         if not (self.input.ended or self.input.recent_bytes > THRESHOLDS.idle_command_bytes) or self.owes_replies():
             return
         if self.input.ended:
@@ -399,8 +400,8 @@ class Connection(asyncio.Protocol):
             self.input.look_ahead()
 
     def adjust_keepalive(self) -> None:
-        """A blocked client whose machine is gone would take an element with it, so its machine is probed often. This
-        is called once a second, and not for each blocking command, which thus needs no system call."""
+        """Use a short TCP keepalive while the client is blocked, because an element that is sent to a dead machine is
+        lost. This is called once a second, and not for each blocking command, which thus needs no system call."""
         blocked = type(self.session.blocked) is Blocked or self.forwarder.waits_for_keys
         transport = self.transport
         if blocked == self._has_short_keepalive or not self._keepalive_seconds or transport is None:

@@ -9,5 +9,5 @@ from elastickv.relay.client import RelayClient
 
 
 def forwarder_class(relay: RelayClient) -> type[Forwarder]:
-    """The answer changes once, when a cluster of format 1 is finalized."""
+    """Return the forwarder class to use. It changes once, when a cluster of format 1 is finalized."""
     return RelayForwarder if relay.usable else Format1Forwarder

@@ -48,7 +48,7 @@ class HotLoop(Recipient):
         self._output = output
         self._commits = commits
         self._adjust_reading = adjust_reading
-        """Called when so many replies wait that the client's socket must not be read for a while."""
+        """Called when the outbox is so long that the client's socket must not be read for a while."""
         self._call = session.call
         self._state = hub.state
         self._plain = hub.router.plain
@@ -98,7 +98,7 @@ class HotLoop(Recipient):
 
     def run(self, commands: list[Words], arrived_at: int = 0, input_bytes: int = 0) -> int:  # noqa: C901
         """Run commands from the start of the list, and return how many were run. `arrived_at` is given when they had to
-        wait after their arrival, and `input_bytes` when they were just parsed from so many bytes.
+        wait after their arrival, and `input_bytes` when they were just parsed from this many bytes.
 
         It stops at the first command that is not ordinary, or when the turn is over. The loop avoids attribute look-ups
         and calls, because they are a large part of the cost of a command.
@@ -197,7 +197,8 @@ class HotLoop(Recipient):
         return done
 
     def _hand_over(self) -> bool:
-        # The client that gets the element may rely on earlier writes of this one, so these must not be in doubt.
+        # The client that gets the element may rely on earlier writes of this client, so those writes must not be in
+        # doubt.
         return not self._output.outbox and self._blocking.hand_over(self._call)
 
     def _count(self, route: Route | None, began: int, ends: list[int], commands: list[Words], done: int) -> None:

@@ -1,4 +1,4 @@
-"""The reads of one client that a follower answers itself, after a question to the leader (`kv.local_reads`).
+"""The reads of one client that a follower answers itself, after a ReadIndex request (`kv.local_reads`).
 
 It does so if all waiting commands only read given keys or an index, unless the leader must know of them: the client
 caches keys or has turned on NO-TOUCH. Otherwise the leader gets all of them at once. A long search becomes a job here,
@@ -33,12 +33,12 @@ class ClientReads:
         self.waiting = 0
         """How many commands at the head of the backlog wait for the leader's answer."""
         self._question = 0
-        """The number of the last question for which commands have waited."""
+        """The number of the last ReadIndex request for which commands have waited."""
         self.must_forward = False
         """This node cannot answer the first command of the backlog, although it is a read."""
 
     def begin(self) -> bool:
-        """Let the whole backlog wait for a question to the leader. Return False if it must be forwarded instead."""
+        """Let the whole backlog wait for a ReadIndex request. Return False if it must be forwarded instead."""
         hub = self._hub
         self.must_forward |= self._backlog[0] is self._job_for
         self._job_for = None
@@ -64,7 +64,7 @@ class ClientReads:
         return route is not None and self._session.call.denial(route.command, argv) is not None
 
     def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
-        """Execute the reads that have waited for this question. If it is not confirmed, have them forwarded."""
+        """Execute the reads that waited for this ReadIndex request, or have them forwarded if it has failed."""
         if question != self._question or not self.waiting:
             return  # this node was the leader meanwhile, and has answered them
         backlog = self._backlog

@@ -118,7 +118,7 @@ class Output:
         self.reply_owed = False
         """The reply to the last request is not in the outbox, or not as a whole. Later requests wait."""
         self.owed: Iterable[bytes] = ()
-        """What is left of it, if it is known."""
+        """The unsent parts of the owed reply, if they are known."""
         self._unsent: list[bytes] = []
         """Replies that are sent at the end of the turn."""
         self._held_bytes = 0

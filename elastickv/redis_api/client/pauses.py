@@ -48,7 +48,8 @@ def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
 
 
 def _beside_job(session: Session, route: Route) -> bool | bytes:
-    """Other clients wait, and get the error BUSY once a script has exceeded its time limit."""
+    """Like `admit`, while a job is suspended. Most commands wait, and get the error BUSY once a script has exceeded its
+    time limit."""
     engine = scripts_of(session.state).engine
     busy = engine.busy
     if route.allow_busy or route.name == "elastickv.session":

@@ -20,7 +20,7 @@ class Answered:
     def __init__(self, reply: bytes, *, wrote: bool = False, last: bool = False) -> None:
         self.reply = reply
         self.wrote = wrote
-        """The command is one that writes."""
+        """Whether the command writes."""
         self.last = last
         """The connection is closed after this reply."""
 
@@ -84,9 +84,9 @@ class PendingReplies:
         self.wrote = wrote
         """One of the commands writes."""
         self.ticket: Ticket | None = None
-        """None if they only wait for the replies before them."""
+        """What the replies wait for; None if they wait only for earlier replies."""
         self.requests: Sequence[Entry] = ()
-        """For each reply, what to execute again if they turn out not to be in the log."""
+        """For each reply, the request to execute again if it turns out not to be in the log."""
         self.before: SavedSession | None = None
-        """The session before the first of these."""
+        """The state of the session before the first of `requests`."""
         self.retry = False

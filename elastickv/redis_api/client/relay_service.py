@@ -57,7 +57,7 @@ class RelayService:
     def __init__(self, hub: Hub) -> None:
         self.hub = hub
         self.kept: dict[bytes, RemoteClient] = {}
-        """By their cluster-wide names."""
+        """The clients that watch keys or wait for a reply, by their cluster-wide names."""
         self._spare: dict[RemoteClient, None] = {}
         """Objects that any client's request may use, because a new session costs more than most requests."""
         self._parser = Parser(INT_MAX)
@@ -70,7 +70,8 @@ class RelayService:
             self._begin(incoming, self._parse(incoming.body))
 
     def _parse_step(self, incoming: Incoming, parser: Parser, commands: list[Words], start: int) -> None:
-        """Later requests and signals wait meanwhile, so their order stays, but the rest of the node continues."""
+        """Parse the next part of a large request. Later requests and signals wait meanwhile, so their order stays, but
+        the rest of the node continues."""
         end = start + THRESHOLDS.step_command_bytes
         commands += parser.feed(incoming.body[start:end])
         if end < len(incoming.body):
@@ -113,7 +114,7 @@ class RelayService:
         return commands
 
     def reuse(self, client: RemoteClient) -> None:
-        """Keep an object that is not needed, and of whose commands none is still running."""
+        """Keep an idle client object for a later request. None of its commands may still be running."""
         if len(self._spare) < THRESHOLDS.spare_sessions:
             self._spare[client] = None
 
@@ -160,9 +161,9 @@ class RemoteClient(Requester):
         self._interim_size = 0
         """The size of all interim answers. Each has all replies before it, so they count against the same limit."""
         self._continues = False
-        """They are not the answer yet."""
+        """Whether the replies so far are only an interim answer."""
         self._recorded = False
-        """The log has them."""
+        """Whether the replies are recorded in the log entry."""
         self._instead: list[bytes] | None = None
         """The command with which a blocking command is to be repeated, from `record` until `send`."""
         self._unblock = b""
@@ -417,8 +418,8 @@ class RemoteClient(Requester):
         self._disconnect(KvError(Fault.PERMISSION_DENIED, OVER_OUTPUT_LIMIT, code=Code.OVER_OUTPUT_LIMIT))
 
     def _disconnect(self, error: KvError) -> None:
-        """Followers of all releases disconnect a client after PERMISSION_DENIED. Without a request, it only loses its
-        watches."""
+        """Fail the client's request, and forget the client. Followers of all releases disconnect a client after
+        PERMISSION_DENIED. A client without a request only loses its watches."""
         if self.incoming is not None and not self._ended:
             self.incoming.fail(error)
         self.end()
@@ -438,7 +439,7 @@ class RemoteClient(Requester):
         return _NO_STATS
 
     def close_after_replies(self) -> None:
-        """This and the following concern the connection, which the client's own node has."""
+        """Do nothing, like the following methods: the connection belongs to the client's own node."""
 
     def end_with(self, reply: bytes) -> None: ...
 

@@ -6,7 +6,7 @@ import socket
 from typing import Any, Final
 
 MAX_KEEPALIVE_SECONDS: Final = 32767
-"""Linux refuses more."""
+"""Linux refuses a longer keepalive time."""
 BLOCKED_IDLE_SECONDS: Final = 2
 MAX_BLOCKED_SILENCE_SECONDS: Final = 8
 """A blocked client is disconnected when its machine has not answered for this time. The last probe leaves a second

@@ -24,7 +24,7 @@ INT64_MAX: Final = (1 << 63) - 1
 
 _ZERO: Final = 48
 _MINUS: Final = 45
-"""The codes of these characters."""
+"""The ASCII codes of "0" and "-"."""
 _SHORT: Final = 19
 """Numbers with fewer digits always fit into 64 bits."""
 _INTEGER: Final = re.compile(rb"(?:0|-?[1-9][0-9]{0,18})\Z").match

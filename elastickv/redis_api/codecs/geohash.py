@@ -34,7 +34,8 @@ Bounds = tuple[float, float, float, float]
 
 
 class Point:
-    """Points and cells are no dataclasses, which take several times as long to make in compiled code."""
+    """A position in degrees. Points and cells are not dataclasses, which take several times as long to make in compiled
+    code."""
 
     __slots__ = ("latitude", "longitude")
 

@@ -56,7 +56,7 @@ _RUN: Final = re.compile(rb"[\x40-\x7f].|.", re.DOTALL)
 _NOT_ZERO: Final = re.compile(rb"[^\0]")
 _LONG_RUN: Final = re.compile(r"([\x40-\x7f].)", re.DOTALL)
 _HIGHEST_BITS: Final = int.from_bytes(b"\x20\x08\x82" * (REGISTERS // 4), "little")
-"""Of each register, in the dense form."""
+"""A mask with the highest bit of each register in the dense form."""
 _BYTES_BETWEEN_PAUSES: Final = 512
 
 

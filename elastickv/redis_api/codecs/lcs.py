@@ -36,7 +36,7 @@ class Piece:
 
 
 def _positions(byte: int, text: bytes, pause: Pause) -> int:
-    """Bit j is set if byte j of the text is this one."""
+    """Return a mask in which bit j is set if `text[j]` equals `byte`."""
     table = bytearray(b"0" * 256)
     table[byte] = ord("1")
     parts = []

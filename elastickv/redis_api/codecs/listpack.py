@@ -24,7 +24,7 @@ _SMALL_INTEGERS: Final = [bytes((number, 1)) for number in range(128)]
 
 
 def encode(items: Iterable[bytes | int]) -> bytes:
-    """Integers must have at most 64 bits, with their sign."""
+    """Encode a listpack. Integers must fit into signed 64 bits."""
     entries = [_entry(item) for item in items]
     body = b"".join(entries)
     return b"%b%b%b\xff" % (

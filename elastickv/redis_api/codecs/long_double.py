@@ -104,7 +104,7 @@ def _rounded(numerator: int, denominator: int, exponent: int) -> LongDouble:
     if not numerator:
         return LongDouble(0, 0)
     magnitude = abs(numerator)
-    # Find the number of bits in the quotient, and drop so many that 64 are left, or fewer for denormal numbers.
+    # Find the number of bits in the quotient, and drop all but 64 of them, or more for denormal numbers.
     bits = magnitude.bit_length() - denominator.bit_length()
     if bits + exponent > _MAX_BITS + 1:
         return INFINITE

@@ -17,7 +17,7 @@ _MAX_LITERAL: Final = 1 << 5
 _MAX_OFFSET: Final = 1 << 13
 _MAX_MATCH: Final = (1 << 8) + (1 << 3)
 MAX_GROWTH: Final = _MAX_MATCH // 3
-"""Decompressed data are at most so many times as long."""
+"""Decompressed data are at most this many times as long."""
 AT_ONCE: Final = 1 << 20
 """Decompressing this many bytes takes a few milliseconds."""
 _LITERALS: Final = b"|".join(b"\\x%02x.{%d}" % (control, control + 1) for control in range(_MAX_LITERAL))

@@ -122,4 +122,4 @@ class Options:
 
 
 NO_OPTIONS: Final = Options(Syntax(), [], 0)
-"""Saves a frequent command the allocation."""
+"""A shared empty `Options`, which saves frequent commands an allocation."""

@@ -59,12 +59,13 @@ def _is_small(items: Collection[object]) -> bool:
 
 
 def _bytes_of(items: Iterable[object]) -> int:
-    """Without those in nested items."""
+    """Estimate the size of the items, without the contents of nested items."""
     return sum(map(length_hint, items))
 
 
 def _items(items: Iterator[object], many: bool, protocol: int, shared: bool) -> Iterator[bytes]:
-    """Of few items each may be large, as the keys of SCAN are. Many are encoded together, as long as they are small."""
+    """Encode the items of a collection. Few items are encoded one by one, because each may be large, like the list of
+    keys in a SCAN reply. Many items are encoded in chunks, as long as they are small."""
     count = 1
     while chunk := list(islice(items, count)):
         size = 0

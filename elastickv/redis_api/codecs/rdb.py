@@ -24,9 +24,9 @@ from elastickv.redis_api.codecs.lzf import MAX_GROWTH, compress, decompress
 WRITTEN_VERSION: Final = 10
 COMMON_VERSION: Final = 11
 NEWEST_VERSION: Final = 14
-"""Of Redis 8.8."""
+"""The RDB version of Redis 8.8."""
 VALKEY_VERSION: Final = 80
-"""Of Valkey 9."""
+"""The RDB version of Valkey 9."""
 _FOOTER: Final = 10
 
 TYPE_STRING: Final = 0
@@ -50,7 +50,7 @@ COMPRESS_UP_TO: Final = 1 << 20
 _STRINGS_BETWEEN_PAUSES: Final = 256
 MAX_STRING: Final = 512 << 20
 _BYTES_PER_ITEM: Final = 8
-"""Counted in addition to its length, because short items take memory, too."""
+"""Added to the length of each decoded item, because short items take memory, too."""
 
 
 @mypyc_attr(native_class=False)

@@ -48,7 +48,7 @@ _FAST_ATTEMPTS: Final = 2
 Words = list[bytes]
 
 REFUSED: Final = "(refused)".encode("ascii")  # mypyc would copy a literal into the modules that use it
-"""`[REFUSED, error]` takes the place of a command that is too large. This very object is meant, not equal bytes."""
+"""`[REFUSED, error]` takes the place of a command that is too large. Compare it by identity."""
 
 
 class Parser:
@@ -331,7 +331,8 @@ class Parser:
         return position
 
     def _short_words(self, data: bytes, position: int) -> int:
-        """Take the next words of the current command as `_fast` does. Returns the position of the first other one."""
+        """Take the next words of the current command as `_fast` does. Returns the position after the last word
+        taken."""
         pieces = data[position : position + self.missing * _USUAL_WORD_BYTES].split(b"\r\n", 2 * self.missing)
         argv, size = self._argv, self._size
         for at in range(0, len(pieces) - 2, 2):
@@ -398,7 +399,7 @@ class Parser:
 
 
 def _fast(data: bytes, position: int, commands: list[Words]) -> int:
-    """Append complete simple commands to `commands`. Returns the position of the first other one."""
+    """Append complete simple commands to `commands`. Returns the position after the last of them."""
     pieces = data.split(b"\r\n") if not position else data[position:].split(b"\r\n")
     last = len(pieces) - 1  # what follows the last CRLF: b"" unless the chunk was cut inside a line
     headers = _HEADERS
@@ -507,7 +508,7 @@ def encode_in_steps(argv: Words) -> Iterator[bytes]:
 
 
 def _encode_words(head: bytes, words: Words) -> bytes:
-    """Without a loop in Python, because the words are many."""
+    """Encode words as bulk strings after `head`. This avoids a loop in Python, because there are many words."""
     sizes_and_words: list[object] = [0] * (2 * len(words))
     sizes_and_words[::2], sizes_and_words[1::2] = map(len, words), words
     return (head + b"$%d\r\n%b\r\n" * len(words)) % tuple(sizes_and_words)

@@ -38,7 +38,7 @@ _BAD_BITS: Final = RedisError(
 )
 _MAX_RULES: Final = 50_000
 _MAX_SELECTORS: Final = 10_000
-"""The clients of each node wait while it parses them."""
+"""Rules and selectors are limited, because the clients of each node wait while it parses them."""
 _BAD_USERNAME: Final = RedisError(b"ERR Usernames can't contain spaces or null characters")
 
 

@@ -32,7 +32,7 @@ BAD_OFFSET: Final = RedisError(b"ERR bit offset is not an integer or out of rang
 _BAD_BIT: Final = RedisError(b"ERR bit is not an integer or out of range")
 
 _BLOCKS_PER_STEP: Final = 4
-"""Of BITOP."""
+"""The number of string blocks that BITOP combines in one step."""
 
 
 def bit_offset(text: bytes, limit: int, width: int = 0) -> int:

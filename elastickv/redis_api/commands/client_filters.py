@@ -17,7 +17,7 @@ Filter = Callable[[Session], bool]
 _NOT: Final = b"NOT-"
 _TYPES: Final = frozenset((b"normal", b"master", b"primary", b"replica", b"slave", b"pubsub"))
 _FLAGS: Final = frozenset(b"OSMPxbtRBdcuAUreTIiEN")
-"""All flags of Valkey. No client has some of them here."""
+"""All client flags of Valkey, some of which never occur here."""
 _TEXTS: Final[dict[bytes, Callable[[Session], bytes]]] = {
     b"ADDR": lambda one: one.address,
     b"LADDR": lambda one: one.local_address,

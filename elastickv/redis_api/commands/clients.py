@@ -28,7 +28,7 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
 _COMMON: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL | Flag.SESSION
 OF_ADMINS: Final = _COMMON | Flag.ADMIN
 _OWN: Final = _COMMON | Flag.ALLOW_BUSY
-"""These only concern the client's own connection, so they need not wait for a script."""
+"""The flags of subcommands that concern only the client's own connection, so they need not wait for a script."""
 
 _OF_TRACKING: Final = Syntax("REDIRECT id", "PREFIX prefix", "BCAST", "OPTIN", "OPTOUT", "NOLOOP")
 _BAD_NAME: Final = RedisError(b"ERR Client names cannot contain spaces, newlines or special characters.")

@@ -143,7 +143,8 @@ def _encoded_docs(name: str, protocol: int) -> bytes:
 
 
 def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> Reply:
-    """A reply about all commands, which many clients ask for when they connect. The first one is made in steps."""
+    """A reply about all commands, which many clients ask for when they connect. It is built in steps until its parts
+    are cached."""
     parts, end = [header], call.state.stopwatch_ns() + THRESHOLDS.slice_ns
     rest = map(encoded, _offered(call), repeat(call.protocol))
 

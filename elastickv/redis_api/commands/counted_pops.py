@@ -37,7 +37,8 @@ def declare(name: str, group: str, type: RecordType, sides: Mapping[bytes, bool]
 
 
 def _run(call: Call, *, type: RecordType, at: int, sides: Mapping[bytes, bool], pop: PopFirst) -> Reply:
-    """`at` is the position of numkeys. The blocking variant has the timeout before it."""
+    """Execute LMPOP, ZMPOP or a blocking variant. `at` is the position of numkeys. The blocking variant has the timeout
+    before it."""
     argv = call.argv
     where = at + 1 + integer_between(argv[at], 1, INT64_MAX, _BAD_NUMKEYS)
     side = sides.get(argv[where].upper()) if where < len(argv) else None

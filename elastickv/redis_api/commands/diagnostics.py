@@ -30,7 +30,7 @@ _MEMORY: Final = Flag.NONE | Flag.LOCAL
 
 _OF_USAGE: Final = Syntax("SAMPLES count")
 _SAMPLES: Final = 5
-"""The default of MEMORY USAGE, as in Redis."""
+"""The default SAMPLES of MEMORY USAGE, as in Redis."""
 
 
 # LATENCY

@@ -153,7 +153,7 @@ _VERTICES_PER_ELEMENT: Final = 16
 """Comparing a point with this many edges takes as long as reading one element of a collection (`will_read`)."""
 _ELEMENTS_PER_PLACE: Final = 2
 _ENTRIES_PER_STEP: Final = 64
-"""With ANY, so many places are read at a time."""
+"""With ANY, this many places are read at a time."""
 _COMMON: Final = ("WITHDIST", "WITHHASH", "WITHCOORD", "ANY", "ASC", "DESC", "COUNT count")
 _SHAPES: Final = (
     "FROMMEMBER member | FROMLONLAT longitude latitude | BYPOLYGON count",
@@ -181,7 +181,7 @@ class _Search:
         self.box: tuple[float, float] | None = None
         """Width and height, in the unit of the search."""
         self.vertices: list[Point] = []
-        """Of a polygon, which has neither a given centre nor a unit."""
+        """The vertices of BYPOLYGON, which has neither a given centre nor a unit."""
         self.metres = 1.0
         """The length of the unit of the search, in metres."""
         self.shown: set[bytes] = set()
@@ -200,7 +200,7 @@ class _Hit:
         self.score = score
         self.location = location
         self.distance = distance
-        """In the unit of the search."""
+        """The distance from the centre, in the unit of the search."""
 
 
 def _set_radius(search: _Search, radius_text: bytes, unit_text: bytes) -> None:

@@ -68,7 +68,7 @@ def _options(call: Call, syntax: Syntax, end: int) -> Options:
 
 
 def _notify_expired(call: Call, fields: int, remains: bool) -> None:
-    """A deadline in the past has deleted fields, and unless it `remains`, the hash."""
+    """Publish the events for fields that a past deadline has deleted, and `del` unless the hash `remains`."""
     call.databases.expired_fields += fields
     call.db.notify(events.HASH, b"hexpired", call.argv[1])
     if not remains:

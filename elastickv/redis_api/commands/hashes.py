@@ -26,7 +26,8 @@ _READ: Final = Flag.READONLY | Flag.FAST
 
 
 def _note_edit(call: Call, found: Hash | None, fields: list[bytes]) -> None:
-    """The row of a hash also depends on the deadlines of its other fields."""
+    """Tell the search indexes which fields have changed. This skips a hash with field deadlines, whose index row also
+    depends on the deadlines of its other fields."""
     if found is not None and not isinstance(found, ExpiringHash) and len(fields) <= THRESHOLDS.few_hash_words:
         call.db.note_edit(fields)
 

@@ -31,7 +31,7 @@ _CORRUPTED: Final = RedisError(b"INVALIDOBJ Corrupted HLL object detected")
 _TESTED: Final = 5000
 _HASHING_COST: Final = 64
 _SKETCH_COST: Final = 64 << 10
-"""Hashing a byte, and reading a sketch, take as long as reading so many bytes of a string (`will_take`)."""
+"""Hashing a byte, and reading a sketch, take as long as reading this many bytes of a string (`will_take`)."""
 _LONGEST: Final = 1 << 16
 """A longer string has too many registers, and the rest of it need not be read to see that."""
 

@@ -37,7 +37,7 @@ from elastickv.redis_api.values import key_scans
 from elastickv.redis_api.values.database import Database, Databases
 
 HZ: Final = 10
-"""How often per second the background work runs (`app.Node._clean_up`)."""
+"""How often per second idle background work is checked (`Housekeeping.idle_seconds`)."""
 _MAX_WAITING: Final = 10_000
 """The highest value of `lazyfree_pending_objects`, because counting takes time."""
 
@@ -80,7 +80,8 @@ def total_bytes() -> int:
 
 @lru_cache(maxsize=1)
 def _total_bytes(period: int) -> int:
-    """Reading the limits of the cgroups takes as long as the rest of INFO, so it is done once in each period."""
+    """Return the total memory, cached for each `period`: reading the cgroup limits takes as long as the rest of
+    INFO."""
     return total_memory()
 
 
@@ -373,7 +374,7 @@ def _modules(call: Call) -> Lines:
 
 
 def _search(call: Call) -> Lines:
-    """The first four names are those of Redis 8."""
+    """Yield the fields of the Search section. The first four names are those of Redis 8."""
     figures, dictionaries = search_figures(call.view), call.view.peek(read_dictionaries)
     if not (call.state.routes.has_modules or figures.indexes or dictionaries):
         return

@@ -135,7 +135,8 @@ def elastickv_exec(call: Call) -> Reply:
 
 
 def _may_be_forwarded(call: Call, argv: list[bytes]) -> bool:
-    """The session is not the client's own. Followers of earlier releases pass on what a client sends in this form."""
+    """Whether ELASTICKV.EXEC may contain this command, given that the session is not the client's own. Followers of
+    earlier releases pass on whatever a client sends in this form."""
     route = call.state.routes.get(argv)
     return route is None or route.name == "select" or not (route.is_final(argv) or route.immediate or route.internal)
 

@@ -129,7 +129,7 @@ def rename(call: Call) -> Reply:
 
 @contextmanager
 def replacing(db: Database, key: bytes) -> Iterator[None]:
-    """For commands that put another key in the place of `key`: it counts as new, also if the name has existed."""
+    """Publish the event `new` after the block has overwritten `key`, because the replacement counts as a new key."""
     existed = db.databases.listener is not None and db.exists(key)
     yield
     if existed:

@@ -38,7 +38,7 @@ class Parameter:
     parse: Callable[[str], object] | None = None
     """Converts text to a value; ValueError has the same text as in Redis. None: the parameter cannot be set."""
     store: Callable[[ServerState, object], None] | None = None
-    """None, although there is `parse`: it can only be set to its present value, because of `reason`."""
+    """Applies a parsed value. If this is None but `parse` is not, only the current value is accepted (`reason`)."""
     reason: str = ""
     shared: bool = False
     """One value for the whole cluster, stored in the keyspace. It applies to all nodes, also after a restart."""
@@ -78,7 +78,7 @@ def _memory(low: int, high: int) -> Callable[[str], object]:
 
 
 def _memory_or_percent(text: str) -> object:
-    """A percentage is negative, as in Valkey."""
+    """Parse a size or a percentage. A percentage is returned as a negative number, as in Valkey."""
     if re.fullmatch("[0-9]{1,18}%", text):
         if int(text[:-1]) > 100:
             raise ValueError("percentage argument must be less or equal to 100")
@@ -123,7 +123,7 @@ def _output_limits(text: str) -> object:
 
 
 def _store_output_limits(state: ServerState, value: object) -> None:
-    """The limits of other classes do not change."""
+    """Set the output limits of the client classes in `value`. Other classes keep their limits."""
     state.limits.output = replace(state.limits.output, **cast(dict[str, OutputLimit], value))
 
 

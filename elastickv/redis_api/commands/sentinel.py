@@ -212,7 +212,6 @@ def _replica(one: Instance, master: Instance | None) -> Reply:
 """)
 @command("sentinel|sentinels", arity=3)
 def sentinels(call: Call) -> Reply:
-    """The other nodes."""
     _named(call)
     now = topology(call.state)
     return [

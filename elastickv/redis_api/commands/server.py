@@ -56,7 +56,8 @@ def dbsize(call: Call) -> Reply:
 
 
 def _flush_option(call: Call) -> None:
-    """ASYNC and SYNC have the same effect: one record is written, and the purge runs in the background."""
+    """Check the option of FLUSHDB or FLUSHALL. ASYNC and SYNC have the same effect: one record is written, and the
+    purge runs in the background."""
     argv = call.argv
     if len(argv) > 2 or (len(argv) == 2 and argv[1].upper() not in (b"ASYNC", b"SYNC")):
         raise SYNTAX

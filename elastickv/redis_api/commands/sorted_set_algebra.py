@@ -29,7 +29,7 @@ Scores = Mapping[bytes, float]
 _SPECS: Final = (KeySpec("RO ACCESS", index=1, counted=(0, 1, 1)),)
 _STORE_SPECS: Final = (KeySpec("OW UPDATE", index=1), KeySpec("RO ACCESS", index=2, counted=(0, 1, 1)))
 _SCANNED_PER_LOOKUP: Final = 2
-"""Reading so many members in order costs less than looking one up."""
+"""Reading this many members in order costs less than looking one up."""
 _SYNTAX: Final = Syntax("WEIGHTS", "AGGREGATE function", "WITHSCORES", "LIMIT limit")
 _NOT_A_WEIGHT: Final = RedisError(b"ERR weight value is not a float")
 _NEGATIVE_LIMIT: Final = RedisError(b"ERR LIMIT can't be negative")

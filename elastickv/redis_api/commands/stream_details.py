@@ -87,4 +87,4 @@ def _group(stream: Stream, name: bytes) -> Group:
 
 
 _DETAILS: Final = {(b"IDMP", 2): _message, (b"PENDING", 2): _pending, (b"CONSUMER", 4): _consumer}
-"""By the name and the number of further arguments."""
+"""The function that writes each detail, by the detail's name and its number of further arguments."""

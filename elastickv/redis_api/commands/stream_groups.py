@@ -288,7 +288,8 @@ def xinfo_stream(call: Call) -> Reply:
 
 
 def _idempotence(producers: Producers) -> dict[object, object]:
-    """Valkey has no such fields, and some clients refuse those that they do not know. So they appear only when used."""
+    """Return the IDMP fields of XINFO STREAM if the stream uses IDMP. Valkey has no such fields, and some clients
+    refuse unknown fields."""
     if not producers.in_use:
         return {}
     producer_count, message_count = producers.remembered()

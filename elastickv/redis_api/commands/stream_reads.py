@@ -47,9 +47,9 @@ class _Request:
         self.first_id = 0
         """The position of the first ID in argv."""
         self.count = 0
-        """0: no limit."""
+        """The value of COUNT; 0 for no limit."""
         self.timeout_ms = -1
-        """-1: do not wait."""
+        """The value of BLOCK; -1 without it."""
         self.group: bytes | None = None
         self.consumer = b""
         self.acknowledges = True

@@ -50,7 +50,7 @@ _SETID_TOO_FEW: Final = RedisError(
 )
 
 ELEMENTS_PER_ENTRY: Final = 3
-"""For `will_read`: an entry takes as long as so many elements of other collections."""
+"""For `will_read`: an entry takes as long as this many elements of other collections."""
 _SHORT_RANGE: Final = 512
 
 

@@ -25,7 +25,7 @@ _LCS_CELL_BYTES: Final = 4
 """The size of a cell in Redis' table, needed for the same limit on the memory of LCS."""
 _LCS_CELLS_PER_ELEMENT: Final = 256
 _LCS_BYTES_PER_ELEMENT: Final = 16
-"""So many take as long as one element of a collection (`will_read`)."""
+"""This many cells, or bytes, take as long as one element of a collection (`will_read`)."""
 
 
 def _write(call: Call, record: Record | None, offset: int, value: bytes) -> None:

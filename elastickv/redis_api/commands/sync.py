@@ -47,9 +47,9 @@ log = logging.getLogger(__name__)
 command = partial(COMMANDS.command, group="server")
 
 MAX_DOWNLOADS: Final = 2
-"""Each makes every turn of the event loop one slice longer, and keeps disk space from being used again."""
+"""Each download makes every turn of the event loop one slice longer, and keeps disk space from being used again."""
 STALLED_SECONDS = 60.0
-"""A client that reads nothing for so long is disconnected. This is repl-timeout of Redis."""
+"""A client that reads nothing for this long is disconnected. This is repl-timeout of Redis."""
 _STEPS_BETWEEN_LINES: Final = 100
 _SHORTEST_WAIT, _LONGEST_WAIT = 0.001, 0.1
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL | Flag.SESSION
@@ -136,7 +136,8 @@ async def _download(session: Session) -> Reply:
 
 
 def _may_download_keys(user: User) -> bool:
-    """Unlike in Redis, `+@all ~app:*` is not enough: such users must not gain other keys by an upgrade."""
+    """Whether the user may download all keys with SYNC. Unlike in Redis, `+@all ~app:*` is not enough: such users must
+    not gain other keys by an upgrade."""
     named = any(b"+sync" in selector.describe_commands().split() for selector in user.selectors)
     return named or may_read_any_key(user, COMMANDS["sync"], [b"sync"], 0)
 

@@ -16,7 +16,7 @@ _MODULES: Final = {
     b"tdigest": b"t-digests",
     b"graph": b"graphs",
 }
-"""By the part of a name before the dot."""
+"""The data type of each missing module, by the part of its command names before the dot."""
 
 _NAMES: Final = {
     b"vector sets are not supported": (

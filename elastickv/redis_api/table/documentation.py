@@ -44,7 +44,7 @@ class Documentation:
     """(version, change) of each version that changed the command."""
     arguments: list[Argument]
     examples: list[tuple[str, str, str]]
-    """(kind, notes, commands) of each."""
+    """(kind, notes, commands) of each example."""
     help: str
 
     @property

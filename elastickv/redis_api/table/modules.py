@@ -20,7 +20,7 @@ JSON: Final = "ReJSON"
 SEARCH: Final = "search"
 BLOOM: Final = "bf"
 VERSIONS: Final = {JSON: 20803, SEARCH: 21005, BLOOM: 20802}
-"""Those of Redis Stack 7.4, because that is the version of Redis that the server reports."""
+"""The module versions of Redis Stack 7.4, because that is the version of Redis that the server reports."""
 
 
 def usable(turned_on: bool, format_version: int) -> dict[str, int]:

@@ -223,7 +223,7 @@ class Registry(dict[str, Command]):
     """Takes the fields of a `Command`, and returns the decorator for its handler."""
 
     def declare(self, command: Command, handler: Handler) -> Handler:
-        """Raises ValueError at import when the declaration contradicts itself."""
+        """Add a command to the table. Raises ValueError at import when the declaration contradicts itself."""
         name, flags = command.name, command.flags
         if command.keys is _UNDECLARED and command.find_keys is None:
             if command.key_access:

@@ -89,7 +89,7 @@ class CommandLog:
 
     def __init__(self, threshold: int) -> None:
         self.threshold = threshold
-        """Negative for off."""
+        """The configured threshold; a negative value turns the log off."""
         self.max_length = 128
         self.least = threshold
         """The lowest value that is logged; NEVER when the log is off."""
@@ -238,7 +238,7 @@ class Statistics:
         sent, including the time for the commit and for the leader's answer. The time that a blocking command waits for
         data does not count."""
         self.writes = Durations()
-        """The same for commands that write, and for those that were pipelined with them."""
+        """Like `reads`, for commands that write, and for those that were pipelined with them."""
 
     def error(self, text: bytes) -> None:
         prefix = text.partition(b" ")[0]

@@ -17,7 +17,7 @@ from collections import deque
 from typing import Any, Final
 
 Argument = dict[str, Any]
-"""With the fields of COMMAND DOCS."""
+"""An argument of a command, with the fields of COMMAND DOCS."""
 
 _NAMES_BY_TYPE: Final = {
     "key": "key destination source newkey destkey",

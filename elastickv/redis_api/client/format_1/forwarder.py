@@ -90,8 +90,8 @@ class Format1Forwarder(Forwarder):
         self._refused_since = 0.0
         """Loop time of the first NOTLEADER since the last other reply; 0 when there was none."""
         self._held_command: Words | None = None
-        """The last command, if its reply is passed on later than usual: that to a transaction when it is complete, that
-        to a change of users or settings when this node has applied the change."""
+        """The last command, if its reply is passed on later than usual: a transaction's reply when it is complete, and
+        the reply to a change of users or settings when this node has applied the change."""
         self._held_reply: list[bytes] = []
         self._copy_task: asyncio.Task[None] | None = None
         self._leader_changed_at = 0.0

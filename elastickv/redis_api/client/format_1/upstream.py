@@ -47,11 +47,11 @@ class Sent:
 
     commands: int
     last: int
-    """The number of the last one, counted from the first command of this connection."""
+    """The number of the last command, counted from the first command of this connection."""
     arrived_at: int
-    """When they arrived, in `stopwatch_ns()`; 0 if their duration is not measured."""
+    """When the commands arrived, in `stopwatch_ns()`; 0 if their duration is not measured."""
     writes: bool
-    """One of them writes."""
+    """Whether any of the commands writes."""
 
 
 class Recipient(Protocol):
@@ -97,7 +97,7 @@ class Upstream(asyncio.Protocol):
         """ELASTICKV.SESSION was sent and is not confirmed yet."""
         self.unanswered: deque[Words] = deque()
         self.sent: deque[Sent] = deque()
-        """The last of these commands are unanswered."""
+        """The groups of sent commands that are not completely answered yet."""
         self._sent_commands = 0
         self.waiting_since = 0.0
         """Loop time of the last reply, or of the first command that is unanswered."""

@@ -74,7 +74,7 @@ class Forwarder:
         return True
 
     def held_bytes(self) -> int:
-        """Return the memory of the commands that the leader has not answered."""
+        """Return the memory used by the commands that the leader has not answered."""
         return 0
 
     @abstractmethod
@@ -101,7 +101,7 @@ class Forwarder:
 
     @abstractmethod
     def close(self) -> None:
-        """The client has disconnected."""
+        """Stop forwarding, because the client has disconnected."""
 
     def raw_input(self, run: list[Words]) -> bytes:
         """Return the bytes in which exactly these commands came; b"" if there are none."""
@@ -154,7 +154,7 @@ class Forwarder:
         await self.hub.state.users.wait_until_parsed()
 
     def completed(self, argv: Words, parts: list[bytes]) -> list[bytes]:
-        """Return the reply for the client, given that of the leader. Executes what a transaction has postponed."""
+        """Return the reply for the client, given the leader's reply. Executes what a transaction has postponed."""
         if type(argv) is Packed and argv.needs_this_node:
             parts = [answered(self.session, argv, b"".join(parts))]
         return [] if self.drop_replies else parts
@@ -188,7 +188,7 @@ class Forwarder:
 
 
 def executed_commands(commands: list[Words]) -> list[Words]:
-    """Return the commands of transactions instead of them."""
+    """Return the commands, with each transaction replaced by its queued commands."""
     executed: list[Words] = []
     for argv in commands:
         if type(argv) is Packed:

@@ -50,9 +50,9 @@ NO_TOUCH: Final = 2
 TRACKING: Final = 4
 NO_EVICT: Final = 8
 USES_GLIDE: Final = 16
-"""Only while search is turned on, which needs format 4."""
+"""A mode: the client uses GLIDE. Sent only while search is turned on, which needs format 4."""
 USES_VALKEY_CLIENT: Final = 32
-"""From format 5 on."""
+"""A mode: the client uses a library of Valkey. Sent from format 5 on."""
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 
@@ -72,11 +72,11 @@ class RelayForwarder(Forwarder):
         self._name = b""
         """The cluster-wide name of the client; empty before its first request."""
         self._commands: list[Words] = []
-        """Those of the request."""
+        """The commands of the request in flight."""
         self._most = THRESHOLDS.forwarded_commands
         """The limit of commands for a request. It follows what the leader executes at once."""
         self._plain = True
-        """The commands need nothing but their replies."""
+        """Whether the replies to `_commands` can be passed on without further work."""
         self._caching = False
         """`TrackingOptions.caching` before the request."""
         self._arrived_at = 0

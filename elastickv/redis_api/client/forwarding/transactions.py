@@ -4,7 +4,7 @@ Commands that only this node can answer, for example CLIENT GETNAME, are not sen
 reply of the leader.
 
 A transaction that follows other forwarded commands in a pipeline need not wait for their replies. It goes with them,
-and `ELASTICKV.QUEUED number` before it makes the leader add the replies to MULTI and to so many queued commands.
+and `ELASTICKV.QUEUED number` before it makes the leader add the replies to MULTI and to this many queued commands.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ class Packed(Words):
         super().__init__((b"ELASTICKV.EXEC",))
         self.queue = queue
         self.depends_on_watch = depends_on_watch
-        """If it is sent to another node than the one that watches the keys, it answers nil."""
+        """Whether keys are watched. If so, EXEC answers nil on any node but the node that watches them."""
         self.postponed: set[int] = set()
         self.selects: set[int] = set()
-        """Positions in the queue."""
+        """The positions of the SELECT commands in the queue. `postponed` has those of the local commands."""
         self.awaits_copy = False
         """A command changes users or settings. The postponed commands and the reply wait until this node has them."""
         words: Words = []
@@ -80,7 +80,7 @@ def take_transaction(session: Session) -> Packed:
 
 
 def answered(session: Session, transaction: Packed, data: bytes) -> bytes:
-    """Return the reply for the client; `data` is that of the leader. If the transaction has selected a database, the
+    """Return the reply for the client; `data` is the leader's reply. If the transaction has selected a database, the
     session uses it from now on."""
     if not data.startswith(b"*") or data.startswith(b"*-1"):
         return data  # it was not executed
