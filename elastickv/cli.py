@@ -103,7 +103,7 @@ def _run(arguments: list[str]) -> int:
 
 
 def overview() -> str:
-    summaries = {name: each.summary for name, each in SUBCOMMANDS.items()}
+    summaries = {name: subcommand.summary for name, subcommand in SUBCOMMANDS.items()}
     summaries |= {"version": "print the version", "help": "show this text, or the flags of a subcommand: help serve"}
     width = max(map(len, summaries))
     return _OVERVIEW + "".join(f"  {name:{width}}  {summary}\n" for name, summary in summaries.items())

@@ -348,7 +348,7 @@ class _Changes:
         old = effects.decode(data)
         self._trees.merge_parts(
             {key: value for key, value in old.puts.items() if _tree_kind(key)},
-            [each for each in old.ranges if each[0].startswith(_ELEMENTS)],
+            [bounds for bounds in old.ranges if bounds[0].startswith(_ELEMENTS)],
         )
         new = Layer()
         new.puts = _converted(old.puts, self._get, self._flag) | _SEED

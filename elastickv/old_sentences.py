@@ -94,5 +94,7 @@ def codes_of(report: Mapping[str, Any]) -> dict[str, Any]:
             for member, reason in report.get("cannot_catch_up", {}).items()
         },
         "not_ready_codes": [_find(_NOT_READY, reason) for reason in not_ready],
-        "not_ready_faults": [one for one in report.get("link_faults") or () if (one["source"], one["target"]) in links],
+        "not_ready_faults": [
+            fault for fault in report.get("link_faults") or () if (fault["source"], fault["target"]) in links
+        ],
     }

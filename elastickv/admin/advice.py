@@ -108,10 +108,10 @@ def workable(found: Iterable[Notice], reports: Sequence[Report], playbooks: Play
         needs = next((needs for pattern, needs in NEEDS.items() if re.match(pattern, words)), ())
         return next((need for need in needs if not holds[need]), "")
 
-    def limited(each: Notice) -> Notice:
-        each = replace(each, alternatives=tuple(way for way in each.alternatives if not lacking(way.command)))
-        if need := lacking(each.command):
-            return replace(each, remedy=f"{each.remedy} This has to wait until {need}.".lstrip(), command="")
-        return each
+    def limited(advice: Notice) -> Notice:
+        advice = replace(advice, alternatives=tuple(way for way in advice.alternatives if not lacking(way.command)))
+        if need := lacking(advice.command):
+            return replace(advice, remedy=f"{advice.remedy} This has to wait until {need}.".lstrip(), command="")
+        return advice
 
     return list(map(limited, found))

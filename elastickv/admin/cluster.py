@@ -17,7 +17,7 @@ _COMPARE_SECONDS = 15.0
 """How long to look for a log index at which all nodes can calculate a digest."""
 _DIGEST_SECONDS = 3600.0
 _LOST_DATA = (Code.AMNESIAC, Code.LOST_LOG)
-_UNABLE = (
+_CANNOT_COMMIT = (
     *_LOST_DATA,
     Code.MOVED,
     Code.DIVERGED,
@@ -189,7 +189,7 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     source = leader or max((r for r in answers if r["members"]), key=lambda r: r["configuration_index"], default=None)
     members = source["members"] if source else []
     cluster_ids = sorted(clusters(reports))
-    intact = [r["id"] for r in answers if r["members"] and _problem_code(r) not in _UNABLE]
+    intact = [r["id"] for r in answers if r["members"] and _problem_code(r) not in _CANNOT_COMMIT]
     # A node that cannot catch up, or is cut off, does not help to commit entries.
     stuck = stuck_members(reports)
     heard = leader.get("heard_members") if leader else None

@@ -47,8 +47,8 @@ def examine(
     if not playbooks.unfinished:
         return found
     restore = warning(Code.RESTORE_UNFINISHED, "a restore or a recovery has not finished")
-    others = [each for each in found if each.code not in _UNTIL_RESTORED]
-    return sorted([replace(restore, command=playbooks.unfinished), *others], key=lambda each: each.level != PROBLEM)
+    others = [notice for notice in found if notice.code not in _UNTIL_RESTORED]
+    return sorted([replace(restore, command=playbooks.unfinished), *others], key=lambda notice: notice.level != PROBLEM)
 
 
 def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
@@ -89,8 +89,10 @@ def about_zones(reports: Sequence[Report]) -> Iterator[Notice]:
         if report["id"] in members:
             lists.setdefault(tuple(report.get("leader_zones", ())), []).append(report["id"])
     if len(lists) > 1:
-        each = "; ".join(f"{','.join(names) or 'none'} on {', '.join(nodes)}" for names, nodes in lists.items())
-        yield warning(Code.LEADER_ZONES_DIFFER, f"the nodes have different --leaderZones: {each}")
+        zones_by_node = "; ".join(
+            f"{','.join(names) or 'none'} on {', '.join(nodes)}" for names, nodes in lists.items()
+        )
+        yield warning(Code.LEADER_ZONES_DIFFER, f"the nodes have different --leaderZones: {zones_by_node}")
     known = [zone["name"] for zone in zones]
     for name in sorted({name for names in lists for name in names} - set(known)):
         text = f"--leaderZones names the zone {name}, in which there is no member"

@@ -43,9 +43,9 @@ _UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "m
 def notice_lines(found: Sequence[Notice]) -> list[str]:
     """Format notices for a terminal."""
     lines = []
-    for each in found:
-        lines.append(f"{each.level}: {each.text}")
-        for way in (Alternative(each.remedy, each.command), *each.alternatives):
+    for finding in found:
+        lines.append(f"{finding.level}: {finding.text}")
+        for way in (Alternative(finding.remedy, finding.command), *finding.alternatives):
             lines += [f"  {line}" for line in (way.remedy, way.command) if line]
     return lines
 
@@ -66,10 +66,11 @@ def notices(
             found.append(notice(WARNING, Problem(Code.LINK_FAULT, str(fault)), ways=[Way(remedy_for([fault]))]))
     leader = leader_of(reports)
     found += _time(leader, playbooks) + _of_nodes(answers, leader, playbooks)
-    if any(each.code in (Code.MOVED, Code.MEMBER_ELSEWHERE) for each in found):
+    if any(finding.code in (Code.MOVED, Code.MEMBER_ELSEWHERE) for finding in found):
         # Nodes that seem to be down may run at other addresses. The notice about these has the remedy.
         found = [
-            replace(each, remedy="", command="", alternatives=()) if START in each.command else each for each in found
+            replace(finding, remedy="", command="", alternatives=()) if START in finding.command else finding
+            for finding in found
         ]
     found += _comparison(answers) + _repairs(answers, playbooks)
     found += _space(answers)
@@ -146,8 +147,8 @@ def difference_text(seconds: float) -> str:
 def _comparison(answers: Sequence[Report]) -> list[Notice]:
     leader = leader_of(answers)
     if leader and (digests := leader.get("disputed_digests")):
-        each = ", ".join(f"{member} {digest[:8]}" for member, digest in sorted(digests.items()))
-        return [warning(Code.DATA_DISPUTED, f"the data of the members differ, and no majority agrees: {each}")]
+        digests_text = ", ".join(f"{member} {digest[:8]}" for member, digest in sorted(digests.items()))
+        return [warning(Code.DATA_DISPUTED, f"the data of the members differ, and no majority agrees: {digests_text}")]
     if leader and leader.get("comparison_overdue"):
         return [warning(Code.COMPARISON_OVERDUE, "the regular comparison of the data is overdue")]
     return []

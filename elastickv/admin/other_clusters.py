@@ -41,12 +41,12 @@ def strangers(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notic
     answering = clusters(reports)
     found: dict[str, dict[str, Stranger]] = {}
     for report in own_answers(reports):
-        for each in report.get("strangers", ()):
-            if each["cluster_id"] not in answering:
-                found.setdefault(each["cluster_id"], {})[each["id"]] = each
+        for stranger in report.get("strangers", ()):
+            if stranger["cluster_id"] not in answering:
+                found.setdefault(stranger["cluster_id"], {})[stranger["id"]] = stranger
     members = {member["id"] for member in summary(reports)["members"]}
     for cluster_id, nodes in found.items():
-        names = ", ".join(f"{each['id']} at {each['address']}" for each in nodes.values())
+        names = ", ".join(f"{stranger['id']} at {stranger['address']}" for stranger in nodes.values())
         problem = Problem(Code.OTHER_CLUSTER_CALLS, f"nodes of another cluster, {cluster_id}, try to connect: {names}")
         # With the name of a member, the command would be about that member.
         usual = notice(WARNING, problem, playbooks, replaced=[node_id for node_id in nodes if node_id not in members])

@@ -38,8 +38,8 @@ def zones_of(reports: Sequence[Report], members: Sequence[Member], working: Coll
         zones.append(
             {
                 "name": name,
-                "voters": [one for one in inside if one in voters],
-                "learners": [one for one in inside if one not in voters],
+                "voters": [node_id for node_id in inside if node_id in voters],
+                "learners": [node_id for node_id in inside if node_id not in voters],
                 "survives_loss": left >= quorum,
                 "survives_loss_when_healthy": len(others) >= quorum,
                 "message": message,

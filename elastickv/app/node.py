@@ -77,7 +77,7 @@ class Node(Parts):
         """Start Raft and all listeners. Raises StartError when a listener cannot be started."""
         settings = self.settings
         await self._listen_for_grpc()
-        members = tuple(Member(one.id, str(one.address)) for one in settings.raft.bootstrap_members)
+        members = tuple(Member(member.id, str(member.address)) for member in settings.raft.bootstrap_members)
         await self.group.start(bootstrap=settings.raft.bootstrap, members=members)
         while self.replica.lacks_metadata:  # without its users, this node would let everybody in
             if self.stop_requested.is_set():

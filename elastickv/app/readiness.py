@@ -69,7 +69,12 @@ class Readiness:
         obstacles, concerned = self._obstacles(status)
         if not obstacles or status.leader_id != self._leader:
             self._ticks, self._leader = 0, status.leader_id
-        faults = [(end, one) for one in self._network.faults() for end in (one.source, one.target) if end in concerned]
+        faults = [
+            (end, link_fault)
+            for link_fault in self._network.faults()
+            for end in (link_fault.source, link_fault.target)
+            if end in concerned
+        ]
         if self._ticks > TICKS // 2 or not self._was_ready or any(not self._network.hears(end) for end, _ in faults):
             reasons += tuple(obstacles)
         if reasons:

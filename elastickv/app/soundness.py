@@ -10,9 +10,9 @@ from elastickv.observability.status import Facts
 from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.group import Group
 
-_OVERDUE: Final = 2
+_OVERDUE_INTERVALS: Final = 2
 """A comparison is overdue after this many intervals without agreement. Several attempts have failed by then."""
-_GRACE: Final = 1 / 4
+_GRACE_INTERVALS: Final = 1 / 4
 """A cluster that was stopped or restored has an old agreement, and gets this share of an interval for a new one."""
 _RECENT_MS: Final = 30 * 86400 * 1000
 
@@ -49,7 +49,7 @@ class Soundness:
             return False
         running = replica.clock.monotonic() - self._possible_since
         age = (now_ms - agreed_ms) / 1000 if agreed_ms else running
-        return age > _OVERDUE * self._interval and running > _GRACE * self._interval
+        return age > _OVERDUE_INTERVALS * self._interval and running > _GRACE_INTERVALS * self._interval
 
     def _disputed(self) -> dict[str, str]:
         voters = self._replica.peers.voters

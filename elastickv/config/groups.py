@@ -66,15 +66,15 @@ def _ranges(text: str) -> tuple[ShardRange, ...]:
         if end and start >= end:
             raise ValueError(f'the start of "{bounds}" is not before its end')
         ranges.append(ShardRange(start, end, _group_id(group)))
-    _check_one_group(len({one.group_id for one in ranges}))
-    ranges.sort(key=lambda one: one.start)
+    _check_one_group(len({shard.group_id for shard in ranges}))
+    ranges.sort(key=lambda shard: shard.start)
     covered = b""
-    for number, one in enumerate(ranges):
-        if number and (not covered or one.start < covered):
-            raise ValueError(f'two ranges have the key "{one.start.decode(errors="replace")}"')
-        if one.start > covered:
-            raise _gap(covered, one.start)
-        covered = one.end
+    for number, shard in enumerate(ranges):
+        if number and (not covered or shard.start < covered):
+            raise ValueError(f'two ranges have the key "{shard.start.decode(errors="replace")}"')
+        if shard.start > covered:
+            raise _gap(covered, shard.start)
+        covered = shard.end
     if covered:
         raise _gap(covered, b"")
     return tuple(ranges)

@@ -86,7 +86,9 @@ def access_keys(path: Path) -> dict[str, tuple[str, str]]:
     """Return the secret and the session token, which may be empty, for the ID of each access key."""
     lines = content_lines(path)
     is_of_aws = any((parts := _AWS_LINE.fullmatch(line)) and parts[1].lower() in _AWS_NAMES for _, line in lines)
-    if delimiter := next((each for _, line in lines for each in ",;\t|" if _header(line.split(each))), ""):
+    if delimiter := next(
+        (candidate for _, line in lines for candidate in ",;\t|" if _header(line.split(candidate))), ""
+    ):
         keys = _table(read_text(path), delimiter)
     else:
         keys = _profiles(lines) if is_of_aws else _plain_keys(lines)

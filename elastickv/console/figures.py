@@ -76,7 +76,7 @@ class Recorder:
         """Note the requests since the last sample, and who leads."""
         loads = {}
         for name, durations in self._loads.items():
-            total = [sum(column) for column in zip(*(each.buckets for each in durations()), strict=True)]
+            total = [sum(column) for column in zip(*(histogram.buckets for histogram in durations()), strict=True)]
             before = self._totals.get(name) or [0] * len(total)
             if sum(total) < sum(before):  # CONFIG RESETSTAT has set them to zero
                 before = [0] * len(total)
@@ -144,7 +144,9 @@ class NodeFigures:
         """Count the clients that match, and describe those with the most memory; ties go to the last active."""
         found = []
         for number, session in enumerate(list(self._clients.values()), 1):
-            if any(text in each[:_LONGEST_NAME].lower() for each in (session.address, session.name, session.user.name)):
+            if any(
+                text in field[:_LONGEST_NAME].lower() for field in (session.address, session.name, session.user.name)
+            ):
                 found.append((session.link.held_bytes(), session.last_active_at, session.id))
             if number % _CLIENTS_PER_TURN == 0:
                 await asyncio.sleep(0)

@@ -188,7 +188,7 @@ class Sessions:
     def log_out(self, session: Session) -> None:
         if session.shared:
             return
-        for name in [name for name, one in self._sessions.items() if one is session]:
+        for name in [name for name, candidate in self._sessions.items() if candidate is session]:
             del self._sessions[name]
         session.link.close()
 

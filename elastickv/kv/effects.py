@@ -50,9 +50,9 @@ def encode(layer: Layer, timestamp: int = 0, receipts: Iterable[Receipts] = ()) 
         message.range_starts.append(start)
         message.range_ends.append(end)
     message.timestamp = timestamp
-    for one in receipts:
-        message.receipt_origins.append(one.origin)
-        message.receipts.append(one.encode())
+    for receipt in receipts:
+        message.receipt_origins.append(receipt.origin)
+        message.receipts.append(receipt.encode())
     return message.SerializeToString() or _BARRIER
 
 

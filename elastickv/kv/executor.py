@@ -146,7 +146,7 @@ class Executor:
         self._sequence = 0
         self._expected = 0
         """How many clients are expected to send requests before the forming batch is proposed (see `committed`)."""
-        self._few = 0
+        self._ignorable_clients = 0
         """The forming batch does not wait for this many clients or fewer."""
         self._gather_number = 0
         self._checked_at = clock.monotonic()
@@ -296,7 +296,7 @@ class Executor:
             self._log(batch, encode(batch, batch.timestamp, () if batch.receipts is None else batch.receipts.values()))
         view.inflight.append(batch)
         self._spacing.pause()
-        self._fresh_batch()
+        self._start_new_batch()
         self.check_load()
 
     def _log(self, batch: Batch, data: bytes) -> None:
@@ -339,7 +339,7 @@ class Executor:
         view = self.view
         uncommitted = self._inflight_bytes
         if self._sealed:
-            uncommitted += sum([one.batch.size_bytes for one in self._sealed])
+            uncommitted += sum([encoding.batch.size_bytes for encoding in self._sealed])
         overloaded = uncommitted >= self._max_inflight_bytes
         unflushed, allowance = view.unflushed_bytes, self.disk_allowance
         if self.serving and not self.flush_fails and self.refusal is None:
@@ -355,14 +355,14 @@ class Executor:
             for hook in self.hooks.on_overload:
                 hook()
 
-    def _fresh_batch(self) -> None:
+    def _start_new_batch(self) -> None:
         self._sequence += 1
         self.view.forming = Batch(self._sequence)
         self.view.dependency = None
 
     def _drop_unlogged(self, fault: KvError) -> None:
         """Undo the sealed batches and the forming one, which may depend on them, and fail their requests."""
-        batches = [one.batch for one in self._sealed]
+        batches = [encoding.batch for encoding in self._sealed]
         self._sealed = deque()
         self.failed_batches += len(batches)
         view = self.view
@@ -378,7 +378,7 @@ class Executor:
             self.failed_batches += 1
         if self.view.pinned is batch:
             self.view.pinned = None
-        self._fresh_batch()
+        self._start_new_batch()
         if self.serving:
             for hook in self.hooks.on_writes_dropped:
                 hook(fault)
@@ -418,7 +418,7 @@ class Executor:
         gathers = len(batch.puts) < THRESHOLDS.gather_writes and not self.distance.far
         clients = len(batch.waiters) + batch.further_clients
         self._expected = clients if gathers else 0
-        self._few = clients // GATHER_SHARE
+        self._ignorable_clients = clients // GATHER_SHARE
         self._gather_number += 1
         for waiter in batch.waiters:
             waiter.release(batch)
@@ -435,7 +435,7 @@ class Executor:
     def _gathered(self, number: int, missing: int, rounds: int) -> None:
         if number != self._gather_number:
             return
-        if self._few < self._expected < missing and rounds:
+        if self._ignorable_clients < self._expected < missing and rounds:
             self._gather(number, self._expected, rounds)
             return
         self._expected = 0
@@ -482,7 +482,7 @@ class Executor:
         self.view.hybrid_clock.observe(self.view.hybrid_clock.reserved)  # as the leaders in between have done
         self._lease = self._replicator.lease
         self.serving = self.view.writable = True
-        self._fresh_batch()
+        self._start_new_batch()
         _call_all(self.hooks.on_serving)
         self.view.dependency = None
 

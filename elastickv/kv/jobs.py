@@ -299,17 +299,17 @@ class Jobs:
             while (job := self._next()) is not None:
                 self._continue(job)
                 if job.writes and job.done:
-                    self._use_gap()
+                    self._run_between_writers()
                 if self.stopwatch_ns() >= end:
                     break
         finally:
             self._scheduled = False
             self._schedule()
 
-    def _use_gap(self) -> None:
+    def _run_between_writers(self) -> None:
         """Start reads and background work right after a writer has ended, because the next may follow at once."""
         for places in (self._reads, self._searches):
-            if (job := self._placed_read(places)) is not None:
+            if (job := self._admit_read(places)) is not None:
                 self._continue(job)
         self.on_writer_ended()
 
@@ -334,7 +334,7 @@ class Jobs:
         """Return a waiting job that may begin. Writers, searches and other reads take turns."""
         for kind in range(self._turns, self._turns + 3):
             if kind % 3:
-                job = self._placed_read(self._searches if kind % 3 == 1 else self._reads)
+                job = self._admit_read(self._searches if kind % 3 == 1 else self._reads)
             else:
                 job = self._next_writer()
             if job is not None:
@@ -348,7 +348,7 @@ class Jobs:
         del self._waiting_writers[job]
         return job
 
-    def _placed_read(self, places: Places[Job]) -> Job | None:
+    def _admit_read(self, places: Places[Job]) -> Job | None:
         """Give a waiting read a place, and return it. Without a free place, let a much longer read give up its own."""
         # A snapshot waits for the writer, because a key that the writer renews may expire meanwhile.
         job = places.next_waiting() if places.waiting_count and self.writer is None else None

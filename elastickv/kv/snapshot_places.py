@@ -11,7 +11,7 @@ from typing import Final, Generic, Protocol, TypeVar
 
 from elastickv.thresholds import THRESHOLDS
 
-_LONGER: Final = 4
+_RESTART_FACTOR: Final = 4
 """A job gives way to one that has needed less than this fraction (1/4) of its time so far. With such steps, the work
 that restarts waste is about as much as the job itself."""
 
@@ -74,7 +74,7 @@ class Places(Generic[R]):
 
     def holder_to_restart(self, waiting: R) -> R | None:
         """Return the job that must give its place to a waiting one, if any."""
-        least_ns = max(THRESHOLDS.first_attempt_ns, _LONGER * waiting.longest_ns)
+        least_ns = max(THRESHOLDS.first_attempt_ns, _RESTART_FACTOR * waiting.longest_ns)
         younger = sorted(self.holders, key=lambda job: job.number)[1:]
         longer = [job for job in younger if job.attempt_ns > least_ns and job.can_restart()]
         return min(longer, key=lambda job: job.attempt_ns, default=None)

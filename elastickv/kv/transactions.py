@@ -106,7 +106,7 @@ _ENDED: Final[Mapping[int, Failure]] = {
     _State.ROLLED_BACK: Failure(Reason.ROLLED_BACK, "the transaction with this start_ts was rolled back"),
     _State.EXPIRED: Failure(Reason.EXPIRED, "the lock_ttl has passed, and the transaction was rolled back"),
 }
-_SHARED: Final = "does another client use the same start_ts?"
+_SHARED_START_TS_HINT: Final = "does another client use the same start_ts?"
 
 
 # ---- requests -------------------------------------------------------------------------------------------------------
@@ -145,7 +145,8 @@ def commit(view: View, start_ts: int, keys: Collection[bytes], retention_ms: int
     if record.state == _State.COMMITTED:
         if keys and _digest(keys) != record.digest:
             return Failure(
-                Reason.MISMATCH, f"the transaction with this start_ts was committed with other keys; {_SHARED}"
+                Reason.MISMATCH,
+                f"the transaction with this start_ts was committed with other keys; {_SHARED_START_TS_HINT}",
             )
         reached("a gRPC transaction is committed a second time")
         return record.time
@@ -289,7 +290,9 @@ def _conflicts(view: View, start_ts: int, mutations: Mutations) -> Iterator[Fail
         before = view.get(MUTATION + u64(start_ts) + key)
         if before is not None:
             if before != _encode(value):
-                yield Failure(Reason.MISMATCH, f"the transaction has another mutation of this key; {_SHARED}", key)
+                yield Failure(
+                    Reason.MISMATCH, f"the transaction has another mutation of this key; {_SHARED_START_TS_HINT}", key
+                )
         elif (written := raw.latest_ts(view, key)) > start_ts:
             yield Failure(Reason.WRITE_CONFLICT, f"the key was written at {written}, after start_ts", key)
         elif (lock := view.get(LOCK + key)) and (message := _why_locked(view, read_u64(lock))):

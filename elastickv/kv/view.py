@@ -262,7 +262,7 @@ class View:
         if not any(layer.puts or layer.ranges for layer in layers):
             return self.buffer.scan(start, end, reverse=reverse)
         for layer in layers[:speculative]:
-            if any(_overlaps(one, other, start, end) for one, other in layer.ranges):
+            if any(_overlaps(range_start, range_end, start, end) for range_start, range_end in layer.ranges):
                 assert isinstance(layer, Batch)
                 self.depend(layer)
         scan = self.buffer.scan

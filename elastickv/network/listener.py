@@ -31,7 +31,7 @@ TLS_REQUIRED: Final = (
 _PAUSE_SECONDS: Final = 1.0
 _HANDSHAKE: Final = b"\x16"
 """The first byte of a TLS connection. No other protocol on our ports begins with it."""
-_SCARCE: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM})
+_OUT_OF_RESOURCES: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM})
 
 
 class Listener:
@@ -71,11 +71,14 @@ class Listener:
                 self._loop.add_reader(listening, self._accept, listening, backlog)
         sockets = self._sockets if self._server is None else self._server.sockets
         if self._kind is not Port.NODES:  # that port limits the connections of clients itself
-            for each in sockets:
-                keep_small(each)
-        bound = [each.getsockname() for each in sockets]
+            for server_socket in sockets:
+                keep_small(server_socket)
+        bound = [server_socket.getsockname() for server_socket in sockets]
         self._port = bound[0][1]
-        log.info("listening", extra={"address": host, "ip": ", ".join(each[0] for each in bound), "port": self._port})
+        log.info(
+            "listening",
+            extra={"address": host, "ip": ", ".join(socket_name[0] for socket_name in bound), "port": self._port},
+        )
         return self._port
 
     def close(self) -> None:
@@ -101,7 +104,7 @@ class Listener:
             except (BlockingIOError, InterruptedError, ConnectionAbortedError):
                 return
             except OSError as error:
-                if error.errno not in _SCARCE:
+                if error.errno not in _OUT_OF_RESOURCES:
                     raise
                 log.error("no connection can be accepted: %s", error.strerror)
                 self._loop.remove_reader(listening)
@@ -195,8 +198,8 @@ def _bind(host: str, port: int, backlog: int) -> list[socket.socket]:
         except OSError as error:
             if found is None and is_absent(error):  # a machine without IPv6
                 continue
-            for one in bound:
-                one.close()
+            for bound_socket in bound:
+                bound_socket.close()
             raise
         listening.setblocking(False)
         bound.append(listening)

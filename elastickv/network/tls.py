@@ -120,7 +120,7 @@ class Tls:
         first = min(chain, key=_expiry)
         found = _expiry(first), "" if first is chain[0] else _subject(first.get_info()), _renewal_due(first)
         encoded = ssl.PEM_cert_to_DER_cert(first.public_bytes())
-        others = [one for one in trusted if one != encoded]
+        others = [authority for authority in trusted if authority != encoded]
         if others and encoded in trusted:  # another certificate of the same authority may take its place
             with suppress(OSError):
                 chain = _connect_in_memory(server, self._client(b"".join(others)), self.node_name)

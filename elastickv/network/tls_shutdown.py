@@ -29,7 +29,7 @@ class TlsShutdown:
 
     def _check(self) -> None:
         waited, self._waiting = self._waiting, set()
-        for transport in [one for one in self._watched if one.is_closing()]:
+        for transport in [watched for watched in self._watched if watched.is_closing()]:
             descriptor = _descriptor(transport)
             if descriptor < 0:
                 self._watched.remove(transport)

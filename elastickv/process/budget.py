@@ -74,7 +74,7 @@ class Budget:
         self._room = UNLIMITED
         """How much may be noted before the holders are counted again."""
         self._counting = False
-        self._tidy = 0
+        self._resident_after_gc = 0
         """The lowest resident memory since garbage was last freed."""
         self._emptied = 0
         """The lowest resident memory since the caches were last emptied."""
@@ -117,7 +117,7 @@ class Budget:
         finally:
             self._counting = False
 
-    def _crowd(self, crowded: bool) -> None:
+    def _set_crowded(self, crowded: bool) -> None:
         self.crowded = crowded
         for hook in self.on_crowded:
             hook()
@@ -125,25 +125,25 @@ class Budget:
     def _spare(self, wanted: int) -> int:
         """Return by how much more the process may grow. Garbage and caches are freed before a client has to pay."""
         resident = self.resident()
-        self._tidy, self._emptied = min(self._tidy, resident), min(self._emptied, resident)
+        self._resident_after_gc, self._emptied = min(self._resident_after_gc, resident), min(self._emptied, resident)
         tight = self.most_resident * 2 // 3 - wanted  # earlier than needed, because one step may take much
-        if resident > max(tight, self._tidy + self.most_resident // _TIDY_SHARE):
+        if resident > max(tight, self._resident_after_gc + self.most_resident // _TIDY_SHARE):
             allocator.trim()
             if self.resident() > tight:
                 gc.collect()
                 allocator.trim()
-            self._tidy = resident = self.resident()
+            self._resident_after_gc = resident = self.resident()
         if resident + wanted > self.most_resident and resident > self._emptied + self.most_resident // _TIDY_SHARE:
             reached("caches are emptied before a client is shed")
             for empty in self.caches:
                 empty()
             gc.collect()
             allocator.trim()
-            self._tidy = self._emptied = resident = self.resident()
+            self._resident_after_gc = self._emptied = resident = self.resident()
         return self.most_resident - resident - wanted
 
     def _enforce(self, asking: Holder | None, wanted: int) -> None:
-        sizes = [(one.held_bytes(), one) for source in self.sources for one in source() if one is not asking]
+        sizes = [(other.held_bytes(), other) for source in self.sources for other in source() if other is not asking]
         if asking is not None and (held := asking.held_bytes()):
             sizes.append((held + wanted, asking))
         used = sum([size for size, _ in sizes])
@@ -162,8 +162,8 @@ class Budget:
                 log.warning("%s: it held %d bytes; %s", holder.shed(), size, reason)
                 used, spare = used - size, spare + size
                 if not self.crowded:
-                    self._crowd(True)
-                    asyncio.get_running_loop().call_later(FREEING_SECONDS, self._crowd, False)
+                    self._set_crowded(True)
+                    asyncio.get_running_loop().call_later(FREEING_SECONDS, self._set_crowded, False)
         # Counting takes time in proportion to the number of holders, so it must not happen for each request while they
         # nearly fit.
         least = self.limit // THRESHOLDS.budget_steps

@@ -109,4 +109,4 @@ def bits_by_name() -> dict[bytes, int]:
     """Return the commands that an ACL rule means, by what follows its sign: get, client, client|id, @read or @all."""
     meant = {command.name: (command, *command.subcommands.values()) for command in all_commands()}
     meant |= {f"@{category}": members(category) for category in CATEGORIES} | {"@all": tuple(all_commands())}
-    return {name.encode(): sum(command_bits()[one.name] for one in commands) for name, commands in meant.items()}
+    return {name.encode(): sum(command_bits()[member.name] for member in commands) for name, commands in meant.items()}

@@ -194,7 +194,7 @@ class Selector:
             self.allowed &= ~bits
             self.all_commands = False
         if self.first_args:
-            for name in [one for one in self.first_args if command_bits()[one] & bits]:
+            for name in [command_name for command_name in self.first_args if command_bits()[command_name] & bits]:
                 del self.first_args[name]
 
     def _allow_first_argument(self, word: bytes, name: bytes) -> None:
@@ -243,7 +243,7 @@ class Selector:
     def describe_databases(self) -> bytes:
         if self.databases is None:
             return b"alldbs"
-        return b"db=" + b",".join(b"%d" % one for one in sorted(self.databases)) if self.databases else b""
+        return b"db=" + b",".join(b"%d" % number for number in sorted(self.databases)) if self.databases else b""
 
     def describe(self) -> bytes:
         """Return the rules as ACL LIST shows them. The default `alldbs` is left out, because Redis and nodes of format
@@ -309,7 +309,7 @@ class User:
     def describe(self) -> bytes:
         """Return the line of ACL LIST."""
         selectors = [b"(%b)" % selector.describe() for selector in self.selectors[1:]]
-        passwords = [b"#" + one for one in self.passwords]
+        passwords = [b"#" + digest for digest in self.passwords]
         return b" ".join([b"user", self.name, *self.flags(), *passwords, self.root.describe(), *selectors])
 
     def changed(self, words: Iterable[bytes], paced: Callable[[Iterator[None]], Iterator[None]] = iter) -> User:

@@ -127,7 +127,7 @@ class Users:
             if self._applied_flag:
                 self._flags[b""] = self._applied_flag
             self._applied_flag = digests
-            user = user.changed([b"resetpass", *(b"#" + one for one in wanted)])
+            user = user.changed([b"resetpass", *(b"#" + digest for digest in wanted)])
         elif not set(wanted) <= set(user.passwords):
             # A password that was changed, for example because it leaked, must not return when a node restarts.
             log.warning(

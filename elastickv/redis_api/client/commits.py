@@ -25,14 +25,14 @@ from elastickv.redis_api.execution.session import SavedSession
 class Commits:
     """Implements `kv.ports.Waiter` for the replies in the outbox."""
 
-    __slots__ = ("_held", "_outbox", "_output", "_owner", "_then")
+    __slots__ = ("_after_commit", "_held", "_outbox", "_output", "_owner")
 
     def __init__(self, owner: Owner, output: Output) -> None:
         self._owner = owner
         self._output = output
         self._outbox = output.outbox
         self._held: PendingReplies | None = None
-        self._then: Callable[[], None] | None = None
+        self._after_commit: Callable[[], None] | None = None
 
     def add(
         self, pending: PendingReplies, ticket: Ticket | None, requests: Sequence[Entry], before: SavedSession
@@ -45,7 +45,7 @@ class Commits:
 
     def hold(self, pending: PendingReplies, then: Callable[[], None]) -> None:
         """Make later requests wait for the outcome of `pending`. After its commit, `then` sends the last reply."""
-        self._held, self._then = pending, then
+        self._held, self._after_commit = pending, then
         self._output.reply_owed = True
 
     def repeat(self, request: Entry, before: SavedSession) -> None:
@@ -87,7 +87,7 @@ class Commits:
         if leadership_lost and follower is not None:
             self._refuse_from(ticket, follower)
         else:
-            for pending in [one for one in self._outbox if one.ticket is ticket]:
+            for pending in [replies for replies in self._outbox if replies.ticket is ticket]:
                 pending.ticket, pending.retry = None, leadership_lost
                 if not leadership_lost:
                     self._answer_with(error, pending)
@@ -96,7 +96,7 @@ class Commits:
     def _undo(self, held: PendingReplies) -> None:
         reached("a request fails that later ones have waited for")
         assert held.before is not None
-        self._held = self._then = None
+        self._held = self._after_commit = None
         self._output.reply_owed, self._output.owed = False, ()
         self._owner.session.use_settings(held.before.settings)
         self._owner.wake()
@@ -127,14 +127,14 @@ class Commits:
         if self._held is not None and self._held.ticket is not None:
             self._outbox.append(self._held)
         else:
-            self._held = self._then = None
+            self._held = self._after_commit = None
 
     def flush(self) -> None:
         """Send the replies that wait for nothing more."""
         self._output.flush()
-        then = self._then
+        then = self._after_commit
         if then is not None and not self._outbox:
-            self._held = self._then = None
+            self._held = self._after_commit = None
             then()
 
     def proceed(self) -> None:

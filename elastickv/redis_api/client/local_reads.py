@@ -32,7 +32,7 @@ class ClientReads:
         """The last search that became a job. If it returns to the backlog, the job has met something for the leader."""
         self.waiting = 0
         """How many commands at the head of the backlog wait for the leader's answer."""
-        self._question = 0
+        self._last_question = 0
         """The number of the last ReadIndex request for which commands have waited."""
         self.must_forward = False
         """This node cannot answer the first command of the backlog, although it is a read."""
@@ -51,8 +51,8 @@ class ClientReads:
             if route is None or not route.accepts(len(argv)):
                 return False
         self.waiting = len(self._backlog)
-        self._question += 1
-        hub.follower_reads.join(partial(self._read, self._question, self._session.arrived_at))
+        self._last_question += 1
+        hub.follower_reads.join(partial(self._read, self._last_question, self._session.arrived_at))
         return True
 
     def _may_read(self) -> bool:
@@ -65,7 +65,7 @@ class ClientReads:
 
     def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
         """Execute the reads that waited for this ReadIndex request, or have them forwarded if it has failed."""
-        if question != self._question or not self.waiting:
+        if question != self._last_question or not self.waiting:
             return  # this node was the leader meanwhile, and has answered them
         backlog = self._backlog
         reads, self.waiting = self.waiting, 0

@@ -35,7 +35,7 @@ def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
         admitted = _beside_job(client.session, route)
     elif not (state.pause.active or overloaded):
         kind = _PUBLISHES.get(route.name) if route.accepts(len(argv)) else None
-        admitted = kind is None or not any(one.receivers(kind, argv[1]) for one in congested)
+        admitted = kind is None or not any(peer.receivers(kind, argv[1]) for peer in congested)
     else:
         admitted = (
             (not client.session.forwarded_from and route.name.startswith("client|"))

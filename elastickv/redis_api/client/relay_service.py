@@ -134,7 +134,7 @@ class RelayService:
                 client.unblock_at_leader(how)
 
     def closed(self, follower: Follower) -> None:
-        for client in [one for one in self.kept.values() if one.follower is follower]:
+        for client in [remote for remote in self.kept.values() if remote.follower is follower]:
             client.end()
 
 

@@ -60,7 +60,7 @@ OPERATIONS: Final[dict[bytes, Callable[[bitarray, Iterable[bitarray]], bitarray]
 
 def combine(operation: bytes, strings: Iterable[Bytes], length: int) -> bytes:
     """Apply one of `OPERATIONS` to the strings. Those that are shorter than `length` are filled up with zeros."""
-    filled = (_bits(one if len(one) == length else bytes(one).ljust(length, b"\0")) for one in strings)
+    filled = (_bits(string if len(string) == length else bytes(string).ljust(length, b"\0")) for string in strings)
     return OPERATIONS[operation](next(filled), filled).tobytes()
 
 

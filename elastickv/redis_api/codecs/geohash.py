@@ -253,11 +253,11 @@ class Polygon:
         other = vertices[-1]
         for start in self._paced(range(0, len(vertices), _EDGES_PER_STEP)):
             for at in range(start, min(start + _EDGES_PER_STEP, len(vertices))):
-                one = vertices[at]
-                if (one.latitude > latitude) != (other.latitude > latitude):
-                    across, up = other.longitude - one.longitude, other.latitude - one.latitude
-                    crossings += int(longitude < across * (latitude - one.latitude) / up + one.longitude)
-                other = one
+                vertex = vertices[at]
+                if (vertex.latitude > latitude) != (other.latitude > latitude):
+                    across, up = other.longitude - vertex.longitude, other.latitude - vertex.latitude
+                    crossings += int(longitude < across * (latitude - vertex.latitude) / up + vertex.longitude)
+                other = vertex
         return distance(self.centre, point) if crossings % 2 else None
 
     def cells(self) -> list[Cell]:
@@ -277,9 +277,9 @@ def _nearest_cell(point: Point, step: int) -> Cell:
     return Cell(max(0, min(cell.column, last)), max(0, min(cell.row, last)), step)
 
 
-def _touch(one: Point, other: Point, step: int) -> bool:
+def _touch(point: Point, other: Point, step: int) -> bool:
     """Whether the cells of two points are the same or neighbours, not counting those across the 180th meridian."""
-    first, second = _nearest_cell(one, step), _nearest_cell(other, step)
+    first, second = _nearest_cell(point, step), _nearest_cell(other, step)
     return abs(first.column - second.column) <= 1 and abs(first.row - second.row) <= 1
 
 

@@ -91,13 +91,13 @@ def _murmur_together(elements: list[bytes], pause: Callable[[], None]) -> Sequen
     Python computes a step for all of them."""
     size, count = len(elements[0]), len(elements)
     padding = bytes(-size % 8)
-    words, each = array("Q", padding.join(elements) + padding), size + 7 >> 3
+    words, words_per_element = array("Q", padding.join(elements) + padding), size + 7 >> 3
     lanes = array("Q", bytes(16 * count))
     ones = int.from_bytes((b"\1" + bytes(15)) * count, "little")
     mask = ones * _MASK
     result = ones * ((_SEED ^ size * _MULTIPLIER) & _MASK)
-    for number in range(each):
-        lanes[::2] = words[number::each]
+    for number in range(words_per_element):
+        lanes[::2] = words[number::words_per_element]
         word = int.from_bytes(lanes, "little")
         if number < size >> 3:
             word = word * _MULTIPLIER & mask
@@ -155,13 +155,13 @@ class HyperLogLog:
             raise NotAHyperLogLog
         if stored[4] == DENSE and len(stored) != HEADER_SIZE + _DENSE_BYTES:
             raise NotAHyperLogLog
-        one = cls()
-        one._unused, one._cached = stored[5:8], stored[8:16]
+        sketch = cls()
+        sketch._unused, sketch._cached = stored[5:8], stored[8:16]
         if stored[4] == DENSE:
-            one._dense = bytearray(stored[HEADER_SIZE:] + b"\0")
+            sketch._dense = bytearray(stored[HEADER_SIZE:] + b"\0")
         else:
-            one._sparse = stored[HEADER_SIZE:]
-        return one
+            sketch._sparse = stored[HEADER_SIZE:]
+        return sketch
 
     def _parse_runs(self) -> None:
         if self._sparse is not None:

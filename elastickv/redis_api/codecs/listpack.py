@@ -14,7 +14,7 @@ from elastickv.redis_api.codecs.arguments import string_to_integer
 
 _HEADER: Final = 6
 _END: Final = 0xFF
-_MANY: Final = 0xFFFF
+_UNKNOWN_COUNT: Final = 0xFFFF
 """The count of a listpack with at least this many entries means: unknown."""
 _INTEGER_SIZES: Final = {0xF1: 2, 0xF2: 3, 0xF3: 4, 0xF4: 8}
 _LONGEST_INTEGER: Final = 20
@@ -29,7 +29,7 @@ def encode(items: Iterable[bytes | int]) -> bytes:
     body = b"".join(entries)
     return b"%b%b%b\xff" % (
         (_HEADER + len(body) + 1).to_bytes(4, "little"),
-        min(len(entries), _MANY).to_bytes(2, "little"),
+        min(len(entries), _UNKNOWN_COUNT).to_bytes(2, "little"),
         body,
     )
 
@@ -100,7 +100,7 @@ def items_of(data: bytes) -> Iterator[bytes]:
             at = end + len(back)
     except IndexError:
         raise ValueError("a listpack without an end") from None
-    if at + 1 != len(data) or count not in (found, _MANY):
+    if at + 1 != len(data) or count not in (found, _UNKNOWN_COUNT):
         raise ValueError("a listpack of another length")
 
 

@@ -190,7 +190,7 @@ def _table(protocol: int) -> _Table:
         return items(set_mark, found, len(found))
 
     def pairs(mapping: Mapping[object, object]) -> bytes:
-        return items(map_mark, [one for pair in mapping.items() for one in pair], per_pair * len(mapping))
+        return items(map_mark, [part for pair in mapping.items() for part in pair], per_pair * len(mapping))
 
     table.update(
         {

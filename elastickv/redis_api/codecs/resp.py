@@ -61,7 +61,7 @@ class Parser:
         "_bulk",
         "_chunks",
         "_discarding",
-        "_have",
+        "_received_bytes",
         "_refusal",
         "_size",
         "_usual_bytes",
@@ -104,7 +104,7 @@ class Parser:
         self._bulk = -1
         """The length of the word that is being read; -1 between words."""
         self._chunks: list[bytes] = []
-        self._have = 0
+        self._received_bytes = 0
         """How many bytes of this word have arrived. They are in `_builder` and `_chunks`, unless they are discarded."""
         self._builder: Builder | None = None
 
@@ -226,17 +226,17 @@ class Parser:
 
     def _continue_word(self, data: bytes) -> int:
         """Take a chunk of an incomplete word. Returns the number of bytes after its CRLF; negative if there is none."""
-        left = self._bulk - self._have
+        left = self._bulk - self._received_bytes
         if left < len(data):
             ending = b"\r" + data[:1] if left < 0 else data[left : left + 2]
             if not b"\r\n".startswith(ending):
                 return self._fail(_INVALID_CRLF, -1)
-        self._have += len(data)
+        self._received_bytes += len(data)
         if data and not self._discarding:
             self._chunks.append(data)
-            if THRESHOLDS.joined_word_bytes < self._have <= self._bulk:
+            if THRESHOLDS.joined_word_bytes < self._received_bytes <= self._bulk:
                 self._copy_chunks()
-        return self._have - self._bulk - 2
+        return self._received_bytes - self._bulk - 2
 
     def _copy_chunks(self) -> Builder:
         builder = self._builder
@@ -261,7 +261,7 @@ class Parser:
         self.missing -= 1
         self._bulk = -1
         self._chunks = []
-        self._have = 0
+        self._received_bytes = 0
         return last[len(last) - beyond :] if beyond else b""
 
     def _exact(self, data: bytes, position: int, commands: list[Words]) -> int:  # noqa: C901
@@ -315,7 +315,7 @@ class Parser:
                 if after < end and data[after] != _CR:
                     return self._fail(_INVALID_CRLF, end)
                 self._bulk = length
-                self._have = end - position
+                self._received_bytes = end - position
                 if position < end and not self._discarding:
                     self._chunks.append(data[position:])
                 return end

@@ -153,7 +153,7 @@ def _formats_of(user: User) -> Iterator[tuple[bytes, int]]:
                 is_new = command.name == "restore-asking" or since > (7, 2)
                 yield rule, max(command.format_version, Since.REDIS_7_4 if is_new else 1)
             elif rule[1:2] == b"@" and (category := rule[2:].decode("latin-1").lower()) in CATEGORIES:
-                yield rule, min(one.format_version for one in members(category))
+                yield rule, min(member.format_version for member in members(category))
 
 
 @manual("""

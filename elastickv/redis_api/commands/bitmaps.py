@@ -331,7 +331,10 @@ def _get(call: Call, operations: list[_Operation]) -> Reply:
     data: bits.Readable = b""
     if record is not None:
         data = string_chunks.opened(call.view, record) if record.chunked else record.view
-    return [bits.read_field(data, one.offset, one.width, one.signed) for one in call.view.paced(operations)]
+    return [
+        bits.read_field(data, operation.offset, operation.width, operation.signed)
+        for operation in call.view.paced(operations)
+    ]
 
 
 @manual("""
@@ -351,11 +354,11 @@ def _get(call: Call, operations: list[_Operation]) -> Reply:
 )
 def bitfield(call: Call) -> Reply:
     operations = _operations(call)
-    writes = [one for one in operations if one.name != b"GET"]
+    writes = [operation for operation in operations if operation.name != b"GET"]
     if not writes:
         return _get(call, operations)
     name = call.argv[1]
-    size = max(one.offset + one.width + 7 >> 3 for one in writes)
+    size = max(operation.offset + operation.width + 7 >> 3 for operation in writes)
     record = call.db.typed(name, RecordType.STRING)
     changed = record is None or size > strings.length_of(record)
     chunks = strings.chunks_to_edit(call.db, record, size)
@@ -379,18 +382,18 @@ def _apply(call: Call, operations: list[_Operation], data: bits.Writable) -> tup
     """Return the replies, and whether a bit has changed."""
     changed = False
     replies: list[int | None] = []
-    for one in call.view.paced(operations):
-        before = bits.read_field(data, one.offset, one.width, one.signed)
-        if one.name == b"GET":
+    for operation in call.view.paced(operations):
+        before = bits.read_field(data, operation.offset, operation.width, operation.signed)
+        if operation.name == b"GET":
             replies.append(before)
             continue
-        after = one.fitted(one.operand if one.name == b"SET" else before + one.operand)
+        after = operation.fitted(operation.operand if operation.name == b"SET" else before + operation.operand)
         if after is None:
             replies.append(None)
             continue
-        bits.write_field(data, one.offset, one.width, after)
+        bits.write_field(data, operation.offset, operation.width, after)
         changed = changed or after != before
-        replies.append(before if one.name == b"SET" else after)
+        replies.append(before if operation.name == b"SET" else after)
     return replies, changed
 
 
@@ -404,6 +407,6 @@ def _apply(call: Call, operations: list[_Operation], data: bits.Writable) -> tup
 @command("bitfield_ro", arity=-2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def bitfield_ro(call: Call) -> Reply:
     operations = _operations(call)
-    if any(one.name != b"GET" for one in operations):
+    if any(operation.name != b"GET" for operation in operations):
         raise RedisError(b"ERR BITFIELD_RO only supports the GET subcommand")
     return _get(call, operations)

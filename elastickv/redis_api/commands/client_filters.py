@@ -19,12 +19,12 @@ _TYPES: Final = frozenset((b"normal", b"master", b"primary", b"replica", b"slave
 _FLAGS: Final = frozenset(b"OSMPxbtRBdcuAUreTIiEN")
 """All client flags of Valkey, some of which never occur here."""
 _TEXTS: Final[dict[bytes, Callable[[Session], bytes]]] = {
-    b"ADDR": lambda one: one.address,
-    b"LADDR": lambda one: one.local_address,
-    b"IP": lambda one: one.address.rpartition(b":")[0].strip(b"[]"),
-    b"NAME": lambda one: one.name,
-    b"LIB-NAME": lambda one: one.library_name,
-    b"LIB-VER": lambda one: one.library_version,
+    b"ADDR": lambda client: client.address,
+    b"LADDR": lambda client: client.local_address,
+    b"IP": lambda client: client.address.rpartition(b":")[0].strip(b"[]"),
+    b"NAME": lambda client: client.name,
+    b"LIB-NAME": lambda client: client.library_name,
+    b"LIB-VER": lambda client: client.library_version,
 }
 
 
@@ -64,14 +64,14 @@ class Selection:
         """Return the clients that pass all filters. `me` has sent the command, unless another node has."""
         tests = [(passes, option.startswith(_NOT)) for option, passes in self._filters.items()]
         return [
-            one
-            for one in clients.values()
-            if not (self._skip_me and one is me) and all(passes(one) != negated for passes, negated in tests)
+            client
+            for client in clients.values()
+            if not (self._skip_me and client is me) and all(passes(client) != negated for passes, negated in tests)
         ]
 
 
 def _has_id(numbers: set[int]) -> Filter:
-    return lambda one: one.id in numbers
+    return lambda client: client.id in numbers
 
 
 def _filter(state: ServerState, option: bytes, value: bytes) -> Filter:  # noqa: C901
@@ -80,25 +80,25 @@ def _filter(state: ServerState, option: bytes, value: bytes) -> Filter:  # noqa:
     which = b"provided" if name == option else option
     if name in _TEXTS:
         # A client without a name does not have the empty name.
-        return lambda one: bool(value) and _TEXTS[name](one) == value
+        return lambda client: bool(value) and _TEXTS[name](client) == value
     if option in (b"MAXAGE", b"IDLE"):
         least = read_integer(value, RedisError(b"ERR %b is not an integer or out of range" % option.lower()))
         if least < 1:
             raise RedisError(b"ERR %b should be greater than 0" % option.lower())
         if option == b"IDLE":
-            return lambda one: one.link.stats().idle_seconds >= least
-        return lambda one: one.link.stats().age_seconds >= least
+            return lambda client: client.link.stats().idle_seconds >= least
+        return lambda client: client.link.stats().age_seconds >= least
     match name:
         case b"TYPE":
             lowered = value.lower()
             if lowered not in _TYPES:
                 raise RedisError(b"ERR Unknown client type '%b'" % value)
             # There are no clients of the other types, because nodes replicate by Raft.
-            return lambda one: lowered == (b"pubsub" if one.subscriptions else b"normal")
+            return lambda client: lowered == (b"pubsub" if client.subscriptions else b"normal")
         case b"USER":
             if state.users.get(value) is None:
                 raise RedisError(b"ERR No such user '%b'" % value)
-            return lambda one: one.user.name == value
+            return lambda client: client.user.name == value
         case b"DB":
             number = string_to_integer(value)
             if number is None or not -(1 << 31) <= number < 1 << 31:
@@ -106,14 +106,14 @@ def _filter(state: ServerState, option: bytes, value: bytes) -> Filter:  # noqa:
             count = len(state.databases.numbered)
             if not 0 <= number < count:
                 raise RedisError(b"ERR %b number should be between 0 and %d" % (option, count - 1))
-            return lambda one: one.call.db.number == number
+            return lambda client: client.call.db.number == number
         case b"FLAGS":
             flags = set(value)
             if not flags <= _FLAGS:
                 raise RedisError(b"ERR Unknown flags found in the %b filter: %b" % (which, value))
-            return lambda one: flags.issubset(flags_of(one).encode())
+            return lambda client: flags.issubset(flags_of(client).encode())
         case b"CAPA":
             if value.strip(b"r"):
                 raise RedisError(b"ERR Unknown capa found in the %b filter: %b" % (which, value))
-            return lambda one: one.follows_redirects or not value
+            return lambda client: client.follows_redirects or not value
     raise SYNTAX

@@ -30,7 +30,7 @@ OF_ADMINS: Final = _COMMON | Flag.ADMIN
 _OWN: Final = _COMMON | Flag.ALLOW_BUSY
 """The flags of subcommands that concern only the client's own connection, so they need not wait for a script."""
 
-_OF_TRACKING: Final = Syntax("REDIRECT id", "PREFIX prefix", "BCAST", "OPTIN", "OPTOUT", "NOLOOP")
+_TRACKING_SYNTAX: Final = Syntax("REDIRECT id", "PREFIX prefix", "BCAST", "OPTIN", "OPTOUT", "NOLOOP")
 _BAD_NAME: Final = RedisError(b"ERR Client names cannot contain spaces, newlines or special characters.")
 _NOT_TRACKING: Final = RedisError(
     b"ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
@@ -384,7 +384,7 @@ async def _informed(nodes: Nodes) -> Reply:
 def _tracking_options(call: Call) -> tuple[TrackingOptions, list[bytes]]:
     redirect = 0
     prefixes: list[bytes] = []
-    options = Options(_OF_TRACKING, call.argv, 3)
+    options = Options(_TRACKING_SYNTAX, call.argv, 3)
     while option := options.next():
         if option == b"REDIRECT":
             if redirect:
@@ -429,7 +429,7 @@ def _check_overlaps(known: list[bytes], prefixes: list[bytes]) -> None:
     """Raise for the first prefix that overlaps with another. In sorted order, a prefix is followed by all that begin
     with it."""
     given, overlapping, shortest = set(prefixes), set[bytes](), None
-    for prefix in sorted([one for one in known if one not in given] + prefixes):
+    for prefix in sorted([existing for existing in known if existing not in given] + prefixes):
         if shortest is not None and prefix.startswith(shortest):
             overlapping.update((shortest, prefix))
         else:

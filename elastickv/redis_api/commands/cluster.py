@@ -32,13 +32,13 @@ SLOTS: Final = 16384
 _DISABLED: Final = RedisError(b"ERR This instance has cluster support disabled")
 _MANAGED_BY_RAFT: Final = b"ERR Raft manages the members and the leader, and every node serves all slots"
 _REFUSAL: Final = _MANAGED_BY_RAFT.decode().partition(" ")[2]
-_ASKS: Final = Flag.STALE | Flag.LOCAL
-_OF_READ_MODES: Final = _ASKS | Flag.LOADING | Flag.FAST
-_CHANGES: Final = Flag.ADMIN | Flag.STALE | Flag.LOCAL
+_QUERY_FLAGS: Final = Flag.STALE | Flag.LOCAL
+_READ_MODE_FLAGS: Final = _QUERY_FLAGS | Flag.LOADING | Flag.FAST
+_ADMIN_FLAGS: Final = Flag.ADMIN | Flag.STALE | Flag.LOCAL
 
 
 def command(
-    name: str, arity: int, flags: Flag = _ASKS, *, categories: tuple[str, ...] = (), refusal: str = ""
+    name: str, arity: int, flags: Flag = _QUERY_FLAGS, *, categories: tuple[str, ...] = (), refusal: str = ""
 ) -> Callable[[Handler], Handler]:
     """Declare a command that needs cluster mode."""
 
@@ -159,31 +159,31 @@ manual("""
     since: 9.0.0
 """)
 command("cluster", -2, Flag.LOCAL)(_refuse)
-command("cluster|help", 2, _ASKS | Flag.LOADING)(help_lines)
+command("cluster|help", 2, _QUERY_FLAGS | Flag.LOADING)(help_lines)
 for _name, _arity, _flags in (
-    ("addslots", -3, _CHANGES),
-    ("addslotsrange", -4, _CHANGES),
-    ("bumpepoch", 2, _CHANGES),
-    ("cancelslotmigrations", 2, _CHANGES),
-    ("count-failure-reports", 3, _CHANGES),
-    ("delslots", -3, _CHANGES),
-    ("delslotsrange", -4, _CHANGES),
-    ("failover", -2, _CHANGES),
-    ("flushslots", 2, _CHANGES),
-    ("forget", 3, _CHANGES),
-    ("links", 2, _ASKS),
-    ("meet", -4, _CHANGES),
-    ("migrateslots", -4, _CHANGES),
-    ("replicate", -3, _CHANGES),
-    ("reset", -2, _CHANGES | Flag.NOSCRIPT),
-    ("saveconfig", 2, _CHANGES),
-    ("set-config-epoch", 3, _CHANGES),
-    ("setslot", -4, _CHANGES),
-    ("slot-stats", -4, _ASKS | Flag.LOADING),
-    ("syncslots", -3, _CHANGES),
+    ("addslots", -3, _ADMIN_FLAGS),
+    ("addslotsrange", -4, _ADMIN_FLAGS),
+    ("bumpepoch", 2, _ADMIN_FLAGS),
+    ("cancelslotmigrations", 2, _ADMIN_FLAGS),
+    ("count-failure-reports", 3, _ADMIN_FLAGS),
+    ("delslots", -3, _ADMIN_FLAGS),
+    ("delslotsrange", -4, _ADMIN_FLAGS),
+    ("failover", -2, _ADMIN_FLAGS),
+    ("flushslots", 2, _ADMIN_FLAGS),
+    ("forget", 3, _ADMIN_FLAGS),
+    ("links", 2, _QUERY_FLAGS),
+    ("meet", -4, _ADMIN_FLAGS),
+    ("migrateslots", -4, _ADMIN_FLAGS),
+    ("replicate", -3, _ADMIN_FLAGS),
+    ("reset", -2, _ADMIN_FLAGS | Flag.NOSCRIPT),
+    ("saveconfig", 2, _ADMIN_FLAGS),
+    ("set-config-epoch", 3, _ADMIN_FLAGS),
+    ("setslot", -4, _ADMIN_FLAGS),
+    ("slot-stats", -4, _QUERY_FLAGS | Flag.LOADING),
+    ("syncslots", -3, _ADMIN_FLAGS),
 ):
     command(f"cluster|{_name}", _arity, _flags, refusal=_REFUSAL)(_refuse)
-command("cluster|flushslot", -3, _CHANGES, categories=("keyspace", "write"), refusal=_REFUSAL)(_refuse)
+command("cluster|flushslot", -3, _ADMIN_FLAGS, categories=("keyspace", "write"), refusal=_REFUSAL)(_refuse)
 
 
 @manual("""
@@ -192,7 +192,7 @@ command("cluster|flushslot", -3, _CHANGES, categories=("keyspace", "write"), ref
     since: 9.0.0, complexity: O(1)
     example: CLUSTER GETSLOTMIGRATIONS
 """)
-@command("cluster|getslotmigrations", 2, _CHANGES)
+@command("cluster|getslotmigrations", 2, _ADMIN_FLAGS)
 def getslotmigrations(_: Call) -> Reply:
     return []
 
@@ -217,7 +217,7 @@ def restore_asking(_: Call) -> Reply:
 # the nodes
 
 
-def _led(call: Call, answer: Callable[[Topology, Instance], Reply]) -> Reply:
+def _reply_with_master(call: Call, answer: Callable[[Topology, Instance], Reply]) -> Reply:
     """Answer with the topology and the master. Without a master, the error makes the client ask another node."""
 
     def check(now: Topology) -> Reply:
@@ -236,13 +236,15 @@ def _led(call: Call, answer: Callable[[Topology, Instance], Reply]) -> Reply:
     history: 7.0.0 Added additional networking metadata field.
     example: CLUSTER SLOTS
 """)
-@command("cluster|slots", 2, _ASKS | Flag.LOADING | Flag.SESSION)
+@command("cluster|slots", 2, _QUERY_FLAGS | Flag.LOADING | Flag.SESSION)
 def slots(call: Call) -> Reply:
-    return _led(call, lambda now, master: [[0, SLOTS - 1, *(_node(one) for one in now.instances if one.up)]])
+    return _reply_with_master(
+        call, lambda now, master: [[0, SLOTS - 1, *(_node(instance) for instance in now.instances if instance.up)]]
+    )
 
 
-def _node(one: Instance) -> Reply:
-    return [one.host.encode(), one.port, one.id.encode(), {}]
+def _node(instance: Instance) -> Reply:
+    return [instance.host.encode(), instance.port, instance.id.encode(), {}]
 
 
 @manual("""
@@ -251,40 +253,42 @@ def _node(one: Instance) -> Reply:
     since: 7.0.0, complexity: O(N) where N is the number of nodes
     example: CLUSTER SHARDS
 """)
-@command("cluster|shards", 2, _ASKS | Flag.LOADING | Flag.SESSION)
+@command("cluster|shards", 2, _QUERY_FLAGS | Flag.LOADING | Flag.SESSION)
 def shards(call: Call) -> Reply:
     tls = call.state.facts.tls
     ports = [b"port"] if tls is None else [b"tls-port"] if tls.required else [b"port", b"tls-port"]
 
-    def node(one: Instance, master: Instance) -> Reply:
+    def node(instance: Instance, master: Instance) -> Reply:
         return {
-            b"id": one.id.encode(),
-            **dict.fromkeys(ports, one.port),
-            b"ip": one.host.encode(),
-            b"endpoint": one.host.encode(),
-            b"role": b"master" if one is master else b"replica",
-            b"replication-offset": one.offset,
-            b"health": b"online" if one.up else b"fail",
+            b"id": instance.id.encode(),
+            **dict.fromkeys(ports, instance.port),
+            b"ip": instance.host.encode(),
+            b"endpoint": instance.host.encode(),
+            b"role": b"master" if instance is master else b"replica",
+            b"replication-offset": instance.offset,
+            b"health": b"online" if instance.up else b"fail",
         }
 
-    return _led(
+    return _reply_with_master(
         call,
-        lambda now, master: [{b"slots": [0, SLOTS - 1], b"nodes": [node(one, master) for one in now.instances]}],
+        lambda now, master: [
+            {b"slots": [0, SLOTS - 1], b"nodes": [node(instance, master) for instance in now.instances]}
+        ],
     )
 
 
 def _lines(now: Topology, master: Instance) -> Iterator[str]:
     """Yield the line of CLUSTER NODES for each node."""
-    for one in now.instances:
-        flags = "master" if one is master else "slave"
-        if one.id == now.me:
+    for instance in now.instances:
+        flags = "master" if instance is master else "slave"
+        if instance.id == now.me:
             flags = f"myself,{flags}"
-        if not one.up:
+        if not instance.up:
             flags += ",fail"
-        of = "-" if one is master else master.id
-        link = "connected" if one.up else "disconnected"
-        line = f"{one.id} {one.host}:{one.port}@{one.raft_port} {flags} {of} 0 0 {now.term} {link}"
-        yield f"{line} 0-{SLOTS - 1}" if one is master else line
+        of = "-" if instance is master else master.id
+        link = "connected" if instance.up else "disconnected"
+        line = f"{instance.id} {instance.host}:{instance.port}@{instance.raft_port} {flags} {of} 0 0 {now.term} {link}"
+        yield f"{line} 0-{SLOTS - 1}" if instance is master else line
 
 
 @manual("""
@@ -293,7 +297,7 @@ def _lines(now: Topology, master: Instance) -> Iterator[str]:
     since: 3.0.0, complexity: O(N) where N is the number of nodes
     example: CLUSTER NODES
 """)
-@command("cluster|nodes", 2, _ASKS | Flag.LOADING | Flag.SESSION)
+@command("cluster|nodes", 2, _QUERY_FLAGS | Flag.LOADING | Flag.SESSION)
 def nodes(call: Call) -> Reply:
     """Replicas that are down are left out, as in CLUSTER SLOTS. Lettuce ignores the flag `fail`, and keeps its commands
     for a dead leader for as long as that node is listed."""
@@ -302,20 +306,20 @@ def nodes(call: Call) -> Reply:
         now = replace(now, replicas=tuple(replica for replica in now.replicas if replica.up))
         return Verbatim(b"txt", "".join(f"{line}\n" for line in _lines(now, master)).encode())
 
-    return _led(call, answer)
+    return _reply_with_master(call, answer)
 
 
 def replicas(call: Call) -> Reply:
     wanted = call.argv[2]
 
     def answer(now: Topology, master: Instance) -> Reply:
-        if wanted not in [one.id.encode() for one in now.instances]:
+        if wanted not in [instance.id.encode() for instance in now.instances]:
             raise RedisError(b"ERR Unknown node %b" % wanted)
         if wanted != master.id.encode():
             raise RedisError(b"ERR The specified node is not a master")
         return [line.encode() for line in _lines(now, master)][1:]
 
-    return _led(call, answer)
+    return _reply_with_master(call, answer)
 
 
 manual("""
@@ -329,8 +333,8 @@ manual("""
     since: 3.0.0, complexity: O(N) where N is the number of nodes
     example: CLUSTER SLAVES {node}
 """)
-command("cluster|replicas", 3, _CHANGES | Flag.SESSION)(replicas)
-command("cluster|slaves", 3, _CHANGES | Flag.SESSION)(replicas)
+command("cluster|replicas", 3, _ADMIN_FLAGS | Flag.SESSION)(replicas)
+command("cluster|slaves", 3, _ADMIN_FLAGS | Flag.SESSION)(replicas)
 
 
 @manual("""
@@ -339,7 +343,7 @@ command("cluster|slaves", 3, _CHANGES | Flag.SESSION)(replicas)
     since: 3.0.0, complexity: O(1)
     example: CLUSTER INFO
 """)
-@command("cluster|info", 2, _ASKS | Flag.LOADING)
+@command("cluster|info", 2, _QUERY_FLAGS | Flag.LOADING)
 def info(call: Call) -> Reply:
     now = topology(call.state)
     served = 0 if now.master is None else SLOTS
@@ -350,7 +354,7 @@ def info(call: Call) -> Reply:
         "cluster_slots_pfail": 0,
         "cluster_slots_fail": SLOTS - served,
         "cluster_nodes_pfail": 0,
-        "cluster_nodes_fail": sum(not one.up for one in now.instances),
+        "cluster_nodes_fail": sum(not instance.up for instance in now.instances),
         "cluster_voting_nodes_pfail": 0,
         "cluster_voting_nodes_fail": int(now.master is None),  # in Valkey, only masters with slots vote
         "cluster_known_nodes": len(now.instances),
@@ -374,7 +378,7 @@ def info(call: Call) -> Reply:
     since: 3.0.0, complexity: O(1)
     example: CLUSTER MYID
 """)
-@command("cluster|myid", 2, _ASKS | Flag.LOADING)
+@command("cluster|myid", 2, _QUERY_FLAGS | Flag.LOADING)
 def myid(call: Call) -> Reply:
     return topology(call.state).me.encode()
 
@@ -385,7 +389,7 @@ def myid(call: Call) -> Reply:
     since: 7.2.0, complexity: O(1)
     example: CLUSTER MYSHARDID
 """)
-@command("cluster|myshardid", 2, _ASKS | Flag.LOADING)
+@command("cluster|myshardid", 2, _QUERY_FLAGS | Flag.LOADING)
 def myshardid(call: Call) -> Reply:
     """All nodes are in the same shard."""
     return run_id(call.state.control.status().cluster_id).encode()
@@ -407,7 +411,7 @@ def slot_of(key: bytes) -> int:
     since: 3.0.0, complexity: O(N) where N is the number of bytes in the key
     example: CLUSTER KEYSLOT m1
 """)
-@COMMANDS.command("cluster|keyslot", arity=3, flags=_ASKS, group="cluster")
+@COMMANDS.command("cluster|keyslot", arity=3, flags=_QUERY_FLAGS, group="cluster")
 def keyslot(call: Call) -> Reply:
     return slot_of(call.argv[2])
 
@@ -521,8 +525,8 @@ def _without_slot(words: list[bytes]) -> tuple[int | None, list[bytes]]:
     since: 3.0.0, complexity: O(1)
     example: ASKING
 """)
-@COMMANDS.command("readonly", arity=1, flags=_OF_READ_MODES, group="cluster", categories=("connection",))
-@COMMANDS.command("readwrite", arity=1, flags=_OF_READ_MODES, group="cluster", categories=("connection",))
+@COMMANDS.command("readonly", arity=1, flags=_READ_MODE_FLAGS, group="cluster", categories=("connection",))
+@COMMANDS.command("readwrite", arity=1, flags=_READ_MODE_FLAGS, group="cluster", categories=("connection",))
 @command("asking", 1, Flag.LOCAL | Flag.FAST, categories=("connection",))
 def accept(_: Call) -> Reply:
     """Every node answers reads and writes of all slots on every connection."""

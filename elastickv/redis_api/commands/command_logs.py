@@ -92,8 +92,8 @@ def get(call: Call) -> Reply:
     if count < -1:
         raise _BAD_COUNT
     return [
-        [one.id, one.unix_seconds, one.value, one.argv, one.address, one.client_name]
-        for one in islice(_chosen(call).entries, None if count == -1 else count)
+        [entry.id, entry.unix_seconds, entry.value, entry.argv, entry.address, entry.client_name]
+        for entry in islice(_chosen(call).entries, None if count == -1 else count)
     ]
 
 

@@ -53,7 +53,7 @@ _INVALID_ARITY: Final = RedisError(b"ERR Invalid number of arguments specified f
 def key_specs(command: Command) -> list[dict[bytes, object]]:
     """The key specifications of COMMAND INFO. Keys with the same access are one range."""
     if command.key_specs:
-        return [_key_spec(one) for one in command.key_specs]
+        return [_key_spec(spec) for spec in command.key_specs]
     span = command.keys
     if not span.first:
         return []
@@ -64,11 +64,11 @@ def key_specs(command: Command) -> list[dict[bytes, object]]:
         is_last = number + 1 == len(access)
         last = 0 if not is_last else span.last if end is None else end - number - 1
         specs.append(KeySpec(words, span.first + number, last=last, step=span.step if is_last else 1))
-    return [_key_spec(one) for one in specs]
+    return [_key_spec(spec) for spec in specs]
 
 
 def _key_spec(spec: KeySpec) -> dict[bytes, object]:
-    flags = [one if one in ("RO", "RW", "OW", "RM") else one.lower() for one in spec.access.split()]
+    flags = [word if word in ("RO", "RW", "OW", "RM") else word.lower() for word in spec.access.split()]
     shown: dict[bytes, object] = {b"notes": spec.notes.encode()} if spec.notes else {}
     shown[b"flags"] = Members(Simple(flag.encode()) for flag in flags)
     if spec.index:
@@ -124,7 +124,7 @@ def command(call: Call) -> Reply:
 
 
 def _offered(call: Call) -> list[str]:
-    return [name for name, one in COMMANDS.items() if call.state.routes.offers(one)]
+    return [name for name, declared in COMMANDS.items() if call.state.routes.offers(declared)]
 
 
 def _named(call: Call, name: bytes) -> Command | None:
@@ -185,9 +185,9 @@ def command_info(call: Call) -> Reply:
     names = call.argv[2:]
     if not names:
         return command(call)
-    found = {name: describe(one) for name in set(names) if (one := _named(call, name)) is not None}
+    found = {name: describe(declared) for name in set(names) if (declared := _named(call, name)) is not None}
     if len(names) > len(found) + THRESHOLDS.many_arguments:  # repeated names cost a copy, and not their encoding
-        encoded = {name: Raw(encode(one, call.protocol)) for name, one in found.items()}
+        encoded = {name: Raw(encode(description, call.protocol)) for name, description in found.items()}
         call.session.reserve(2 * sum(len(encoded[name].encoded) for name in names if name in encoded))
         return [encoded.get(name) for name in names]
     return [found.get(name) for name in names]
@@ -204,18 +204,22 @@ def command_list(call: Call) -> Reply:
     argv = call.argv
     offered = list(filter(call.state.routes.offers, all_commands()))
     if len(argv) == 2:
-        return [one.name.encode() for one in offered]
+        return [declared.name.encode() for declared in offered]
     if len(argv) != 5 or argv[2].upper() != b"FILTERBY":
         raise SYNTAX
     kind, value = argv[3].upper(), argv[4]
     if kind == b"MODULE":
-        return [one.name.encode() for one in offered if one.module and one.module.lower().encode() == value.lower()]
+        return [
+            declared.name.encode()
+            for declared in offered
+            if declared.module and declared.module.lower().encode() == value.lower()
+        ]
     if kind == b"ACLCAT":
         category = value.decode("latin-1").lower()
-        return [one.name.encode() for one in offered if category in categories(one)]
+        return [declared.name.encode() for declared in offered if category in categories(declared)]
     if kind == b"PATTERN":
         wanted = glob.matcher(value, nocase=True)
-        return [one.name.encode() for one in offered if wanted(one.name.encode())]
+        return [declared.name.encode() for declared in offered if wanted(declared.name.encode())]
     raise SYNTAX
 
 
@@ -223,7 +227,7 @@ def _argument(tree: Mapping[str, Any]) -> dict[bytes, object]:
     shown: dict[bytes, object] = {}
     for member, value in tree.items():
         if member == "arguments":
-            shown[b"arguments"] = [_argument(one) for one in value]
+            shown[b"arguments"] = [_argument(child) for child in value]
         elif member == "flags":
             shown[b"flags"] = Members(Simple(flag.encode()) for flag in value)
         elif isinstance(value, int):
@@ -268,8 +272,8 @@ def command_docs(call: Call) -> Reply:
         count = len(_offered(call))
         header = b"%%%d\r\n" % count if call.protocol == 3 else b"*%d\r\n" % (2 * count)
         return _of_all(call, header, _encoded_docs)
-    found = {one.name: one for name in names if (one := _named(call, name)) is not None}
-    return {name.encode(): document(one) for name, one in found.items()}
+    found = {declared.name: declared for name in names if (declared := _named(call, name)) is not None}
+    return {name.encode(): document(declared) for name, declared in found.items()}
 
 
 def _parsed(call: Call) -> tuple[Command, list[bytes]]:
@@ -320,8 +324,8 @@ def command_getkeysandflags(call: Call) -> Reply:
         [
             key,
             Members(
-                Simple((one if one in ("RO", "RW", "OW", "RM") else one.lower()).encode())
-                for one in access[min(position, len(access) - 1)].split()
+                Simple((word if word in ("RO", "RW", "OW", "RM") else word.lower()).encode())
+                for word in access[min(position, len(access) - 1)].split()
             ),
         ]
         for position, key in enumerate(keys)

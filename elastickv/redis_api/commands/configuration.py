@@ -144,7 +144,10 @@ def set_parameters(call: Call, argv: list[bytes]) -> None:
     if len(argv) % 2:
         raise SYNTAX
     names = [name.lower() for name in argv[2::2]]
-    chosen = [(one, _value(call, one, text)) for one, text in zip(_settable(argv[2::2]), argv[3::2], strict=True)]
+    chosen = [
+        (settable, _value(call, settable, text))
+        for settable, text in zip(_settable(argv[2::2]), argv[3::2], strict=True)
+    ]
     if call.session.forwarded_from:
         for name, (parameter, _) in zip(names, chosen, strict=True):
             if not parameter.at_leader and parameter.store is not None:

@@ -22,7 +22,7 @@ _OPEN = (
     Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.NO_AUTH | Flag.ALLOW_BUSY | Flag.LOCAL | Flag.SESSION
 )
 
-_OF_HELLO = Syntax("AUTH username password", "SETNAME name")
+_HELLO_SYNTAX = Syntax("AUTH username password", "SETNAME name")
 _NO_PASSWORD = errors.RedisError(
     b"ERR AUTH <password> called without any password configured for the default user. "
     b"Are you sure your configuration is correct?"
@@ -109,7 +109,7 @@ def hello(call: Call) -> Reply:
         protocol = number
     login: tuple[bytes, bytes] | None = None
     name: bytes | None = None
-    options = Options(_OF_HELLO, argv, 2, lambda word: errors.RedisError(_BAD_OPTION % word))
+    options = Options(_HELLO_SYNTAX, argv, 2, lambda word: errors.RedisError(_BAD_OPTION % word))
     while option := options.next():
         if option == b"AUTH":
             login = options.value, options.values()[1]

@@ -28,7 +28,7 @@ command = partial(COMMANDS.command, group="server")
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 _MEMORY: Final = Flag.NONE | Flag.LOCAL
 
-_OF_USAGE: Final = Syntax("SAMPLES count")
+_USAGE_SYNTAX: Final = Syntax("SAMPLES count")
 _SAMPLES: Final = 5
 """The default SAMPLES of MEMORY USAGE, as in Redis."""
 
@@ -215,7 +215,7 @@ def memory_usage(call: Call) -> Reply:
     """Estimates the size of the key, its record and its elements in the memtable. They need less space on disk."""
     argv = call.argv
     samples = _SAMPLES
-    options = Options(_OF_USAGE, argv, 3)
+    options = Options(_USAGE_SYNTAX, argv, 3)
     while options.next():
         samples = read_integer(options.value)
         if samples < 0:
@@ -237,7 +237,7 @@ def memory_usage(call: Call) -> Reply:
 def memory_stats(call: Call) -> Reply:
     memory = call.state.memory
     used = memory.used()
-    output = sum(one.link.stats().output_bytes for one in call.session.clients.values())
+    output = sum(client.link.stats().output_bytes for client in call.session.clients.values())
     return {
         b"peak.allocated": memory.peak,
         b"total.allocated": used,
@@ -261,7 +261,7 @@ def memory_doctor(call: Call) -> Reply:
 
 def memory_report(call: Call) -> str:
     """Report memory that was not returned to the operating system, and replies that clients have not read."""
-    used, output = resident_bytes(), sum(one.link.stats().output_bytes for one in call.session.clients.values())
+    used, output = resident_bytes(), sum(client.link.stats().output_bytes for client in call.session.clients.values())
     found = []
     if peak_bytes() > used * 1.5:
         found.append(

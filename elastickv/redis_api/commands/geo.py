@@ -115,10 +115,10 @@ def geodist(call: Call) -> Reply:
         raise SYNTAX
     metres = unit(argv[4]) if len(argv) == 5 else 1.0
     found = sorted_sets.read(call.db, argv[1])
-    one, other = where(found, argv[2]), where(found, argv[3])
-    if one is None or other is None:
+    first, second = where(found, argv[2]), where(found, argv[3])
+    if first is None or second is None:
         return None
-    return shown_distance(geohash.distance(one, other) / metres)
+    return shown_distance(geohash.distance(first, second) / metres)
 
 
 @manual("""
@@ -159,10 +159,10 @@ _SHAPES: Final = (
     "FROMMEMBER member | FROMLONLAT longitude latitude | BYPOLYGON count",
     "BYRADIUS radius unit | BYBOX width height unit | BYPOLYGON count",
 )
-_OF_RADIUS_RO: Final = Syntax(*_COMMON)
-_OF_RADIUS: Final = Syntax(*_COMMON, "STORE key", "STOREDIST key")
-_OF_SEARCH: Final = Syntax(*_COMMON, *_SHAPES)
-_OF_SEARCHSTORE: Final = Syntax(*_COMMON, *_SHAPES, "STOREDIST")
+_RADIUS_RO_SYNTAX: Final = Syntax(*_COMMON)
+_RADIUS_SYNTAX: Final = Syntax(*_COMMON, "STORE key", "STOREDIST key")
+_SEARCH_SYNTAX: Final = Syntax(*_COMMON, *_SHAPES)
+_SEARCHSTORE_SYNTAX: Final = Syntax(*_COMMON, *_SHAPES, "STOREDIST")
 _BAD_COUNT: Final = RedisError(b"ERR COUNT must be > 0")
 _TOO_FEW_VERTICES: Final = RedisError(b"ERR GEOSEARCH BYPOLYGON must have at least 3 vertices")
 _ANY_NEEDS_COUNT: Final = RedisError(b"ERR the ANY argument requires COUNT argument")
@@ -252,7 +252,7 @@ def _read_options(call: Call, search: _Search, syntax: Syntax, at: int) -> None:
                 raise _BAD_COUNT
         elif option in (b"STORE", b"STOREDIST"):
             search.store_distance = option == b"STOREDIST"
-            if syntax is _OF_RADIUS:
+            if syntax is _RADIUS_SYNTAX:
                 search.store_at = options.value
         else:
             _read_shape(call, search, option, options)
@@ -366,7 +366,7 @@ def _shown(call: Call, search: _Search, hit: _Hit) -> Reply:
 @command("geosearch", arity=-7, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geosearch(call: Call) -> Reply:
     search = _Search(sorted_sets.read(call.db, call.argv[1]))
-    _read_options(call, search, _OF_SEARCH, 2)
+    _read_options(call, search, _SEARCH_SYNTAX, 2)
     return _reply(call, search, geosearch=True)
 
 
@@ -394,7 +394,7 @@ def geosearch(call: Call) -> Reply:
 def geosearchstore(call: Call) -> Reply:
     search = _Search(sorted_sets.read(call.db, call.argv[2]))
     search.store_at = call.argv[1]
-    _read_options(call, search, _OF_SEARCHSTORE, 3)
+    _read_options(call, search, _SEARCHSTORE_SYNTAX, 3)
     return _reply(call, search, geosearch=True)
 
 
@@ -456,7 +456,7 @@ def _with_store(name: str, words: int) -> Callable[[Handler], Handler]:
 """)
 @_with_store("georadius", words=6)
 def georadius(call: Call) -> Reply:
-    return _georadius(call, _OF_RADIUS)
+    return _georadius(call, _RADIUS_SYNTAX)
 
 
 @manual("""
@@ -470,7 +470,7 @@ def georadius(call: Call) -> Reply:
 """)
 @command("georadius_ro", arity=-6, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadius_ro(call: Call) -> Reply:
-    return _georadius(call, _OF_RADIUS_RO)
+    return _georadius(call, _RADIUS_RO_SYNTAX)
 
 
 @manual("""
@@ -485,7 +485,7 @@ def georadius_ro(call: Call) -> Reply:
 """)
 @_with_store("georadiusbymember", words=5)
 def georadiusbymember(call: Call) -> Reply:
-    return _georadius_by_member(call, _OF_RADIUS)
+    return _georadius_by_member(call, _RADIUS_SYNTAX)
 
 
 @manual("""
@@ -498,4 +498,4 @@ def georadiusbymember(call: Call) -> Reply:
 """)
 @command("georadiusbymember_ro", arity=-5, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadiusbymember_ro(call: Call) -> Reply:
-    return _georadius_by_member(call, _OF_RADIUS_RO)
+    return _georadius_by_member(call, _RADIUS_RO_SYNTAX)

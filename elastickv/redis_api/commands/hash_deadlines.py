@@ -32,8 +32,8 @@ _UNCHANGED: Final = 0
 _CHANGED: Final = 1
 _DELETED: Final = 2
 
-_OF_HGETEX: Final = Syntax(f"{EXPIRY} | PERSIST")
-_OF_HSETEX: Final = Syntax(f"{EXPIRY} | KEEPTTL", "NX | XX", "FNX | FXX")
+_HGETEX_SYNTAX: Final = Syntax(f"{EXPIRY} | PERSIST")
+_HSETEX_SYNTAX: Final = Syntax(f"{EXPIRY} | KEEPTTL", "NX | XX", "FNX | FXX")
 
 
 def _position_of_fields(call: Call, start: int) -> int:
@@ -239,7 +239,7 @@ def _values(found: hashes.Hash, fields: Sequence[bytes], *, deleting: bool) -> l
 def hgetex(call: Call) -> Reply:
     argv = call.argv
     at = _position_of_fields(call, 2)
-    options = _options(call, _OF_HGETEX, at)
+    options = _options(call, _HGETEX_SYNTAX, at)
     fields = _fields(argv, at)
     found = hashes.with_deadlines(call.db, argv[1], reads=True)
     deadline = _deadline(call, options.expiry, options.given[options.expiry]) if options.expiry else 0
@@ -285,7 +285,7 @@ def hsetex(call: Call) -> Reply:
     db, argv = call.db, call.argv
     key = argv[1]
     at = _position_of_fields(call, 2)
-    options = _options(call, _OF_HSETEX, at)
+    options = _options(call, _HSETEX_SYNTAX, at)
     given = options.given
     pairs = _fields(argv, at, 2)
     fields = pairs[::2]

@@ -28,7 +28,7 @@ command = partial(COMMANDS.command, group="hyperloglog")
 _NO_SKETCH: Final = RedisError(b"WRONGTYPE Key is not a valid HyperLogLog string value.")
 _CORRUPTED: Final = RedisError(b"INVALIDOBJ Corrupted HLL object detected")
 
-_TESTED: Final = 5000
+_SELFTEST_ELEMENTS: Final = 5000
 _HASHING_COST: Final = 64
 _SKETCH_COST: Final = 64 << 10
 """Hashing a byte, and reading a sketch, take as long as reading this many bytes of a string (`will_take`)."""
@@ -189,9 +189,9 @@ def pfmerge(call: Call) -> Reply:
     def all_sketches() -> Iterator[HyperLogLog]:
         nonlocal dense
         yield sketch
-        for one in _read(call, sources):
-            dense |= not one.is_sparse
-            yield one
+        for source in _read(call, sources):
+            dense |= not source.is_sparse
+            yield source
 
     registers = hyperloglog.merged(all_sketches())
     if dense:
@@ -248,7 +248,7 @@ def pfdebug(call: Call) -> Reply:
 def pfselftest(call: Call) -> Reply:
     sketch, dense = HyperLogLog(), HyperLogLog()
     dense.make_dense()
-    for number in call.view.paced(range(1, _TESTED + 1)):
+    for number in call.view.paced(range(1, _SELFTEST_ELEMENTS + 1)):
         element = b"%d" % number
         sketch.add(element, call.databases.limits.hll_sparse_bytes)
         dense.add(element, 0)

@@ -124,28 +124,29 @@ def _server(call: Call) -> Lines:
 
 def _clients(call: Call) -> Lines:
     clients = call.session.clients
-    connections = [one.link.stats() for one in clients.values()]
-    blocked = [one.blocked for one in clients.with_remote() if type(one.blocked) is Blocked]
+    connections = [client.link.stats() for client in clients.values()]
+    blocked = [client.blocked for client in clients.with_remote() if type(client.blocked) is Blocked]
     yield "connected_clients", len(clients)
-    yield "cluster_connections", sum(bool(one.forwarded_from) for one in clients.values())
+    yield "cluster_connections", sum(bool(client.forwarded_from) for client in clients.values())
     yield "maxclients", call.state.limits.max_clients
-    yield "client_recent_max_input_buffer", max((one.input_bytes for one in connections), default=0)
-    yield "client_recent_max_output_buffer", max((one.output_bytes for one in connections), default=0)
+    yield "client_recent_max_input_buffer", max((stats.input_bytes for stats in connections), default=0)
+    yield "client_recent_max_output_buffer", max((stats.output_bytes for stats in connections), default=0)
     yield (
         "blocked_clients",
         sum(
-            one is not call.session and (one.blocked is not None or one.link.waits_at_leader or one.link.is_paused)
-            for one in clients.with_remote()
+            client is not call.session
+            and (client.blocked is not None or client.link.waits_at_leader or client.link.is_paused)
+            for client in clients.with_remote()
         ),
     )
     yield "tracking_clients", len(call.state.tracking.sessions)
-    yield "pubsub_clients", sum(bool(one.subscriptions) for one in clients.values())
-    yield "watching_clients", sum(bool(one.watched) or one.remote_watch for one in clients.with_remote())
-    watched = [one.watched.since_ms for one in clients.with_remote() if one.watched]
+    yield "pubsub_clients", sum(bool(client.subscriptions) for client in clients.values())
+    yield "watching_clients", sum(bool(client.watched) or client.remote_watch for client in clients.with_remote())
+    watched = [client.watched.since_ms for client in clients.with_remote() if client.watched]
     yield "total_watched_keys", len(set(chain.from_iterable(watched)))
-    yield "clients_in_timeout_table", sum(one.timer is not None for one in blocked)
-    yield "total_blocking_keys", len(set(chain.from_iterable([one.key_names() for one in blocked])))
-    on_no_key = [one.key_names() for one in blocked if one.kind is None]
+    yield "clients_in_timeout_table", sum(wait.timer is not None for wait in blocked)
+    yield "total_blocking_keys", len(set(chain.from_iterable([wait.key_names() for wait in blocked])))
+    on_no_key = [wait.key_names() for wait in blocked if wait.kind is None]
     yield "total_blocking_keys_on_nokey", len(set(chain.from_iterable(on_no_key)))
     yield "clients_in_monitor", len(call.state.monitors)
     state = call.state
@@ -184,10 +185,10 @@ def _memory(call: Call) -> Lines:
     yield "used_memory_lua_human", human(lua)
     yield "used_memory_scripts_eval", 0
     yield "number_of_cached_scripts", scripts.store.known
-    yield "number_of_functions", sum(len(one.functions) for one in scripts.functions.libraries.values())
+    yield "number_of_functions", sum(len(library.functions) for library in scripts.functions.libraries.values())
     yield "number_of_libraries", len(scripts.functions.libraries)
     # Scripts and functions share one virtual machine.
-    code = sum(len(one.code) for one in scripts.functions.libraries.values())
+    code = sum(len(library.code) for library in scripts.functions.libraries.values())
     yield "used_memory_vm_functions", 0
     yield "used_memory_vm_total", lua
     yield "used_memory_vm_total_human", human(lua)
@@ -208,7 +209,7 @@ def _memory(call: Call) -> Lines:
     yield from _unused(
         "mem_not_counted_for_evict mem_replication_backlog mem_total_replication_buffers mem_clients_slaves"
     )
-    yield "mem_clients_normal", sum(one.link.held_bytes() for one in call.session.clients.values())
+    yield "mem_clients_normal", sum(client.link.held_bytes() for client in call.session.clients.values())
     yield from _unused("mem_cluster_links mem_aof_buffer mem_replicas_repl_buffer allocator_muzzy")
     yield from _unused("mem_cluster_slot_import mem_cluster_slot_export mem_overhead_db_hashtable_rehashing")
     yield "mem_allocator", "libc"
@@ -397,10 +398,10 @@ def _used(call: Call) -> list[CommandStats]:
 def _commandstats(call: Call) -> Lines:
     for stats in _used(call):
         calls = stats.calls
-        each = stats.microseconds / calls if calls else 0.0
+        usec_per_call = stats.microseconds / calls if calls else 0.0
         yield (
             f"cmdstat_{stats.name}",
-            f"calls={calls},usec={stats.microseconds},usec_per_call={each:.2f},"
+            f"calls={calls},usec={stats.microseconds},usec_per_call={usec_per_call:.2f},"
             f"rejected_calls={stats.rejected},failed_calls={stats.failed}",
         )
 

@@ -24,7 +24,7 @@ from elastickv.redis_api.execution.transaction import run_queue
 from elastickv.redis_api.table.registry import Flag, Registry, Reply
 
 INTERNAL: Final = Registry()
-_OF_NODES: Final = Flag.NOSCRIPT | Flag.NO_MULTI | Flag.SKIP_SLOWLOG | Flag.SESSION
+_NODE_FLAGS: Final = Flag.NOSCRIPT | Flag.NO_MULTI | Flag.SKIP_SLOWLOG | Flag.SESSION
 
 
 def _is_node(call: Call, secret: bytes) -> bool:
@@ -33,7 +33,7 @@ def _is_node(call: Call, secret: bytes) -> bool:
     return bool(own) and hmac.compare_digest(own, secret) and call.session.link.may_be_node()
 
 
-@INTERNAL.command("elastickv.session", arity=10, flags=_OF_NODES | Flag.NO_AUTH | Flag.LOCAL, group="connection")
+@INTERNAL.command("elastickv.session", arity=10, flags=_NODE_FLAGS | Flag.NO_AUTH | Flag.LOCAL, group="connection")
 def elastickv_session(call: Call) -> Reply:
     """node db protocol name modes user origin refusal secret
 
@@ -79,7 +79,7 @@ def elastickv_session(call: Call) -> Reply:
     return OK
 
 
-@INTERNAL.command("elastickv.peer", arity=3, flags=_OF_NODES | Flag.NO_AUTH | Flag.LOCAL, group="connection")
+@INTERNAL.command("elastickv.peer", arity=3, flags=_NODE_FLAGS | Flag.NO_AUTH | Flag.LOCAL, group="connection")
 def elastickv_peer(call: Call) -> Reply:
     """node secret
 
@@ -102,7 +102,7 @@ def elastickv_peer(call: Call) -> Reply:
     return state.facts.id.encode()
 
 
-@INTERNAL.command("elastickv.requirepass", arity=4, flags=_OF_NODES | Flag.NO_AUTH, group="connection")
+@INTERNAL.command("elastickv.requirepass", arity=4, flags=_NODE_FLAGS | Flag.NO_AUTH, group="connection")
 def elastickv_requirepass(call: Call) -> Reply:
     """node digests secret
 
@@ -118,7 +118,7 @@ def elastickv_requirepass(call: Call) -> Reply:
     return OK
 
 
-@INTERNAL.command("elastickv.exec", arity=-1, flags=_OF_NODES, group="transactions")
+@INTERNAL.command("elastickv.exec", arity=-1, flags=_NODE_FLAGS, group="transactions")
 def elastickv_exec(call: Call) -> Reply:
     """[number-of-words word ...]...
 

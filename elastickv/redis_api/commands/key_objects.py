@@ -31,8 +31,8 @@ from elastickv.redis_api.values.records import RecordType
 
 command = partial(COMMANDS.command, group="generic")
 
-_SECOND: Final = KeySpan(2, 2, 1)
-_OF_RESTORE: Final = Syntax("REPLACE", "ABSTTL", "IDLETIME seconds | FREQ frequency")
+_KEY_AFTER_SUBCOMMAND: Final = KeySpan(2, 2, 1)
+_RESTORE_SYNTAX: Final = Syntax("REPLACE", "ABSTTL", "IDLETIME seconds | FREQ frequency")
 _COMPACT_BYTES: Final = 32 << 10
 """DUMP encodes and compresses collections up to this size as Redis does, which is much slower."""
 
@@ -84,7 +84,7 @@ container("object", group="generic")
     example: OBJECT ENCODING string
     large (varies): OBJECT ENCODING hash
 """)
-@command("object|encoding", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
+@command("object|encoding", arity=3, flags=Flag.READONLY, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO",))
 def object_encoding(call: Call) -> Reply:
     record = call.db.peek(call.argv[2])
     return None if record is None else KINDS[record.type].encoding(call.db, record)
@@ -96,7 +96,7 @@ def object_encoding(call: Call) -> Reply:
     since: 2.2.3, complexity: O(1)
     large: OBJECT REFCOUNT hash
 """)
-@command("object|refcount", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
+@command("object|refcount", arity=3, flags=Flag.READONLY, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO",))
 def object_refcount(call: Call) -> Reply:
     return None if call.db.peek(call.argv[2]) is None else 1
 
@@ -108,7 +108,7 @@ def object_refcount(call: Call) -> Reply:
     example (may fail, varies): OBJECT IDLETIME hash
     large (varies): OBJECT IDLETIME hash
 """)
-@command("object|idletime", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
+@command("object|idletime", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO",))
 def object_idletime(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
         return None
@@ -125,7 +125,7 @@ def object_idletime(call: Call) -> Reply:
     example (may fail, varies): OBJECT FREQ hash
     large (varies): OBJECT FREQ hash
 """)
-@command("object|freq", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
+@command("object|freq", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO",))
 def object_freq(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
         return None
@@ -180,7 +180,7 @@ def dump(call: Call) -> Reply:
 def restore(call: Call) -> Reply:
     _, name, ttl_text, payload = call.argv[:4]
     idle = frequency = None
-    options = Options(_OF_RESTORE, call.argv, 4)
+    options = Options(_RESTORE_SYNTAX, call.argv, 4)
     while option := options.next():
         if option == b"IDLETIME" and (idle := read_integer(options.value)) < 0:
             raise RedisError(b"ERR Invalid IDLETIME value, must be >= 0")

@@ -30,7 +30,7 @@ from elastickv.redis_api.values.records import Record
 command = partial(COMMANDS.command, group="generic")
 
 _TWO_KEYS: Final = KeySpan(1, 2, 1)
-_OF_COPY: Final = Syntax("REPLACE", "DB number")
+_COPY_SYNTAX: Final = Syntax("REPLACE", "DB number")
 _TYPES: Final = {type: Simple(kind.type_name(type)) for type, kind in KINDS.items()}
 _NO_TYPE: Final = Simple(b"none")
 
@@ -193,7 +193,7 @@ def copy(call: Call) -> Reply:
     argv = call.argv
     _, source, destination = argv[:3]
     target = call.db
-    options = Options(_OF_COPY, argv, 3)
+    options = Options(_COPY_SYNTAX, argv, 3)
     while option := options.next():
         if option == b"DB":
             target = _database(call, options.value)

@@ -31,7 +31,7 @@ def _since(seconds: int) -> str:
 def graph(event: str, samples: Sequence[tuple[int, int]], now: int) -> str:
     """Draw one column for each sample of (Unix seconds, milliseconds). Below each column is its age."""
     shown = samples[-_COLUMNS:]
-    high, low = max(one[1] for one in samples), min(one[1] for one in samples)
+    high, low = max(sample[1] for sample in samples), min(sample[1] for sample in samples)
     spread = max(1, high - low)
     steps = [round((milliseconds - low) / spread * (_ROWS * (len(_SHADES) - 1) - 1)) + 1 for _, milliseconds in shown]
     lines = [f"{event} - high {high} ms, low {low} ms (all time high {high} ms)", "-" * _COLUMNS]

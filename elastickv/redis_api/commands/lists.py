@@ -29,7 +29,7 @@ _BAD_RANK: Final = errors.RedisError(
 _NOT_NEGATABLE: Final = errors.RedisError(
     b"ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
 )
-_OF_LPOS: Final = Syntax("RANK rank", "COUNT matches", "MAXLEN length")
+_LPOS_SYNTAX: Final = Syntax("RANK rank", "COUNT matches", "MAXLEN length")
 _NEGATIVE_COUNT: Final = errors.RedisError(b"ERR COUNT can't be negative")
 _NEGATIVE_LENGTH: Final = errors.RedisError(b"ERR MAXLEN can't be negative")
 
@@ -123,10 +123,10 @@ def _pop(left: bool, call: Call) -> Reply:
 def _take(db: Database, name: bytes, ends: OpenEnds, count: int, left: bool) -> list[bytes]:
     """Pop up to `count` elements from an existing list."""
     event = b"lpop" if left else b"rpop"
-    one = ends.pop(left=left) if count == 1 else None
-    if one is not None:
+    element = ends.pop(left=left) if count == 1 else None
+    if element is not None:
         db.notify(events.LIST, event, name)
-        return [one]
+        return [element]
     opened = List(db, name, db.typed(name, RecordType.LIST))
     taken = opened.pop(count, left=left)
     close_list(db, opened, event)
@@ -317,7 +317,7 @@ def ltrim(call: Call) -> Reply:
 def lpos(call: Call) -> Reply:
     argv = call.argv
     rank, count, most = 1, -1, 0
-    options = Options(_OF_LPOS, argv, 3) if len(argv) > 3 else NO_OPTIONS
+    options = Options(_LPOS_SYNTAX, argv, 3) if len(argv) > 3 else NO_OPTIONS
     while option := options.next():
         if option == b"RANK":
             rank = read_integer(options.value)

@@ -48,7 +48,9 @@ def client_list(call: Call) -> Reply:
     if len(argv) == 3:
         raise SYNTAX
     selection = Selection(call.state, argv, skip_me=False)
-    own = b"".join(describe(one, argv if one is me else None, all_fields=True) for one in selection.of(me.clients, me))
+    own = b"".join(
+        describe(client, argv if client is me else None, all_fields=True) for client in selection.of(me.clients, me)
+    )
     if not _needs_members(call, selection.ids):
         return Verbatim(b"txt", own)
     return _ask_members(call, lambda lists: Verbatim(b"txt", own + b"".join(lists)))
@@ -81,7 +83,7 @@ def client_kill(call: Call) -> Reply:
     def reply(counts: list[bytes]) -> Reply:
         if me in chosen:
             me.state.when_kept(partial(_close_after_reply, me))
-        count = len(chosen) + sum(int(one or 0) for one in counts)
+        count = len(chosen) + sum(int(answer or 0) for answer in counts)
         if by_address and not count:
             raise _NO_SUCH_CLIENT
         return OK if by_address else count
@@ -110,7 +112,7 @@ def client_unblock(call: Call) -> Reply:
     id, how = _to_unblock(call.argv)
     if not _needs_members(call, [id]):
         return _unblock(call.session.clients.get(id), how)
-    return _ask_members(call, lambda counts: sum(int(one or 0) for one in counts))
+    return _ask_members(call, lambda counts: sum(int(answer or 0) for answer in counts))
 
 
 def _to_unblock(argv: Words) -> tuple[int, bytes]:
@@ -169,7 +171,7 @@ def answer_member(state: ServerState, clients: Clients, argv: Words) -> bytes:
         match argv[1].upper():
             case b"LIST":
                 shown = Selection(state, argv, skip_me=False).of(clients, None)
-                return b"".join(describe(one, all_fields=True) for one in shown)
+                return b"".join(describe(client, all_fields=True) for client in shown)
             case b"KILL":
                 chosen = _to_kill(state, argv).of(clients, None)
                 for session in chosen:

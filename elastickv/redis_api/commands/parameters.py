@@ -129,8 +129,8 @@ def _store_output_limits(state: ServerState, value: object) -> None:
 
 def _percentiles(text: str) -> object:
     numbers = []
-    for one in text.split():
-        number = string_to_float(one.encode())
+    for word in text.split():
+        number = string_to_float(word.encode())
         if number is None:
             raise ValueError("Invalid latency-tracking-info-percentiles parameters")
         if not 0 <= number <= 100:
@@ -151,7 +151,11 @@ def _attribute(name: str, path: str, parse: Callable[[str], object], *, shared: 
 
 def _limit(name: str, attribute: str, parse: Callable[[str], object], alias: str = "") -> list[Parameter]:
     """A limit of the compact encodings of collections; `alias` is its older name."""
-    return [_attribute(one, f"databases.limits.{attribute}", parse, shared=True) for one in (name, alias) if one]
+    return [
+        _attribute(spelling, f"databases.limits.{attribute}", parse, shared=True)
+        for spelling in (name, alias)
+        if spelling
+    ]
 
 
 def _eviction(name: str, attribute: str, parse: Callable[[str], object]) -> Parameter:
@@ -382,4 +386,8 @@ def apply_shared(state: ServerState, values: Mapping[str, bytes], defaults: Mapp
 
 def shared_defaults(state: ServerState) -> dict[str, bytes]:
     """The values of the shared parameters when nobody has set them."""
-    return {one.name: str(one.show(state)).encode("latin-1") for one in PARAMETERS.values() if one.shared}
+    return {
+        parameter.name: str(parameter.show(state)).encode("latin-1")
+        for parameter in PARAMETERS.values()
+        if parameter.shared
+    }

@@ -475,7 +475,7 @@ def function_list(call: Call) -> Reply:
         shown: dict[bytes, object] = {
             b"library_name": library.name,
             b"engine": b"LUA",
-            b"functions": [_shown(one) for one in library.functions.values()],
+            b"functions": [_shown(function) for function in library.functions.values()],
         }
         if with_code:
             shown[b"library_code"] = library.code

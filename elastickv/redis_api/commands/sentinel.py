@@ -74,13 +74,13 @@ def _fields(fields: dict[str, object]) -> Reply:
     return {name.encode(): str(value).encode() for name, value in fields.items()}
 
 
-def _instance(name: str, role: str, one: Instance) -> dict[str, object]:
+def _instance(name: str, role: str, instance: Instance) -> dict[str, object]:
     return {
         "name": name,
-        "ip": one.host,
-        "port": one.port,
-        "runid": one.id,
-        "flags": role if one.up else f"s_down,{role},disconnected",
+        "ip": instance.host,
+        "port": instance.port,
+        "runid": instance.id,
+        "flags": role if instance.up else f"s_down,{role},disconnected",
         "link-pending-commands": 0,
         "link-refcount": 1,
         "last-ping-sent": 0,
@@ -183,22 +183,22 @@ def _address(now: Topology) -> Reply:
 @command("sentinel|slaves", arity=3)
 def replicas(call: Call) -> Reply:
     _named(call)
-    return with_master(call, lambda now: [_replica(one, now.master) for one in now.replicas])
+    return with_master(call, lambda now: [_replica(replica, now.master) for replica in now.replicas])
 
 
-def _replica(one: Instance, master: Instance | None) -> Reply:
+def _replica(replica: Instance, master: Instance | None) -> Reply:
     return _fields(
-        _instance(f"{one.host}:{one.port}", "slave", one)
+        _instance(f"{replica.host}:{replica.port}", "slave", replica)
         | {
             "info-refresh": 0,
             "role-reported": "slave",
             "role-reported-time": 0,
             "master-link-down-time": 0,
-            "master-link-status": "err" if master is None or not one.up else "ok",
+            "master-link-status": "err" if master is None or not replica.up else "ok",
             "master-host": "?" if master is None else master.host,
             "master-port": 0 if master is None else master.port,
             "slave-priority": 100,
-            "slave-repl-offset": one.offset,
+            "slave-repl-offset": replica.offset,
             "replica-announced": 1,
         }
     )
@@ -216,11 +216,11 @@ def sentinels(call: Call) -> Reply:
     now = topology(call.state)
     return [
         _fields(
-            _instance(one.id, "sentinel", one)
+            _instance(instance.id, "sentinel", instance)
             | {"last-hello-message": 0, "voted-leader": "?", "voted-leader-epoch": 0},
         )
-        for one in now.instances
-        if one.id != now.me
+        for instance in now.instances
+        if instance.id != now.me
     ]
 
 

@@ -183,7 +183,7 @@ def wait(call: Call) -> Reply:
     timeout = timeout_milliseconds(call.argv[2], call.now_ms)
     if call.session.in_exec:
         return _acknowledged(call.state, call.state.control.status().last_log_index)
-    return Later(_wait(call.session, number, _rest_of(call, timeout)))
+    return Later(_wait(call.session, number, _remaining_seconds(call, timeout)))
 
 
 @manual("""
@@ -210,10 +210,10 @@ def waitaof(call: Call) -> Reply:
     timeout = timeout_milliseconds(call.argv[3], call.now_ms)
     if call.session.in_exec:
         return [1, _acknowledged(call.state, call.state.control.status().last_log_index)]
-    return Later(_wait_synced(call.session, number, _rest_of(call, timeout)))
+    return Later(_wait_synced(call.session, number, _remaining_seconds(call, timeout)))
 
 
-def _rest_of(call: Call, timeout_ms: int) -> float:
+def _remaining_seconds(call: Call, timeout_ms: int) -> float:
     """Return the seconds that are left of a timeout after changes of the leader; infinity for no timeout."""
     waited_ms = call.session.begin_waiting(call.argv, call.argv)
     return (timeout_ms - waited_ms) / 1000 if timeout_ms else float("inf")
@@ -354,7 +354,7 @@ def lastsave(call: Call) -> Reply:
 def shutdown(call: Call) -> Reply:
     """Stops this node. SAVE and NOSAVE make no difference, because acknowledged writes are always on disk. Nor does
     FAILOVER, because a leader always transfers its leadership."""
-    options = [one.upper() for one in call.argv[1:]]
+    options = [word.upper() for word in call.argv[1:]]
     known = {b"NOSAVE", b"SAVE", b"NOW", b"FORCE", b"ABORT", b"SAFE", b"FAILOVER"}
     if not set(options) <= known or {b"SAVE", b"NOSAVE"} <= set(options):
         raise SYNTAX

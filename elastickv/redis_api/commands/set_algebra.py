@@ -22,7 +22,7 @@ from elastickv.redis_api.values.set.sets import Set
 command = partial(COMMANDS.command, group="set")
 
 _STORE: Final = Flag.WRITE | Flag.DENYOOM
-_OF_SINTERCARD: Final = Syntax("LIMIT limit")
+_SINTERCARD_SYNTAX: Final = Syntax("LIMIT limit")
 _MEMBERS_PER_STEP: Final = 64
 """The view does not count the work on small sets, which are in memory. It adds up if there are many."""
 
@@ -33,7 +33,7 @@ def _sources(call: Call, names: Sequence[bytes]) -> list[Set | None]:
 
 def _intersection(view: View, sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | None, list[bytes]]:
     """Returns (smallest set, common members). The set is None when one of the keys does not exist."""
-    existing = [one for one in sources if one is not None]
+    existing = [source for source in sources if source is not None]
     if len(existing) < len(sources):
         return None, []
     existing.sort(key=len)
@@ -52,10 +52,10 @@ def _intersection(view: View, sources: Sequence[Set | None], limit: int = 0) -> 
 
 def _union(view: View, sources: Sequence[Set | None]) -> list[bytes]:
     united: dict[bytes, None] = {}
-    for one in sources:
-        if one is not None:
-            view.step(len(one) // _MEMBERS_PER_STEP)
-            united.update(dict.fromkeys(one.members()))
+    for source in sources:
+        if source is not None:
+            view.step(len(source) // _MEMBERS_PER_STEP)
+            united.update(dict.fromkeys(source.members()))
     return list(united)
 
 
@@ -68,7 +68,7 @@ def _difference(view: View, sources: Sequence[Set | None]) -> tuple[list[bytes],
     first, *others = sources
     if first is None:
         return [], []
-    existing = [one for one in others if one is not None]
+    existing = [source for source in others if source is not None]
     if len(first) * (len(existing) + 1) // 2 <= len(first) + sum(map(len, existing)):
         existing.sort(key=len, reverse=True)
         kept: list[bytes] = []
@@ -108,7 +108,7 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
     """Redis begins with the encoding of the smallest set, and converts the result to an intset if possible."""
     if smallest is None or smallest.encoding == INTSET:
         return _encoding_from_intset(limits, members)
-    if len(members) <= limits.set_intset_entries and all(string_to_integer(one) is not None for one in members):
+    if len(members) <= limits.set_intset_entries and all(string_to_integer(member) is not None for member in members):
         return INTSET
     return sets.grown(limits, smallest.encoding, 0, members, ()) if members else HASHTABLE
 
@@ -161,7 +161,7 @@ def sintercard(call: Call) -> Reply:
     if count > len(argv) - 2:
         raise RedisError(b"ERR Number of keys can't be greater than number of args")
     limit = 0
-    options = Options(_OF_SINTERCARD, argv, 2 + count)
+    options = Options(_SINTERCARD_SYNTAX, argv, 2 + count)
     while options.next():
         limit = positive(options.value, RedisError(b"ERR LIMIT can't be negative"))
     return len(_intersection(call.view, _sources(call, argv[2 : 2 + count]), limit)[1])

@@ -236,4 +236,4 @@ def sscan(call: Call) -> Reply:
     options = scan_options.scan_options(argv[3:])
     following, members = found.scan_step(at, options.count)
     matches = options.matches
-    return [b"%d" % following, members if matches is None else [one for one in members if matches(one)]]
+    return [b"%d" % following, members if matches is None else [member for member in members if matches(member)]]

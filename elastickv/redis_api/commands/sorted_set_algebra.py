@@ -35,17 +35,17 @@ _NOT_A_WEIGHT: Final = RedisError(b"ERR weight value is not a float")
 _NEGATIVE_LIMIT: Final = RedisError(b"ERR LIMIT can't be negative")
 
 
-def _sum(one: float, other: float) -> float:
-    total = one + other
+def _sum(score: float, other: float) -> float:
+    total = score + other
     return total if total == total else 0.0
 
 
-def _lower(one: float, other: float) -> float:
-    return other if other < one else one
+def _lower(score: float, other: float) -> float:
+    return other if other < score else score
 
 
-def _higher(one: float, other: float) -> float:
-    return other if other > one else one
+def _higher(score: float, other: float) -> float:
+    return other if other > score else score
 
 
 _AGGREGATES: Final = {b"SUM": _sum, b"MIN": _lower, b"MAX": _higher, b"COUNT": _sum}
@@ -114,12 +114,12 @@ def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, car
     at += 1
     if count > len(argv) - at:
         raise SYNTAX
-    request = _Request([_Source(call, one) for one in argv[at : at + count]], [1.0] * count)
+    request = _Request([_Source(call, key) for key in argv[at : at + count]], [1.0] * count)
     counts = False
     options = Options(_SYNTAX, argv, at + count)
     while option := options.next():
         if option == b"WEIGHTS" and weighted:
-            request.weights = [double(one, _NOT_A_WEIGHT) for one in options.take(count)]
+            request.weights = [double(word, _NOT_A_WEIGHT) for word in options.take(count)]
         elif option == b"AGGREGATE" and weighted and (function := options.value.upper()) in _AGGREGATES:
             request.aggregate, counts = _AGGREGATES[function], function == b"COUNT"
         elif option == b"WITHSCORES" and not store and not card:

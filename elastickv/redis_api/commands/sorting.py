@@ -110,13 +110,13 @@ def _ordered(call: Call, elements: list[bytes], request: _Request) -> list[bytes
     view, pairs = call.view, call.view.paced(zip(weights, elements, strict=True))
     keyed: list[tuple[Any, bytes]]
     if not alpha:
-        keyed = [(0.0 if weight is None else _number(weight), one) for weight, one in pairs]
+        keyed = [(0.0 if weight is None else _number(weight), item) for weight, item in pairs]
         keyed = paced_sorted(view, keyed, reverse=request.descending)
     elif by is None:
         return paced_sorted(view, elements, reverse=request.descending)
     else:
         # Elements whose BY key does not exist come first.
-        keyed = [(b"" if weight is None else b"+" + weight, one) for weight, one in pairs]
+        keyed = [(b"" if weight is None else b"+" + weight, item) for weight, item in pairs]
         keyed = paced_sorted(view, keyed, itemgetter(0), request.descending)
     return [element for _, element in view.paced(keyed)]
 
@@ -170,7 +170,7 @@ def _sort(call: Call, *, may_store: bool) -> Reply:
     if destination is None:
         return found
     if found:
-        KINDS[RecordType.LIST].save(call.db, destination, [one or b"" for one in found], 0)
+        KINDS[RecordType.LIST].save(call.db, destination, [item or b"" for item in found], 0)
         call.db.notify(events.LIST, b"sortstore", destination)
     elif call.db.delete(destination):
         call.db.notify(events.GENERIC, b"del", destination)

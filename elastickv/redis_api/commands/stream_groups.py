@@ -24,9 +24,9 @@ from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_
 
 command = partial(COMMANDS.command, group="stream")
 
-_SECOND: Final = KeySpan(2, 2, 1)
-_OF_CREATE: Final = Syntax("MKSTREAM", "ENTRIESREAD count")
-_OF_SETID: Final = Syntax("ENTRIESREAD count")
+_KEY_AFTER_SUBCOMMAND: Final = KeySpan(2, 2, 1)
+_CREATE_SYNTAX: Final = Syntax("MKSTREAM", "ENTRIESREAD count")
+_SETID_SYNTAX: Final = Syntax("ENTRIESREAD count")
 _BUSY: Final = RedisError(b"BUSYGROUP Consumer Group name already exists")
 _BAD_ENTRIES_READ: Final = RedisError(b"ERR value for ENTRIESREAD must be positive or -1")
 _NO_KEY: Final = RedisError(
@@ -104,10 +104,12 @@ def _group(call: Call, stream: Stream) -> Group:
     history: 7.0.0 ENTRIESREAD.
     large: XGROUP CREATE stream new 0
 """)
-@command("xgroup|create", arity=-5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
+@command(
+    "xgroup|create", arity=-5, flags=Flag.WRITE | Flag.DENYOOM, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RW INSERT",)
+)
 def xgroup_create(call: Call) -> Reply:
     argv = call.argv
-    make, entries_read = _options(call, _OF_CREATE)
+    make, entries_read = _options(call, _CREATE_SYNTAX)
     stream = open_stream(call.db, argv[2])
     if stream is None and not make:
         raise _NO_KEY
@@ -134,10 +136,10 @@ def xgroup_create(call: Call) -> Reply:
     history: 7.0.0 ENTRIESREAD.
     large: XGROUP SETID stream group 0
 """)
-@command("xgroup|setid", arity=-5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW UPDATE",))
+@command("xgroup|setid", arity=-5, flags=Flag.WRITE, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RW UPDATE",))
 def xgroup_setid(call: Call) -> Reply:
     argv = call.argv
-    _, entries_read = _options(call, _OF_SETID)
+    _, entries_read = _options(call, _SETID_SYNTAX)
     stream = _stream(call)
     group = _group(call, stream)
     if len(argv) not in (5, 7):
@@ -158,7 +160,7 @@ def xgroup_setid(call: Call) -> Reply:
     since: 5.0.0, complexity: O(N) for N pending entries, O(1) for more than 1000
     large: XGROUP DESTROY stream group
 """)
-@command("xgroup|destroy", arity=4, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
+@command("xgroup|destroy", arity=4, flags=Flag.WRITE, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RW DELETE",))
 def xgroup_destroy(call: Call) -> Reply:
     stream = _stream(call)
     group = find_group(stream, call.argv[3])
@@ -176,7 +178,13 @@ def xgroup_destroy(call: Call) -> Reply:
     since: 6.2.0, complexity: O(1)
     large: XGROUP CREATECONSUMER stream group new
 """)
-@command("xgroup|createconsumer", arity=5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
+@command(
+    "xgroup|createconsumer",
+    arity=5,
+    flags=Flag.WRITE | Flag.DENYOOM,
+    keys=_KEY_AFTER_SUBCOMMAND,
+    key_access=("RW INSERT",),
+)
 def xgroup_createconsumer(call: Call) -> Reply:
     group = _group(call, _stream(call))
     name = call.argv[4]
@@ -195,7 +203,7 @@ def xgroup_createconsumer(call: Call) -> Reply:
     example: XCLAIM stream group two 0 {n}-1 ; XGROUP DELCONSUMER stream group two
     large: XGROUP DELCONSUMER stream group one
 """)
-@command("xgroup|delconsumer", arity=5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
+@command("xgroup|delconsumer", arity=5, flags=Flag.WRITE, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RW DELETE",))
 def xgroup_delconsumer(call: Call) -> Reply:
     group = _group(call, _stream(call))
     consumer = group.consumer(call.argv[4])
@@ -250,7 +258,7 @@ def _read_stream(call: Call) -> Stream:
     example: XINFO STREAM stream FULL
     large: XINFO STREAM stream FULL COUNT 0
 """)
-@command("xinfo|stream", arity=-3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
+@command("xinfo|stream", arity=-3, flags=Flag.READONLY, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO ACCESS",))
 def xinfo_stream(call: Call) -> Reply:
     argv = call.argv
     stream = _read_stream(call)
@@ -305,8 +313,8 @@ def _idempotence(producers: Producers) -> dict[object, object]:
 
 def _group_in_full(stream: Stream, group: Group, count: int) -> Reply:
     pending = [
-        [ids.text(one.id), group.numbered(one.consumer).name, one.delivered_ms, one.count]
-        for one in islice(group.all_pending(0, ids.LAST), count or None)
+        [ids.text(entry.id), group.numbered(entry.consumer).name, entry.delivered_ms, entry.count]
+        for entry in islice(group.all_pending(0, ids.LAST), count or None)
     ]
     return {
         b"name": group.name,
@@ -323,9 +331,9 @@ def _group_in_full(stream: Stream, group: Group, count: int) -> Reply:
 def _consumer_in_full(group: Group, consumer: Consumer, count: int) -> Reply:
     pending = []
     for id in islice(group.pending_ids(consumer, 0, ids.LAST), count or None):
-        one = group.find(id)
-        assert one is not None, "every entry in the index of a consumer is pending"
-        pending.append([ids.text(id), one.delivered_ms, one.count])
+        entry = group.find(id)
+        assert entry is not None, "every entry in the index of a consumer is pending"
+        pending.append([ids.text(id), entry.delivered_ms, entry.count])
     return {
         b"name": consumer.name,
         b"seen-time": consumer.seen_ms,
@@ -353,7 +361,7 @@ def _lag(stream: Stream, group: Group) -> int | None:
     example: XINFO GROUPS stream
     large: XINFO GROUPS stream
 """)
-@command("xinfo|groups", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
+@command("xinfo|groups", arity=3, flags=Flag.READONLY, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO ACCESS",))
 def xinfo_groups(call: Call) -> Reply:
     stream = _read_stream(call)
     return [
@@ -377,7 +385,7 @@ def xinfo_groups(call: Call) -> Reply:
     example: XINFO CONSUMERS stream group
     large: XINFO CONSUMERS stream group
 """)
-@command("xinfo|consumers", arity=4, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
+@command("xinfo|consumers", arity=4, flags=Flag.READONLY, keys=_KEY_AFTER_SUBCOMMAND, key_access=("RO ACCESS",))
 def xinfo_consumers(call: Call) -> Reply:
     stream = _read_stream(call)
     group = find_group(stream, call.argv[3])
@@ -386,10 +394,10 @@ def xinfo_consumers(call: Call) -> Reply:
     now = call.now_ms
     return [
         {
-            b"name": one.name,
-            b"pending": one.pending,
-            b"idle": max(now - one.seen_ms, 0),
-            b"inactive": max(now - one.active_ms, 0) if one.active_ms >= 0 else -1,
+            b"name": consumer.name,
+            b"pending": consumer.pending,
+            b"idle": max(now - consumer.seen_ms, 0),
+            b"inactive": max(now - consumer.active_ms, 0) if consumer.active_ms >= 0 else -1,
         }
-        for one in group.consumers()
+        for consumer in group.consumers()
     ]

@@ -25,9 +25,9 @@ from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="stream")
 
-_OF_XNACK: Final = Syntax("IDS count", "RETRYCOUNT count", "FORCE")
-_OF_XCLAIM: Final = Syntax("FORCE", "JUSTID", "IDLE ms", "TIME unix-ms", "RETRYCOUNT count", "LASTID id")
-_OF_XAUTOCLAIM: Final = Syntax("COUNT count", "JUSTID")
+_XNACK_SYNTAX: Final = Syntax("IDS count", "RETRYCOUNT count", "FORCE")
+_XCLAIM_SYNTAX: Final = Syntax("FORCE", "JUSTID", "IDLE ms", "TIME unix-ms", "RETRYCOUNT count", "LASTID id")
+_XAUTOCLAIM_SYNTAX: Final = Syntax("COUNT count", "JUSTID")
 _BETWEEN_PAUSES: Final = 64
 _BAD_COUNT: Final = RedisError(b"ERR COUNT must be > 0")
 _ATTEMPTS: Final = 10
@@ -88,7 +88,7 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
     """Parse the options of XNACK: (IDs, RETRYCOUNT, FORCE)."""
     words: list[bytes] = []
     retries = None
-    options = Options(_OF_XNACK, argv, 4, partial(_unrecognized, b"XNACK"))
+    options = Options(_XNACK_SYNTAX, argv, 4, partial(_unrecognized, b"XNACK"))
     while option := options.next():
         if option == b"IDS":
             count = integer_between(options.value, 1, 2**31 - 1, RedisError(b"ERR numids must be a positive integer"))
@@ -206,7 +206,7 @@ def _summary(group: Group) -> Reply:
         return [0, None, None, NULL_ARRAY]
     first = next(iter(group.all_pending(0, ids.LAST)))
     last = next(iter(group.all_pending(0, ids.LAST, reverse=True)))
-    owners = [[one.name, b"%d" % one.pending] for one in group.consumers() if one.pending]
+    owners = [[consumer.name, b"%d" % consumer.pending] for consumer in group.consumers() if consumer.pending]
     return [group.pending, ids.text(first.id), ids.text(last.id), owners]
 
 
@@ -246,7 +246,7 @@ def xclaim(call: Call) -> Reply:  # noqa: C901
             call.view.pause()
     delivered = retries = -1
     last = 0
-    options = Options(_OF_XCLAIM, argv, at, partial(_unrecognized, b"XCLAIM"))
+    options = Options(_XCLAIM_SYNTAX, argv, at, partial(_unrecognized, b"XCLAIM"))
     while option := options.next():
         if option in (b"IDLE", b"TIME", b"RETRYCOUNT"):
             number = read_integer(options.value, _bad(b"%b option argument for XCLAIM" % option))
@@ -307,7 +307,7 @@ def xautoclaim(call: Call) -> Reply:
     min_idle = max(read_integer(argv[4], _bad(b"min-idle-time argument for XAUTOCLAIM")), 0)
     start = ids.interval_start(argv[5])
     count = 100
-    options = Options(_OF_XAUTOCLAIM, argv, 6)
+    options = Options(_XAUTOCLAIM_SYNTAX, argv, 6)
     while option := options.next():
         if option == b"COUNT":
             count = integer_between(options.value, 1, _MAX_COUNT, _BAD_COUNT)

@@ -253,7 +253,7 @@ def xreadgroup(call: Call) -> Reply:  # noqa: C901
         return NULL_ARRAY
     reply = call.block(request.keys, None, request.timeout_ms)
     if waits and isinstance(reply, Block):
-        reply.again_ms = min((max(one, 1) for one in waits.values() if one is not None), default=0)
+        reply.again_ms = min((max(wait_ms, 1) for wait_ms in waits.values() if wait_ms is not None), default=0)
     return reply
 
 

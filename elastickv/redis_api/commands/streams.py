@@ -25,8 +25,8 @@ command = partial(COMMANDS.command, group="stream")
 
 ON_REFERENCES: Final = (b"KEEPREF", b"DELREF", b"ACKED")
 """What to do with an entry that a group has not acknowledged: delete it, delete it and its references, or keep it."""
-_OF_XRANGE: Final = Syntax("COUNT count")
-_OF_XSETID: Final = Syntax("ENTRIESADDED count", "MAXDELETEDID id")
+_XRANGE_SYNTAX: Final = Syntax("COUNT count")
+_XSETID_SYNTAX: Final = Syntax("ENTRIESADDED count", "MAXDELETEDID id")
 _MAX_LIMIT: Final = 1_000_000
 _IDEMPOTENT_TWICE: Final = RedisError(b"ERR syntax error, IDMP/IDMPAUTO specified multiple times")
 _IDEMPOTENT_WITH_ID: Final = RedisError(b"ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
@@ -73,7 +73,7 @@ def shown_range(stream: Stream, start: int, end: int, count: int, *, reverse: bo
 
 
 def parsed_ids(words: Iterable[bytes]) -> list[int]:
-    return [ids.parse(one) for one in words]
+    return [ids.parse(word) for word in words]
 
 
 class _Options:
@@ -299,7 +299,7 @@ def _range(call: Call, *, reverse: bool) -> Reply:
     first, second = (argv[3], argv[2]) if reverse else (argv[2], argv[3])
     start, end = ids.interval_start(first), ids.interval_end(second)
     count: int | None = None
-    options = Options(_OF_XRANGE, argv, 4) if len(argv) > 4 else NO_OPTIONS
+    options = Options(_XRANGE_SYNTAX, argv, 4) if len(argv) > 4 else NO_OPTIONS
     while options.next():
         count = max(read_integer(options.value), 0)
     stream = read_stream(call.db, argv[1])
@@ -393,7 +393,7 @@ def xsetid(call: Call) -> Reply:
     id = ids.parse(argv[2])
     added = -1
     max_deleted = 0
-    options = Options(_OF_XSETID, argv, 3)
+    options = Options(_XSETID_SYNTAX, argv, 3)
     while option := options.next():
         if option == b"ENTRIESADDED" and (added := read_integer(options.value)) < 0:
             raise _BAD_ADDED

@@ -20,7 +20,7 @@ from elastickv.redis_api.values.string import strings
 command = partial(COMMANDS.command, group="string")
 
 _EDITS: Final = Flag.WRITE | Flag.DENYOOM
-_OF_LCS: Final = Syntax("IDX", "LEN", "WITHMATCHLEN", "MINMATCHLEN length")
+_LCS_SYNTAX: Final = Syntax("IDX", "LEN", "WITHMATCHLEN", "MINMATCHLEN length")
 _LCS_CELL_BYTES: Final = 4
 """The size of a cell in Redis' table, needed for the same limit on the memory of LCS."""
 _LCS_CELLS_PER_ELEMENT: Final = 256
@@ -144,7 +144,7 @@ def lcs_(call: Call) -> Reply:
     if any(record is not None and record.type is not RecordType.STRING for record in records):
         raise RedisError(b"ERR The specified keys must contain string values")
     least = 0
-    options = Options(_OF_LCS, argv, 3)
+    options = Options(_LCS_SYNTAX, argv, 3)
     while option := options.next():
         if option == b"MINMATCHLEN":
             least = read_integer(options.value)

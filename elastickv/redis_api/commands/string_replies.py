@@ -49,11 +49,11 @@ def whole_reply(call: Call, record: Record) -> Reply:
 def list_reply(call: Call, records: list[Record | None]) -> Reply:
     """A list of whole strings and nils. May raise TooLong."""
     view = call.view
-    if not will_take(call, sum([cost_of(call, one, length_of(one)) for one in records if one is not None])):
-        return [None if one is None else part_of(view, one, 0, length_of(one)) for one in records]
+    if not will_take(call, sum([cost_of(call, record, length_of(record)) for record in records if record is not None])):
+        return [None if record is None else part_of(view, record, 0, length_of(record)) for record in records]
     parts = deque([b"*%d\r\n" % len(records)])
-    for one in records:
-        parts.extend([encode(None, call.protocol)] if one is None else _encoded(call, one, 0, length_of(one)))
+    for record in records:
+        parts.extend([encode(None, call.protocol)] if record is None else _encoded(call, record, 0, length_of(record)))
     return Pieces(parts)
 
 

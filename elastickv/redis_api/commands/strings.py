@@ -34,8 +34,8 @@ _PAIRS: Final = KeySpan(1, -1, 2)
 _STORES: Final = Flag.WRITE | Flag.DENYOOM
 _CONDITION: Final = " | ".join([f"{name.decode()} value" for name in CONDITIONS])
 _OF_SET: Final = Syntax("GET", f"NX | XX | {_CONDITION}", f"{EXPIRY} | KEEPTTL", once=[_CONDITION])
-_OF_GETEX: Final = Syntax(f"{EXPIRY} | PERSIST")
-_OF_MSETEX: Final = Syntax("NX | XX", f"{EXPIRY} | KEEPTTL")
+_GETEX_SYNTAX: Final = Syntax(f"{EXPIRY} | PERSIST")
+_MSETEX_SYNTAX: Final = Syntax("NX | XX", f"{EXPIRY} | KEEPTTL")
 _MAX_PAIRS: Final = (1 << 31) - 1
 _BAD_NUMKEYS: Final = RedisError(b"ERR invalid numkeys value or out of range")
 
@@ -214,7 +214,7 @@ def getdel(call: Call) -> Reply:
 @command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getex(call: Call) -> Reply:
     name = call.argv[1]
-    options = Options(_OF_GETEX, call.argv, 2)
+    options = Options(_GETEX_SYNTAX, call.argv, 2)
     given = options.read_all()
     deadline = options.deadline(call.view.now_ms)
     record = call.db.read_typed(name, RecordType.STRING)
@@ -315,7 +315,7 @@ def msetex(call: Call) -> Reply:
     end = 2 + 2 * integer_between(argv[1], 1, _MAX_PAIRS, _BAD_NUMKEYS)
     if end > len(argv):
         raise SYNTAX
-    options = Options(_OF_MSETEX, argv, end)
+    options = Options(_MSETEX_SYNTAX, argv, end)
     given = options.read_all()
     deadline = options.deadline(call.view.now_ms)
     must_exist = b"XX" in given

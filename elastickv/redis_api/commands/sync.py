@@ -53,7 +53,7 @@ STALLED_SECONDS = 60.0
 _STEPS_BETWEEN_LINES: Final = 100
 _SHORTEST_WAIT, _LONGEST_WAIT = 0.001, 0.1
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL | Flag.SESSION
-_OF_REPLICAS: Final = (b"listening-port", b"ip-address", b"ack", b"getack", b"version", b"rdb-channel")
+_REPLICA_OPTIONS: Final = (b"listening-port", b"ip-address", b"ack", b"getack", b"version", b"rdb-channel")
 
 
 @manual("""
@@ -78,14 +78,14 @@ def replconf(call: Call) -> Reply:
                 request = replace(request, file_only=value == b"1")
             case b"rdb-filter-only":
                 filters = value.lower().split()
-                if unknown := [one for one in filters if one != b"functions"]:
+                if unknown := [word for word in filters if word != b"functions"]:
                     raise RedisError(b"ERR Unsupported rdb-filter-only option: " + unknown[0][:128])
                 request = replace(request, keys=False, functions=bool(filters))
             case b"rdb-dialect":  # ours
                 request = replace(request, dialect=value.decode("latin-1").lower())
                 if request.dialect not in rdb_saving.DIALECTS:
                     raise RedisError(b"ERR rdb-dialect must be valkey or redis")
-            case name if name in _OF_REPLICAS:
+            case name if name in _REPLICA_OPTIONS:
                 raise RedisError(NO_REPLICAS)
             case _:
                 raise RedisError(b"ERR Unrecognized REPLCONF option: " + b" ".join(option[:128].split()))

@@ -38,7 +38,7 @@ def parse_syntax(text: str) -> list[Argument]:
     """Parse what follows the name of the command. Raises ValueError."""
     words = deque([*re.findall(_WORD, text), ""])
     try:
-        return [_in_order(one) for one in _sequence(words, "")]
+        return [_in_order(argument) for argument in _sequence(words, "")]
     except (IndexError, ValueError):
         raise ValueError(f"malformed syntax: {text.strip()}") from None
 

@@ -418,8 +418,8 @@ class Format1Forwarder(Forwarder):
     def _working_seconds(self, argv: Words) -> float:
         """How long a healthy leader may take to answer the command. The request timeout is enough for one string."""
         longest = 0.0
-        for one in executed_commands([argv]):
-            route = self.hub.router.get(one)
+        for command in executed_commands([argv]):
+            route = self.hub.router.get(command)
             if route is not None and route.job:
                 return inf
             if route is not None and (route.command.group, route.command.keys) != ("string", ONE_KEY):

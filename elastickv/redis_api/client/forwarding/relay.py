@@ -73,7 +73,7 @@ class RelayForwarder(Forwarder):
         """The cluster-wide name of the client; empty before its first request."""
         self._commands: list[Words] = []
         """The commands of the request in flight."""
-        self._most = THRESHOLDS.forwarded_commands
+        self._max_commands = THRESHOLDS.forwarded_commands
         """The limit of commands for a request. It follows what the leader executes at once."""
         self._plain = True
         """Whether the replies to `_commands` can be passed on without further work."""
@@ -168,14 +168,14 @@ class RelayForwarder(Forwarder):
         self.drop_replies = False
         transactions = self.hub.state.view.format_version >= Since.FORWARDED_PIPELINES
         commands, request.write, self._plain = rules.take_run(
-            self.backlog, self._most if session.ordinary else 0, transactions=transactions
+            self.backlog, self._max_commands if session.ordinary else 0, transactions=transactions
         )
         if commands:
             return commands
         argv = self.take_alone()
         if type(argv) is Packed and not argv.needs_this_node and session.ordinary and not self.drop_replies:
             commands, request.write, _ = rules.take_run(
-                self.backlog, self._most - 1, follows=True, transactions=transactions
+                self.backlog, self._max_commands - 1, follows=True, transactions=transactions
             )
         request.write, self._plain = request.write or not rules.only_reads(argv), False
         return [argv, *commands]
@@ -269,9 +269,10 @@ class RelayForwarder(Forwarder):
             return
         self._commands = []
         self._unblock = b""
-        if done < len(commands) or self._most < THRESHOLDS.forwarded_commands:
-            self._most = min(
-                max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._most)), THRESHOLDS.forwarded_commands
+        if done < len(commands) or self._max_commands < THRESHOLDS.forwarded_commands:
+            self._max_commands = min(
+                max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._max_commands)),
+                THRESHOLDS.forwarded_commands,
             )
             self._put_back(commands, done)
         if not self._request.patient:

@@ -135,7 +135,7 @@ class ForwardingRules:
     def only_reads(self, argv: Words) -> bool:
         """Whether the command may be sent again when its reply was lost."""
         if type(argv) is Packed:
-            return all(self.only_reads(one) for one in argv.queue)
+            return all(self.only_reads(queued) for queued in argv.queue)
         if type(argv) is Queued:
             return True
         route = self._router.get(argv)
