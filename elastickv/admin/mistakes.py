@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from elastickv.admin.advice import WARNING, Notice, notice, warning
 from elastickv.admin.catalog import ONLY_IN_BACKUPS, SWAP_BACK
@@ -20,23 +20,29 @@ from elastickv.problems import Code, Problem
 RECENT_SECONDS: Final = 86400
 MAX_LISTED: Final = 5
 
-_Event = tuple[int, str, str, str]
-"""The fields of `metadata.events.Event`."""
+
+class _Event(NamedTuple):
+    """A `metadata.events.Event`, as the figures of a node report it."""
+
+    unix_ms: int
+    what: str
+    client: str
+    user: str
 
 
 def mistakes(reports: Sequence[Report], nodes: Iterable[Figures], now: float, playbooks: Playbooks) -> Iterator[Notice]:
     """Yield the newest events, the oldest first. They are only warnings, because most are intended."""
     known: dict[_Event, None] = {}
     for node in nodes:
-        known |= dict.fromkeys(map(tuple, node.get("events", ())))
+        known |= dict.fromkeys(map(_Event._make, node.get("events", ())))
     events: list[_Event] = []
-    for event in sorted(known, key=lambda event: event[0]):
+    for event in sorted(known, key=lambda event: event.unix_ms):
         if events and _swapped(event) and _swapped(event) == _swapped(events[-1]):
             events.pop()  # it has been undone
         else:
             events.append(event)
-    events = [event for event in events if now - event[0] / 1000 < RECENT_SECONDS]
-    events = [event for event in events if playbooks.undone.get(_selection(event[1]), 0) <= event[0] / 1000]
+    events = [event for event in events if now - event.unix_ms / 1000 < RECENT_SECONDS]
+    events = [event for event in events if playbooks.undone.get(_selection(event.what), 0) <= event.unix_ms / 1000]
     if len(events) > MAX_LISTED:
         text = f"more than {MAX_LISTED} requests such as FLUSHALL were executed within a day"
         yield warning(Code.MANY_DELETIONS, text)
@@ -74,7 +80,7 @@ def _selection(what: str) -> str:
 
 
 def _swapped(event: _Event) -> list[str]:
-    name, *databases = event[1].split()
+    name, *databases = event.what.split()
     return sorted(databases) if name == "SWAPDB" else []
 
 

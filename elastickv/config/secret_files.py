@@ -9,7 +9,7 @@ import csv
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from elastickv.config.text_files import content_lines, read_text, unquoted
 
@@ -78,8 +78,13 @@ _AWS_NAMES: Final = ("aws_access_key_id", "aws_secret_access_key", "aws_session_
 _COLUMNS: Final = ("accesskeyid", "secretaccesskey", "sessiontoken")
 
 _Numbered = Sequence[tuple[int, str]]
-_Keys = Iterator[tuple[int, str, str, str]]
-"""The number of the line, the ID, the secret and the session token."""
+
+
+class _AccessKey(NamedTuple):
+    line_number: int
+    key_id: str
+    secret: str
+    session_token: str
 
 
 def access_keys(path: Path) -> dict[str, tuple[str, str]]:
@@ -103,7 +108,7 @@ def access_keys(path: Path) -> dict[str, tuple[str, str]]:
     return found
 
 
-def _plain_keys(lines: _Numbered) -> _Keys:
+def _plain_keys(lines: _Numbered) -> Iterator[_AccessKey]:
     for number, line in lines:
         words = re.split(r"\s#+\s", line)[0].split()
         if len(words) > 2 and not words[-1].strip("#"):
@@ -116,10 +121,10 @@ def _plain_keys(lines: _Numbered) -> _Keys:
             raise ValueError(f"line {number} may end with a comment or a session token; write a space after the #")
         if len(words) not in (2, 3) or words[1] == "=" or words[0].endswith(("=", ":", ",")):
             raise ValueError(f"line {number} is not `accessKeyId secretAccessKey [sessionToken]`")
-        yield number, words[0], words[1], words[2] if len(words) == 3 else ""
+        yield _AccessKey(number, words[0], words[1], words[2] if len(words) == 3 else "")
 
 
-def _table(text: str, delimiter: str) -> _Keys:
+def _table(text: str, delimiter: str) -> Iterator[_AccessKey]:
     """Read the CSV file of the AWS console, also after a spreadsheet has saved it. Other columns are skipped."""
     names: list[str] = []
     for number, row in _rows(text, delimiter):
@@ -137,7 +142,7 @@ def _table(text: str, delimiter: str) -> _Keys:
             key_id, secret, token = (values.get(name, "") for name in _COLUMNS)
             if any(cells[len(names) :]) or len(key_id.split()) != 1 or len(secret.split()) != 1:
                 raise ValueError(f"line {number} does not have one word each under Access key ID and Secret access key")
-            yield number, key_id, secret, token
+            yield _AccessKey(number, key_id, secret, token)
 
 
 def _rows(text: str, delimiter: str) -> Iterator[tuple[int, list[str]]]:
@@ -155,7 +160,7 @@ def _header(cells: Sequence[str]) -> list[str]:
     return names if all(name in names for name in _COLUMNS[:2]) else []
 
 
-def _profiles(lines: _Numbered) -> _Keys:
+def _profiles(lines: _Numbered) -> Iterator[_AccessKey]:
     """Read ~/.aws/credentials, or the same names as variables of a shell. Other names, such as region, are skipped."""
     profiles: list[dict[str, tuple[int, str]]] = [{}]
     for number, line in lines:
@@ -174,4 +179,4 @@ def _profiles(lines: _Numbered) -> _Keys:
         key_id, secret, token = (profile.get(name, (0, ""))[1] for name in _AWS_NAMES)
         if not key_id or not secret:
             raise ValueError(f"the key in line {number} has no {_AWS_NAMES[bool(key_id)]}")
-        yield number, key_id, secret, token
+        yield _AccessKey(number, key_id, secret, token)
