@@ -17,7 +17,7 @@ _INHERITED: Final = (
     "ELASTICKV_REQUEST_TIMEOUT",
     "ELASTICKV_LOG_LEVEL",
 )
-"""The other variables may be meant for a real cluster, such as those for TLS or passwords."""
+"""The variables that the nodes inherit. Others may be meant for a real cluster, such as those for TLS or passwords."""
 _DEFAULTS: Final = {"ELASTICKV_ELECTION_TIMEOUT": "500ms"}
 """The first election waits for this timeout, and loopback has no delays."""
 

@@ -21,7 +21,7 @@ Show: TypeAlias = Callable[[str], object]
 """Writes lines to standard output."""
 
 _OF_CONNECTIONS = ("address", "redisAddress", "raftDataDir", "redisUser", "redisRequirePassFile", "dynamo", "tls")
-"""How the names of the flags begin that the help lists after those of the subcommand itself."""
+"""The prefixes of the flags that the help lists under "Connection and credentials"."""
 
 S_co = TypeVar("S_co", covariant=True)
 
@@ -51,7 +51,7 @@ class Call(Generic[S_co]):
             to_stderr(json.dumps({"code": code}))
 
     def warn_unused(self, when: str, *names: str) -> None:
-        """Warn about those of these flags that were given. They are not refused, because scripts may have them."""
+        """Warn about each of these flags that was given. The flags are not refused, because scripts may use them."""
         for name in filter(self.given.get, names):
             to_stderr(f"elastickv: warning: --{name} has no effect {when}")
 
@@ -105,7 +105,7 @@ class Action(Generic[S_co]):
 
 @dataclass(frozen=True)
 class Tool:
-    """A subcommand. The only action of most has an empty name."""
+    """A subcommand. Most subcommands have a single action, whose name is empty."""
 
     name: str
     usage: str
@@ -113,7 +113,7 @@ class Tool:
     default: str = ""
     """The action if none is named."""
     has_drafts: bool = False
-    """SIGTERM interrupts it like Ctrl-C, so that it deletes its incomplete files."""
+    """Whether SIGTERM interrupts the subcommand like Ctrl-C, so that it deletes its incomplete files."""
 
     def __call__(self, arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
         """Run the subcommand, and return its exit code. Raises UsageError."""
@@ -160,7 +160,7 @@ def version() -> str:
 
 
 def error_text(error: Exception) -> str:
-    """Describe an error, without the number that Python adds to those of the system."""
+    """Describe an error, without the errno that Python adds to an OSError."""
     if not isinstance(error, OSError) or not error.strerror:
         return str(error)
     return f'"{error.filename}": {error.strerror}' if error.filename else error.strerror

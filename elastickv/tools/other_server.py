@@ -14,7 +14,7 @@ from elastickv.tools.settings import passwords_in
 
 
 def server_at(url: str, role: str, password_file: Path | None, tls: Tls) -> Server:
-    """The names of the flags begin with `role`, such as "source"."""
+    """Return the server at a URL. `role`, such as "source", is the prefix of the flags that messages name."""
     try:
         parts = urlsplit(url)
         port = parts.port or 6379

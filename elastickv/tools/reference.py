@@ -19,7 +19,10 @@ codes and the JSON output. `make docs` generates this page from `elastickv/cli.p
 
 
 def page(subcommands: Sequence[tuple[str, str, object]]) -> str:
-    """Each subcommand has a name, a summary, and what runs it. Only `serve` is no Tool; it has a page of its own."""
+    """Return the page as Markdown.
+
+    Each subcommand has a name, a summary, and what runs it. Only `serve` is no Tool; it has a page of its own.
+    """
     lines = [_HEAD]
     for name, summary, tool in subcommands:
         lines.append(f"| [`{name}`]({f'#{name}' if isinstance(tool, Tool) else 'flags.md'}) | {summary} |")

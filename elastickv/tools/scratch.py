@@ -12,7 +12,10 @@ from elastickv.config import UsageError
 
 @contextmanager
 def temporary_files_in(scratch: Path | None) -> Iterator[None]:
-    """If TMPDIR cannot be written, Python falls back to /tmp, which may not be encrypted. --scratch has no fallback."""
+    """Make `scratch`, if it is given, the directory for temporary files.
+
+    If TMPDIR cannot be written, Python falls back to /tmp, which may not be encrypted. --scratch has no fallback.
+    """
     former = tempfile.tempdir
     if scratch is not None:
         try:

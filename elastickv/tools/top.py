@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 HOT_KEYS_SECONDS: Final = 2.0
 """Nodes need a second to find the keys that are used most."""
 PAGES: Final = {"c": "cluster", "s": "slow", "k": "keys", "l": "clients"}
-"""By the key that shows it."""
+"""The name of each page, by the key that the user presses for it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,7 +65,7 @@ def in_directory(path: str) -> dict[str, float]:
 
 
 def parse(location: str) -> tuple[str, str, str]:
-    """Return the endpoint, the bucket and the prefix, as the program does (`elastickv.tools.object_storage.s3.Location`)."""
+    """Return the endpoint, the bucket and the prefix, like `elastickv.tools.object_storage.s3.Location`."""
     text = location.strip()[3:]
     scheme, slashes, rest = text.partition("//") if re.match(r"(\w+:)?//", text) else ("", "", text)
     first, *names = [name for name in rest.split("/") if name] or [""]

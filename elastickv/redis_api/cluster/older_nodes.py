@@ -26,7 +26,7 @@ log = logging.getLogger(__name__)
 
 CONNECT_SECONDS: Final = 1.0
 CONFIRM_SECONDS: Final = 0.5
-"""After a subscription has waited this long for a node, none does until it answers."""
+"""After a subscription has waited this long for a node, no subscription waits for that node until it answers."""
 DEAD_SECONDS: Final = 5
 FIRST_PAUSE: Final = 0.05
 LONGEST_PAUSE: Final = 0.5
@@ -122,7 +122,10 @@ class OlderNodes:
         await cancel(*self._tasks)
 
     def warnings(self) -> list[Problem]:
-        """This is no reason not to be ready, because that would stop the upgrade which repairs it."""
+        """Return a warning if the Redis listener of an older leader cannot be reached.
+
+        The node stays ready, or the upgrade that repairs the problem would stop.
+        """
         leader = self._state.leader()
         if leader is None or leader.id not in self.failures:
             return []
@@ -185,7 +188,7 @@ class OlderNodes:
 
 
 async def send_passwords(state: ServerState, leader: Leader, digests: bytes) -> bytes:
-    """Return the leader's reply (see `required_password`)."""
+    """Send the hashes of the passwords to an older leader, and return its reply (see `required_password`)."""
     address = state.redis_address(leader)
     if not address:
         raise ConnectionRefusedError(f"{leader.id} has no Redis listener that other nodes can reach")

@@ -49,7 +49,7 @@ class Peers:
         self._term = 0
         self._leader_id = ""
         self._timer: asyncio.TimerHandle | None = None
-        """Started when this node began to miss another one."""
+        """Runs while this node misses its leader or another member."""
         self._missed_long = self._cut_off = False
         state.pubsub.nodes = self
         network.listen(SERVICE, partial(Incoming, self._streams))
@@ -220,7 +220,10 @@ class Peers:
         self._timer, self._missed_long = None, False
 
     def _waiting_messages_lost(self) -> None:
-        """Some may have been meant for other nodes, which notice that on the next stream."""
+        """Disconnect the subscribers after waiting messages were dropped.
+
+        Some messages may have been meant for other nodes, which notice the loss on the next stream.
+        """
         self._disconnect("messages were dropped for lack of memory", set())
         for node in self._state.pubsub.recipients:
             self._state.pubsub.meant[node] += 1

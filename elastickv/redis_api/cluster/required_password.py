@@ -27,7 +27,7 @@ RETRY_SECONDS: Final = 0.2
 
 
 class _Line(asyncio.Protocol):
-    """One end of a channel."""
+    """One end of a channel that carries a single line in each direction."""
 
     def __init__(self) -> None:
         self.transport: asyncio.Transport

@@ -55,15 +55,15 @@ _LONGEST_TIMER: Final = 365 * 86400.0
 
 
 class Recipient:
-    """Has replies that are not concluded yet (`Blocking.conclude`)."""
+    """Holds replies that `Blocking.conclude` has not sent yet."""
 
     def __init__(self, announcements: Announcements) -> None:
         self.announcements = announcements
         self.used_store = False
-        """If not, the replies only wait for those before them."""
+        """Whether the requests used the store. If not, their replies only wait for the earlier replies."""
 
     def record(self) -> None:
-        """The writes of the requests are still in the forming batch."""
+        """Called while the writes of the requests are still in the forming batch, so that more can be added to it."""
 
     def send(self, ticket: Ticket | None) -> None:
         """Send the replies when the ticket is released."""
@@ -139,7 +139,7 @@ class _Queue:
         self.database = database
         self.key = key
         self.any_change = 0
-        """How many of them are run again after any change, also after the deletion of the key."""
+        """How many of the clients run again after any change, also after the deletion of the key."""
         self.name = database.databases.watch(database, key, self)
 
     def __call__(self, name: bytes) -> None:
@@ -372,8 +372,11 @@ class Blocking:
                 self._serve_queue(queue, in_vain)
 
     def _serve_queue(self, queue: _Queue, in_vain: set[Blocked]) -> None:
-        """`in_vain` has the clients that have found nothing since the last change. A command reads all its keys, so
-        it need not run again for each of them."""
+        """Run the commands of the clients in one queue.
+
+        `in_vain` has the clients that have found nothing since the last change. A command reads all its keys, so it
+        need not run again for each of them.
+        """
         for blocked in queue.each():
             if self._must_conclude():
                 self.ready[queue] = None

@@ -13,7 +13,10 @@ _NEWER_FIELDS = ("capa", "watch", "tot-net-in", "tot-net-out", "tot-cmds")
 
 
 def flags_of(session: Session, *, executes: bool = False) -> str:
-    """A client that `executes` a command now is not blocked, although it waits for its job if the request is long."""
+    """Return the field `flags` of CLIENT LIST.
+
+    A client that `executes` a command now is not blocked, although it waits for its job if the request is long.
+    """
     mode = session.tracking
     flags = (
         ("O" if session in session.state.monitors else "")

@@ -84,7 +84,7 @@ def attempt(call: Call, route: Route) -> object:
 
 
 def note_interruption(call: Call, argv: list[bytes], interruption: TooLong) -> None:
-    """Spare the command a second attempt."""
+    """Remember that the command was too long, so that it starts as a job without a second attempt."""
     reached("a command is interrupted, and starts again as a job")
     call.too_long = None if isinstance(interruption, NotReady) else argv
 
@@ -129,7 +129,10 @@ def _is_harmless(route: Route, error: Exception) -> bool:
 
 
 def _handle(call: Call, route: Route) -> object:
-    """`_begin` is a function of its own, because the variables of its lambdas would be allocated for each call here."""
+    """Run the handler as a part of the current request, or as a new request.
+
+    `_begin` is a function of its own, because the variables of its lambdas would be allocated for each call here.
+    """
     return _in_job(route, call) if call.session.in_exec or call.resumed is not None else _begin(call, route)
 
 

@@ -16,8 +16,8 @@ BLOCKED_KEY_BYTES: Final = 896
 PREFIX_BYTES: Final = 384
 
 MAX_AT_ONCE: Final = 1 << 18
-"""The arguments of a command that cannot pause, and the keys that a client watches or waits for. More would keep the
-node from answering for seconds."""
+"""The limit on the arguments of a command that cannot pause, and on the keys that a client watches or waits for. More
+would keep the node from answering for seconds."""
 TOO_MANY: Final = RedisError(b"ERR too many arguments or keys; the limit is %d" % MAX_AT_ONCE)
 
 

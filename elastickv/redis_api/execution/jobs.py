@@ -59,7 +59,8 @@ def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> obje
 
 
 def run_search(call: Call, handler: Callable[[Call], object], is_ready: Callable[[], bool] | None) -> Suspended:
-    """Like `run_job`. With `is_ready`, the job waits for that, but not until the request would time out."""
+    """Queue a search as a job. With `is_ready`, the job first waits for that condition, for at most half of the request
+    timeout."""
     job = Searching(call, handler)
     if is_ready is None:
         job.jobs.add(job)
@@ -70,7 +71,7 @@ def run_search(call: Call, handler: Callable[[Call], object], is_ready: Callable
 
 
 def in_pieces(call: Call, reply: object, earlier_bytes: int = 0) -> list[bytes]:
-    """Encode a reply in a job. It follows so many bytes of the same transaction."""
+    """Encode a reply in a job. `earlier_bytes` is the size of the earlier replies of the same transaction."""
     parts: list[bytes] = []
     size = earlier_bytes
     for piece in pieces(reply, call.protocol, shared=call.session.in_exec):
@@ -82,7 +83,7 @@ def in_pieces(call: Call, reply: object, earlier_bytes: int = 0) -> list[bytes]:
 
 
 def enter_databases(state: ServerState) -> None:
-    """A slice of a job that writes begins."""
+    """Reserve the databases at the start of each slice of a job that writes."""
     state.databases.in_job = True
 
 
@@ -103,7 +104,7 @@ class RequestJob(Job):
         self.handler = handler
         self.on_end: Callable[[object], None] | None = None
         self._events: list[Event] = []
-        """Between slices its messages, and during a slice those of others."""
+        """Swapped with `state.outgoing`: the job's messages between slices, and other requests' messages during one."""
 
     def outcome(self) -> object:
         """Return the reply or the exception, and hand over the messages. The request must be concluded now."""
@@ -210,7 +211,7 @@ class Searching(Reading):
 
 
 class Writing(RequestJob):
-    """Has the databases to itself: other clients, expiry and eviction wait."""
+    """A job that writes. It has the databases to itself: other clients, expiry and eviction wait."""
 
     def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
         super().__init__(call, handler, True)

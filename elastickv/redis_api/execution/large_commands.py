@@ -9,7 +9,7 @@ from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.stats import CommandLog
 
 _FRAME_BYTES = 5
-"""The mark and the two ends of lines of an argument in RESP."""
+"""The `$` and the two CRLFs of a bulk string in RESP."""
 
 
 def log_requests(session: Session, commands: list[Words]) -> None:

@@ -19,7 +19,7 @@ class ConnectionStats:
     idle_seconds: int
     descriptor: int
     last_command: list[bytes]
-    """Its first two words at most."""
+    """The first two words of the last command, at most."""
 
 
 class Link(Holder, Protocol):

@@ -54,7 +54,7 @@ def _login(argv: list[bytes]) -> tuple[bytes, bytes] | None:
 
 
 def log_denial(session: Session, found: Denial, context: bytes, argv: list[bytes]) -> None:
-    """`argv` is the command that the client has sent."""
+    """Add a denied command to ACL LOG. `argv` is the command that the client has sent."""
     state = session.state
     info = describe(session, argv[:2]).rstrip()
     state.audit.add(found.denied.name.lower().encode(), context, found.object, found.user, info, state.clock.wall_ms())

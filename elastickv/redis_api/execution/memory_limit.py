@@ -36,7 +36,7 @@ MAX_STEP_NS: Final = 20_000_000
 _MAX_COUNTED_RECORDS: Final = 4096
 """Records of a deleted range that are read to count their bytes, which takes a few milliseconds."""
 _MAX_PURGED_RECORDS: Final = 500
-"""Records of keys that were already deleted which one step removes. Keys are evicted only when there are none left."""
+"""How many records of deleted keys one step purges. Keys are evicted only when no such records are left."""
 _MARGIN: Final = 1024
 """Eviction frees this fraction of maxmemory more than necessary."""
 _TOLERATED_SHARE: Final = 32
@@ -83,11 +83,11 @@ class MemoryLimit:
         self._bytes: int | None = None
         """The bytes of keys and values after the last proposed batch; None while they are not counted."""
         self._freed = 0
-        """Bytes that were evicted since that batch."""
+        """The bytes that were evicted since the last proposed batch."""
         self._writes = 0
         """Writes since the last eviction step."""
         self._ceiling = 0
-        """Writers wait above this, if it is more than the limit. It sinks while eviction works off a large excess."""
+        """Writers wait above this size, if it exceeds maxmemory. It sinks while eviction works off a large excess."""
         self._is_stalled = False
         """The last step could not free anything, so writers would wait in vain."""
         self._outdated = False

@@ -15,9 +15,9 @@ from elastickv.redis_api.table.registry import Flag
 
 _REDACTED: Final = b'"(redacted)"'
 _SAMPLED_OF_PIPELINE: Final = 20
-"""Of a longer pipeline, a sample takes about this many commands, so that one client does not fill it."""
+"""A sample takes about this many commands from a long pipeline, so that one client does not fill the sample."""
 _SAMPLED_KEYS: Final = 10
-"""Of a command with more keys, such as MGET, it takes the first ones."""
+"""A sample takes at most this many keys from the start of a command such as MGET."""
 _ESCAPES: Final = {0x0A: b"\\n", 0x0D: b"\\r", 0x09: b"\\t", 0x07: b"\\a", 0x08: b"\\b", 0x5C: b"\\\\", 0x22: b'\\"'}
 
 

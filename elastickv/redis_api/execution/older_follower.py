@@ -16,7 +16,7 @@ class OlderFollower:
     client: bytes
     """The address of its client, for logs."""
     token: bytes
-    """By this, the follower tells a real NOTLEADER from an error that a script has returned."""
+    """Lets the follower tell a real NOTLEADER from an error that a script has returned."""
 
     def refuse(self) -> None:
         """Execute no further command. The follower repeats all that have no reply at the next leader."""

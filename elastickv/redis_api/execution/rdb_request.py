@@ -11,13 +11,13 @@ class RdbRequest:
     like_replica: bool = False
     """The client has named its capabilities, as every replica does."""
     file_only: bool = False
-    """It has said that it expects no changes after the file."""
+    """The client expects no replication stream after the file."""
     knows_marks: bool = False
-    """It finds the end of the file by a mark, and needs no size."""
+    """The client finds the end of the file by an EOF mark, and needs no size."""
     keys: bool = True
     functions: bool = True
     dialect: str = ""
-    """Empty for that of the cluster (rdb-dialect)."""
+    """The dialect of the file; empty for the cluster's setting rdb-dialect."""
 
 
 NO_REQUEST: Final = RdbRequest()

@@ -78,11 +78,11 @@ class Route(CommandStats):
         self.reads_keys = self.readonly and Flag.MAY_REPLICATE not in flags and bool(command.keys.first)
         self.searches = Flag.SEARCH in flags
         self.edits_documents = self.write and command.group in ("hash", "json", "generic")
-        """After it, a search index may have to read a whole document."""
+        """After the command, a search index may have to read a whole document."""
         self.has_other_keys = command.keys != ONE_KEY or command.name == "move"
-        """It may use other keys than its first argument in the selected database."""
+        """The command may use other keys than its first argument in the selected database."""
         self.replicates = self.write or Flag.MAY_REPLICATE in flags
-        """CLIENT PAUSE WRITE delays it."""
+        """CLIENT PAUSE WRITE delays the command."""
         self.deny_oom = Flag.DENYOOM in flags
         self.may_grow = self.deny_oom or (self.write and command.name not in _REMOVALS)
         """The command adds data or, like EXPIRE and RENAME, may make the data a little larger."""
@@ -100,7 +100,7 @@ class Route(CommandStats):
         """MONITOR shows it before it runs, so that a script comes before the commands that it calls."""
         self.immediate = Flag.IMMEDIATE in flags
         self.internal = command.name.startswith("elastickv.")
-        """Only nodes send it to each other."""
+        """Only nodes send the command to each other."""
         self.while_subscribed = Flag.WHILE_SUBSCRIBED in flags
         self.uses_session = Flag.SESSION in flags
         self.irreversible = self.local and (
@@ -108,7 +108,8 @@ class Route(CommandStats):
             or (self.while_subscribed and self.uses_session)
             or command.name == "client|tracking"
         )
-        """It concerns the node, other clients or subscriptions. So it runs when all earlier requests are committed."""
+        """The command concerns the node, other clients or subscriptions, so it runs when all earlier requests are
+        committed."""
         self.attempt = _attempt(command.flags)
         self.job = self.runs_script or (self.write and not self.flag_bits & _NO_JOB)
         self.plain = not (command.subcommands or self.job or self.irreversible or self.flag_bits & _NOT_PLAIN)
@@ -132,7 +133,10 @@ class Route(CommandStats):
 
 @cache
 def _members(flags: Flag) -> tuple[Flag, ...]:
-    """The operators of flags are so slow that they would be half of the work of creating a node."""
+    """Return the single flags as a tuple.
+
+    The operators of flags are so slow that they would be half of the work of creating a node.
+    """
     return tuple(flags)
 
 
@@ -169,7 +173,7 @@ class Routes:
         self.growth_refused: RedisError | None = None
         """The error for commands that add data, when maxmemory is exceeded or the disk is full; else None."""
         self.only_removals = False
-        """All commands that `may_grow` get that error (`View.reserve_is_low`)."""
+        """All commands that `may_grow` get the error `growth_refused` (`View.reserve_is_low`)."""
         self.has_modules = False
         """The setting json-and-search."""
         self._of_modules: list[Route] = []

@@ -149,7 +149,7 @@ class Unfinished:
     original: list[bytes]
     """The command as the client sent it."""
     spent_ns: int
-    """How long it has run so far, without the time that it waited."""
+    """How long the command has run so far, without the time that it waited."""
 
 
 class Block(Unfinished):
@@ -160,7 +160,7 @@ class Block(Unfinished):
     def __init__(self, keys: Sequence[bytes], kind: RecordType | None, timeout_ms: int, argv: list[bytes]) -> None:
         self.keys = keys
         self.names: set[bytes] | None = None
-        """Their names for a `KeySet`, if they are too many for a queue each."""
+        """The watch names of the keys, for a `KeySet`, if there are too many keys to give each a queue."""
         self.kind = kind
         """The command runs again only when the key holds this type; None for any change, also its deletion."""
         self.any_change = kind is None
@@ -212,7 +212,7 @@ Settings = tuple[Database, int, bytes, bool, bytes, bytes, bytes, bool, bool]
 
 
 class SavedSession:
-    """All of a session that requests depend on or change, unless they are irreversible (`Route.irreversible`)."""
+    """The session state that requests depend on or change, unless they are irreversible (`Route.irreversible`)."""
 
     __slots__ = ("caching", "muted", "settings", "skipping", "watched")
 
@@ -246,7 +246,7 @@ class Clients(dict[int, "Session"]):
         super().__init__()
         self._last_id = first_id(node_id, started_us)
         self.remote: dict[int, Session] = {}
-        """Clients of other nodes that watch keys here, or wait for a reply. They are not among the others."""
+        """The clients of other nodes that watch keys here or wait for a reply. The dictionary itself lacks them."""
 
     def with_remote(self) -> list[Session]:
         return [*self.values(), *self.remote.values()]
@@ -337,7 +337,7 @@ class Session:
         # The client library
         self.library_name = b""
         self.library_version = b""
-        """Of CLIENT SETINFO. RESET keeps both, because the library stays the same."""
+        """CLIENT SETINFO sets the name and the version. RESET keeps both, because the library stays the same."""
         self.follows_redirects = False
         """CLIENT CAPA REDIRECT was sent. Only CLIENT LIST shows it, because no node redirects clients."""
 
@@ -363,13 +363,13 @@ class Session:
         self.commands = self.bytes_in = self.bytes_out = 0
         """Totals for CLIENT LIST."""
         self.measured = True
-        """Its commands count for the load of this node. Those of other nodes and of the web console do not."""
+        """Whether the commands count for this node's load. Commands from other nodes and the web console do not."""
 
         # Blocking commands
         self.blocked: object = None
         """What the present request waits for: `Unfinished`, or `blocking.Blocked`."""
         self.blocked_bytes = 0
-        """The memory of its places in the queues of keys."""
+        """The memory of the blocked client's entries in the queues of its keys."""
         self.waiting_in: list[bytes] | None = None
         """The last blocking command. If this very list is executed again, it only has the rest of its timeout."""
         self.waiting_since = 0.0
@@ -391,9 +391,9 @@ class Session:
 
         # Sessions that serve another node
         self.forwarded_from = ""
-        """The node of the client, if that is another one; else empty."""
+        """The node that the client is connected to; empty if that is this node."""
         self.older_follower: OlderFollower | None = None
-        """Set if that node has a connection of its own for the client."""
+        """Set if the forwarding node has format 1, and so opens a connection for each client."""
         self.origin = b""
         """The cluster-wide name of the client that another node forwards for, if it tracks keys; else empty."""
         self.peer: Receiver | None = None
@@ -417,11 +417,11 @@ class Session:
         self.queue: list[list[bytes]] | None = None
         """Commands between MULTI and EXEC; None outside."""
         self.queue_bytes = self.queue_words = 0
-        """The length and the number of their words."""
+        """The total length and the number of the words in `queue`."""
         self.postponed_words = 0
-        """Those of the commands that are executed after the commit."""
+        """The number of words in the queued commands that are executed after the commit."""
         self.database_in_queue = 0
-        """The database that is selected after these commands; only kept for users with restrictions."""
+        """The database that is selected after the queued commands; only kept for users with restrictions."""
         self.queue_failed = False
         """A command was refused after MULTI: EXEC answers EXECABORT."""
 
@@ -511,7 +511,7 @@ class Session:
 
     @property
     def uses_glide(self) -> bool:
-        """Valkey GLIDE needs the replies of searches as arrays, also in RESP3."""
+        """Whether the library is Valkey GLIDE, which needs the replies of searches as arrays, also in RESP3."""
         return self.library_name.startswith(GLIDE)
 
     @property
@@ -521,7 +521,7 @@ class Session:
 
     @property
     def in_subscribed_mode(self) -> bool:
-        """A RESP2 client that has subscribed may only use a few commands, as in Redis."""
+        """Whether this is a RESP2 client with subscriptions, which may only use a few commands, as in Redis."""
         return self.call.protocol == 2 and any(names for names in self.subscriptions.names.values())
 
     def begin_waiting(self, command: list[bytes], repeated_as: list[bytes]) -> int:

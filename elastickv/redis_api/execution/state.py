@@ -103,16 +103,16 @@ class ClientPause:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self.until = 0.0
-        """In `clock.monotonic()`."""
+        """When the pause ends, in `clock.monotonic()`."""
         self.for_all = False
-        """It is for all commands, not only for writes."""
+        """Whether all commands are paused, and not only writes."""
 
     @property
     def active(self) -> bool:
         return self.until > 0 and self._clock.monotonic() < self.until
 
     def extend(self, milliseconds: int, for_all: bool) -> None:
-        """A pause is never shortened by a second one, and ALL stays ALL (pauseActions in Redis)."""
+        """Begin or extend the pause. It is never shortened, and ALL stays ALL (pauseActions in Redis)."""
         self.for_all = for_all or (self.active and self.for_all)
         self.until = max(self.until, self._clock.monotonic() + milliseconds / 1000)
 
@@ -126,7 +126,7 @@ class Saves:
         self.last_seconds = -1
         self.last_failed = False
         self.failures = 0
-        """Since the last successful one."""
+        """The number of failed saves since the last successful save."""
         self.running = False
         self.running_since = 0.0
         self.downloads = 0
@@ -202,7 +202,7 @@ class ServerState:
         self.users = Users(store, settings.require_pass.encode())
         self.audit = AuditLog()
         self.log_level = ""
-        """The level that CONFIG SET has set; empty for that of the start."""
+        """The log level from CONFIG SET; empty if the node still has the level with which it started."""
         self.limits = ClientLimits(settings)
         self.availability_zone = settings.availability_zone
         self.busy_reply_ms = settings.busy_reply_threshold
@@ -223,7 +223,7 @@ class ServerState:
         self.scripts = make_scripts(self)
 
     def use_passwords(self, require_pass: str) -> None:
-        """--redisRequirePass has other passwords now, one per line."""
+        """Apply the new passwords of --redisRequirePass, one per line."""
         self.require_pass = require_pass.encode().partition(b"\n")[0]
         self.users.use_passwords(require_pass.encode())
 

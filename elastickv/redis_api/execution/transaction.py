@@ -87,7 +87,10 @@ def _run_all(call: Call, queue: list[Words], watched: Watches | None) -> object:
 
 
 def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
-    """A command follows the postponed ones of its family, as CONFIG GET follows CONFIG SET, and PUBLISH SUBSCRIBE."""
+    """Return whether the command runs after the commit. `families` collects the families of postponed commands.
+
+    Later commands of such a family are postponed, too: CONFIG GET after CONFIG SET, and PUBLISH after SUBSCRIBE.
+    """
     family = "pubsub" if route.command.group == "pubsub" else route.name.partition("|")[0]
     # A CONFIG SET for the leader may have further parameters, which are those of the node.
     if route.irreversible and Flag.WHEN_KEPT not in route.command.flags and (route.is_local(argv) or len(argv) > 4):
@@ -96,7 +99,7 @@ def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
 
 
 def _execute(call: Call, argv: Words, earlier_bytes: int = 0) -> bytes:
-    """Each reply is encoded at once, because HELLO may change the protocol for later ones."""
+    """Execute a queued command and encode its reply at once, because a later HELLO may change the protocol."""
     result = call.session.perform(call, argv, IN_EXEC)
     if isinstance(result, (list, dict)) and call.view.in_job:
         reply = b"".join(in_pieces(call, result, earlier_bytes))

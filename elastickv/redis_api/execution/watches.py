@@ -16,7 +16,7 @@ _EXPIRED: Final = -1
 
 
 class Watches:
-    """Few keys are registered one by one, and many as one `KeySet`. So `end` never takes long."""
+    """Registers a few watched keys one by one, and many as one `KeySet`, so that `end` never takes long."""
 
     __slots__ = ("_databases", "_key_set", "_single", "changed", "ended", "held_bytes", "since_ms")
 

@@ -71,7 +71,7 @@ class Timeline(ABC):
         self.cluster_id = cluster_id
         self.location = location
         self.cluster_location = cluster_location
-        """A restore accepts both: for this timeline alone, and for all of its cluster."""
+        """The location of all timelines of the cluster. A restore accepts this, or `location` for one timeline."""
         self._warnings: set[str] = set()
 
     @abstractmethod
@@ -80,11 +80,12 @@ class Timeline(ABC):
 
     @abstractmethod
     def status(self) -> Status:
-        """If it is damaged, it is empty. Then only the entries themselves tell how far the timeline reaches."""
+        """Return the status, which is empty if its file is damaged. Then only the entries tell how far the timeline
+        reaches."""
 
     @abstractmethod
     def read(self, files: Sequence[Any]) -> Iterator[bytes]:
-        """Yield the content of some of its files with entries. Raises FileNotFoundError."""
+        """Yield the content of each of these files with entries. Raises FileNotFoundError."""
 
     def headers(self) -> list[tuple[Header, File]]:
         """Return all backups, oldest first. Those whose header cannot be read are logged once, and left out."""
@@ -135,7 +136,7 @@ class Timeline(ABC):
         return []
 
     def end_ms(self, before_ms: int = 0) -> int:
-        """Return the newest time, in which the last entry counts as this much older."""
+        """Return the newest time in the timeline. `before_ms` is subtracted from the time of the last entry."""
         entries = (milliseconds(timestamp_of(entry)) - before_ms for entry in self.tail())
         return max([self.status().unix_ms, *entries, *(header.steady_ms for header, _ in self.headers())])
 

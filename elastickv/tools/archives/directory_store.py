@@ -140,7 +140,7 @@ class _Writer(Writer):
         return _Draft(self.timeline, self.timeline.directory.with_suffix(".next"))
 
     def reported(self) -> None:
-        """The file system knows who has the lock."""
+        """Do nothing, because a file lock needs no renewal."""
 
     def close(self) -> None:
         self.close_entries()
@@ -148,7 +148,10 @@ class _Writer(Writer):
 
 
 class DirectoryStore:
-    """For reading, the directory may also be that of a cluster, or of one former timeline."""
+    """An archive in a directory.
+
+    For reading, the directory may also be that of a cluster, or of one former timeline.
+    """
 
     poll_seconds = 0.5
 
@@ -185,7 +188,7 @@ class DirectoryStore:
         return ""
 
     def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
-        """The files are the same in all formats, and the file system knows who has the lock."""
+        """Take the file lock of a cluster. The format does not change the files, and `flock` needs no `in_use`."""
         # The shared lock is kept between turns, or an earlier release on a machine that returns could take it for ever.
         former, self._shared = self._shared, _locked(self._directory / "lock", fcntl.LOCK_SH)
         if former is not None:

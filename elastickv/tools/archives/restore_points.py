@@ -34,7 +34,7 @@ class Span:
     last_ms: int
     last_index: int
     last_term: int
-    """Those of the last log entry."""
+    """The index and the term of the last log entry."""
     events: list[Event] = field(default_factory=list)
     """The data of one millisecond before `unix_ms` do not contain the event."""
     damage: str = ""
@@ -53,9 +53,9 @@ class Source:
     last_index: int = 0
     """The last entry that the timeline has."""
     newest_timestamp: int = 0
-    """Of everything in the archive."""
+    """The newest hybrid timestamp in the whole archive."""
     corrections: Corrections = field(default_factory=Corrections)
-    """Those of the cluster time, also after the time of the data. They tell how far `newest_timestamp` is ahead."""
+    """All corrections of the cluster time, also after `unix_ms`. They tell how far `newest_timestamp` is ahead."""
 
 
 def time_text(unix_ms: int) -> str:

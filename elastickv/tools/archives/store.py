@@ -21,7 +21,7 @@ class Draft(Protocol):
     """A backup that is not a part of the timeline yet."""
 
     def writing(self) -> AbstractContextManager[BinaryIO]:
-        """Another thread may use this."""
+        """Open the draft for writing. Another thread may call this."""
 
     def add(self, index: int) -> None:
         """Add the complete backup to the timeline."""
@@ -33,7 +33,7 @@ class Writer(ABC):
     """Changes the timelines of one cluster, and has their lock until it is closed. All methods may raise Displaced."""
 
     timeline: Timeline
-    """The present one."""
+    """The present timeline."""
     save_seconds = 0.0
     note_seconds = 0.0
     """The pauses between two calls of `append`, and of `note`, if each one costs money."""
@@ -47,7 +47,7 @@ class Writer(ABC):
 
     @abstractmethod
     def keep_timeline(self) -> str:
-        """Begin an empty timeline. Return the location of the one before."""
+        """Begin an empty timeline. Return the location of the previous timeline."""
 
     @abstractmethod
     def discard_timeline(self) -> None:
@@ -59,13 +59,14 @@ class Writer(ABC):
 
     @abstractmethod
     def append(self, after: int, records: bytes) -> None:
-        """Durably add the entries after this one. After an error, it can be repeated with the same arguments.
+        """Durably add the entries after the index `after`. A failed call can be repeated with the same arguments.
 
-        Raises Corruption if damage prevents that the timeline is continued."""
+        Raises Corruption if the timeline cannot be continued because of damage.
+        """
 
     @abstractmethod
     def close_entries(self) -> None:
-        """No entries are expected for some time."""
+        """Close the current file with entries, because no entries are expected for some time."""
 
     @abstractmethod
     def note(self, status: Status) -> None: ...
@@ -106,11 +107,12 @@ class Store(Protocol):
         """Extend the protection against deletion, if the store has one. Return why that protection does not hold."""
 
     def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
-        """Return None while another process archives this cluster.
+        """Lock the timelines of a cluster and return their writer; None while another process archives the cluster.
 
-        `format_version` is that of the cluster. `in_use` says that another process has just reported to it."""
+        `format_version` is the cluster's. `in_use` says that another process has just reported to the cluster.
+        """
 
     def change_password(self) -> bool:
-        """Let only the first of the passwords open the archive. Return whether it was another one."""
+        """Let only the first of the passwords open the archive. Return whether the password has changed."""
 
     def close(self) -> None: ...

@@ -33,7 +33,7 @@ _BACKUP_SECONDS: Final = 6 * 3600.0
 _WAIT_SECONDS: Final = 30.0
 """While another machine archives, the nodes are asked this often to which cluster they belong."""
 _LOOK_SECONDS: Final = 2.0
-"""The same if their answers also show whether that machine still reports."""
+"""Replaces `_WAIT_SECONDS` if the nodes also show whether the other archiver still reports."""
 _PROTECT_SECONDS: Final = 3 * 3600.0
 """An eighth of the shortest retention period that Object Lock can have."""
 _PROTECT_RETRY_SECONDS: Final = 600.0
@@ -180,7 +180,7 @@ class Archiver:
             backup.ended = True
 
     def _protect_for_ever(self) -> None:
-        """While the cluster is down, no process has the lock, and each one keeps the archive protected."""
+        """Renew Object Lock regularly. While the cluster is down, no archiver has the writer's lock, so all renew."""
         while True:
             if self._follower is None and not self._problem:
                 time.sleep(_RETRY_SECONDS)

@@ -39,7 +39,7 @@ class Schedule:
     every: float
     """Seconds between two backups."""
     keep: float
-    """Seconds. The cluster can be restored to each moment since then."""
+    """How many seconds back the cluster can be restored to any moment."""
 
 
 class Diverged(AdminError):
@@ -60,13 +60,16 @@ class NewBackup:
     reached_index: int = 0
     reached_ms: int = 0
     header: Header | None = None
-    """Set by its writer when the file is complete."""
+    """Set by the backup's thread when the file is complete."""
     ended: bool = False
-    """Set by its writer, also after a failure."""
+    """Set by the backup's thread, also after a failure."""
 
 
 class Follower:
-    """All methods raise OSError and KvError when the files cannot be written. They can be called again afterwards."""
+    """Appends the log entries of a cluster to its timeline, and decides when a backup is due.
+
+    All methods raise OSError and KvError when the files cannot be written. They can be called again afterwards.
+    """
 
     def __init__(self, writer: Writer, schedule: Schedule) -> None:
         self.writer = writer

@@ -29,11 +29,11 @@ _RETRY_SECONDS: Final = 1.0
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """What the nodes have said."""
+    """The cluster, as its nodes have described it."""
 
     id: str
     sources: Sequence[str]
-    """The addresses from which it can be archived, the best first."""
+    """The addresses of the nodes that the archiver can read from, the best first."""
     format_version: int
     archivers: Mapping[str, ArchiverReport]
 
@@ -78,7 +78,7 @@ class Reporter:
                 follower.writer.reported()
 
     def _is_due(self, request: pb.RecordArchiveRequest, cluster: Cluster) -> bool:
-        """The first report, and the first with something to restore, are sent at once."""
+        """Return whether to report now. The first report, and the first with something to restore, do not wait."""
         sent, waited = self._sent, time.monotonic() - self._sent_at
         if request.problem:
             return waited > (_PROBLEM_SECONDS if sent.problem else _REPORT_SECONDS)

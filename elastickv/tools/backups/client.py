@@ -56,13 +56,13 @@ def record(addresses: Sequence[str], unix_ms: int, secret: str) -> None:
 def call_leader(
     addresses: Sequence[str], request: Message, answer: type[Message], secret: str, cluster_id: str = ""
 ) -> None:
-    """Raises AdminError."""
+    """Send a request to the leader. Raises AdminError."""
     with AdminClient(leader_address(addresses, cluster_id), STATUS_SECONDS, secret) as client:
         client.call(request, answer)
 
 
 def leader_address(addresses: Sequence[str], cluster_id: str = "") -> str:
-    """Raises AdminError."""
+    """Ask the members for the address of their leader. Raises AdminError."""
     leader = leader_of(ask_members(addresses, STATUS_SECONDS, cluster_id))
     if leader is None:
         raise AdminError("there is no leader")

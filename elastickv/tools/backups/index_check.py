@@ -17,9 +17,10 @@ from elastickv.tools.migration.errors import key_text
 
 
 def check_indexes(view: View) -> int:
-    """Return their number, without the expired ones, whose records a node needs only to delete their keys.
+    """Check all indexes, and return how many have not expired. Raises Corruption.
 
-    Raises Corruption."""
+    A node needs the records of an expired index only to delete its keys.
+    """
     listings = read_catalog(view).listings
     for listing in listings:
         try:
@@ -30,7 +31,7 @@ def check_indexes(view: View) -> int:
 
 
 def check_dictionaries(view: View) -> None:
-    """Raises Corruption."""
+    """Raise Corruption unless each spelling dictionary has its recorded number of terms."""
     try:
         dictionaries = read_dictionaries(view)
     except ValueError as error:

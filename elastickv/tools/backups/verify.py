@@ -58,7 +58,10 @@ class Verified:
 
 
 def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]] = ()) -> Verified:
-    """Raises Corruption, KvError and OSError when the backup cannot be used. `scratch` must be empty."""
+    """Restore a backup into `scratch`, check the data, and read from a node that runs with them.
+
+    Raises Corruption, KvError and OSError when the backup cannot be used. `scratch` must be empty.
+    """
     raft, redis_port, dynamo_port = _free_ports(3)
     restore(reader, scratch, _ID, f"127.0.0.1:{raft}", later=later)
     assert reader.end is not None

@@ -23,7 +23,7 @@ _REQUEST_SECONDS: Final = 5.0
 
 @contextmanager
 def _address_in(directory: Path) -> Iterator[str]:
-    """The path of a socket may have only 107 bytes, so this address leads through a descriptor of the directory."""
+    """Provide the socket's address through a descriptor of the directory, because it may have only 107 bytes."""
     descriptor = os.open(directory, os.O_PATH | os.O_DIRECTORY)
     try:
         yield f"/proc/self/fd/{descriptor}/{_SOCKET}"

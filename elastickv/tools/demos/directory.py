@@ -60,7 +60,7 @@ def open_directory(given: Path | None, resources: ExitStack) -> Path:
 
 
 def read_state(directory: Path) -> State | None:
-    """Return None for an empty directory. Raises UsageError if the directory does not belong to a demo."""
+    """Read demo.json; return None for an empty directory. Raises UsageError if the directory is not a demo's."""
     file = directory / _STATE_FILE
     if not file.exists():
         names = sorted(path.name for path in directory.iterdir() if not path.match(f"{_STATE_FILE}.*.draft"))

@@ -70,7 +70,7 @@ class Node:
 
     @property
     def pid(self) -> int | None:
-        """None unless the process runs."""
+        """The process ID; None unless the process runs."""
         return self._process.pid if self._process is not None and self._process.is_alive() else None
 
     def start(self) -> None:
@@ -83,7 +83,7 @@ class Node:
             file.write(b"%d\n" % (process.pid or 0))
 
     def _run(self, parent: int, log: int) -> None:
-        """This is the new process."""
+        """Run the node in the forked process."""
         os.setsid()  # the signals of the terminal go to the command alone
         # The kernel kills the node when the command ends, even if the command is killed.
         if ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL)):
@@ -136,7 +136,7 @@ class Node:
         return "\n  ".join([f"The log of {self.id} ends with:", *lines]) if lines else f"{self.id} has logged nothing."
 
     def reasons_not_ready(self) -> list[str] | None:
-        """Return an empty list if the node is ready, and None if it does not answer yet."""
+        """Return the reasons from /readyz: an empty list if the node is ready, and None if it does not answer yet."""
         with closing(http.client.HTTPConnection(HOST, self.member.console_port, timeout=_PROBE_SECONDS)) as connection:
             try:
                 connection.request("GET", "/readyz")

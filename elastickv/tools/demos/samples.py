@@ -37,7 +37,10 @@ _MAX_SECONDS: Final = 30
 
 
 def write_samples(member: Member, pause: Callable[[], None]) -> None:
-    """Every step can be repeated: after an election on a busy machine, or in the next run after an interruption."""
+    """Write the sample data, and retry after errors.
+
+    Every step can be repeated: after an election on a busy machine, or in the next run after an interruption.
+    """
     deadline = time.monotonic() + _MAX_SECONDS
     while True:
         try:

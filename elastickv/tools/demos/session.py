@@ -76,7 +76,7 @@ def run(given: Path | None, nodes: int | None, environment: Mapping[str, str], s
 
 
 def _choose_members(directory: Path, nodes: int | None, resources: ExitStack) -> tuple[State, list[Member]]:
-    """A cluster stores the addresses of its members, so a directory keeps its ports."""
+    """Reserve the members' ports. A directory keeps its ports, because a cluster stores its members' addresses."""
     if state := read_state(directory):
         if nodes not in (None, state.nodes):
             raise UsageError(f'--nodes is {nodes}, but the cluster in "{directory}" has {state.nodes} nodes')

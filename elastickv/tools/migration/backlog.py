@@ -22,7 +22,7 @@ class Backlog(io.RawIOBase):
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self._chunks: deque[bytes] = deque()
-        """They are older than what the file has."""
+        """The data in memory, which are older than the data in the file."""
         self._chunk_bytes = 0
         self._file: IO[bytes] | None = None
         self._start = self._end = 0
@@ -44,7 +44,7 @@ class Backlog(io.RawIOBase):
             self._changed.notify()
 
     def end(self, error: Exception) -> None:
-        """The reader gets this error after all data."""
+        """End the stream. The reader gets this error after all data."""
         with self._changed:
             self._error = self._error or error
             self._changed.notify()

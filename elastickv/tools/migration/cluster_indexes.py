@@ -17,7 +17,7 @@ from elastickv.tools.migration.indexes import add_synonyms, create, has_search, 
 
 
 def _indexes_of(cluster: redis.Redis, show: Show) -> list[SearchIndex]:
-    """Also says what is left out."""
+    """Return the search indexes of the cluster, and warn about what a copy would lack."""
     info: Any = {}
     with suppress(redis.exceptions.NoPermissionError):
         info = cluster.info("search")
@@ -53,7 +53,7 @@ def show_indexes(cluster: redis.Redis, show: Show) -> None:
 
 
 def compare_indexes(cluster: redis.Redis, target: redis.Redis, comparison: Comparison, *, creates: bool) -> None:
-    """With `creates`, the target gets the indexes and synonyms that it lacks."""
+    """Compare the search indexes. With `creates`, the target gets the indexes and synonyms that it lacks."""
     indexes = _indexes_of(cluster, comparison.note)
     if not indexes:
         return

@@ -36,7 +36,7 @@ class Comparison:
         self._differences.append(text)
 
     def counts(self, database: int, in_source: int, in_copy: int, excuse: str = "") -> None:
-        """Different numbers are a difference, unless there is an `excuse`."""
+        """Compare the key counts of a database. Different counts are a difference, unless there is an `excuse`."""
         line = f"database {database}: {in_source} keys in {self._source}, {in_copy} in {self._copy}"
         if in_source != in_copy and excuse:
             line += f" ({excuse})"

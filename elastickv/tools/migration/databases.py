@@ -12,7 +12,7 @@ from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.rdb_file import Key
 
 SAMPLE_KEYS: Final = 1000
-"""So many values are compared."""
+"""How many values are compared."""
 LARGEST_SAMPLED: Final = 1 << 20
 """Larger values are not compared, because DUMP would block a server that an application still uses."""
 SAMPLE_BYTES: Final = 64 << 20
@@ -36,7 +36,7 @@ class Census(NamedTuple):
     counts: dict[int, Count]
     """The databases that have keys."""
     log_index: int | None
-    """Every write increases it. None if it is not known."""
+    """The leader's replication offset, which every write increases; None if it is not known."""
 
 
 def ask(client: redis.Redis, database: int, commands: Iterable[Sequence[Any]], *, strict: bool = True) -> list[Any]:

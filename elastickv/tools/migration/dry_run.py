@@ -52,7 +52,10 @@ def dry_run(
     replace: bool,
     indexes: SourceIndexes | None = None,
 ) -> None:
-    """Raises TransferError if anything would not fit, and redis.RedisError, OSError and ValueError."""
+    """Read all keys and functions, and show each that would not fit into the cluster.
+
+    Raises TransferError if anything would not fit, and redis.RedisError, OSError and ValueError.
+    """
     examination, progress = _Examination(cluster, show, replace=replace), Progress(show)
     if indexes is not None and indexes.wanted:
         for problem in indexes.problems():
@@ -85,13 +88,13 @@ class _Examination:
             show("warning: the cluster does not tell its --raftMaxEntryBytes, so the default is assumed")
         self._most_bytes = most or _DEFAULT_MAX_BYTES
         self._databases: dict[int, bool] = {}
-        """Whether they exist."""
+        """Whether the cluster has each database, by number."""
         self._names: list[bytes] = []
         self._database = 0
         self._libraries: set[bytes] = set()
         self._turned_off = TurnedOff(cluster)
         self._types: set[RecordType] = set()
-        """Those that were found so far."""
+        """The data types that were found so far."""
 
     def problem(self, text: str) -> None:
         self.problems += 1
@@ -153,7 +156,7 @@ class _Examination:
 
     @cached_property
     def _has_format_1(self) -> bool:
-        """The cluster announces Valkey 9 only when it can store all its values."""
+        """Whether the cluster has format 1. It announces Valkey 9 only when it can store all values of Valkey 9."""
         (info,) = ask(self._cluster, 0, [("INFO", "server")])
         return "valkey_version" not in info
 

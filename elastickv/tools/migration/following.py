@@ -37,7 +37,7 @@ class Follower:
         self.forwarding = Forwarding(cluster, 0, one_of_several=one_of_several)
         self.keys = 0
         self.warnings: Callable[[bool], list[str]] = lambda _: []
-        """Those of the RDB file."""
+        """Returns the warnings about the RDB file (`RdbReader.warnings`)."""
         self.begun = False
         """Whether the source has begun to send its data."""
         self.copied = False
@@ -137,7 +137,7 @@ class Following:
         self._indexes.update([queue.popleft() for queue in queues for _ in range(len(queue))])
 
     def follow(self, until: Callable[[], bool]) -> None:
-        """Regularly show how much is missing."""
+        """Follow the changes until the condition holds, and regularly show the replication lag."""
         for due in self._waiting(until):
             if any(each.forwarding.index_changes for each in self.followers):
                 self.update_indexes()
@@ -182,7 +182,7 @@ class Following:
                 stale.keys.difference_update([(key.database, key.name) for key in values])
 
     def _replace(self, keys: list[Key]) -> None:
-        """A key without a payload is deleted."""
+        """Overwrite these keys in the cluster. A key without a payload is deleted."""
         for key in keys:
             if not key.payload:
                 ask(self._cluster, key.database, [("UNLINK", key.name)])

@@ -34,7 +34,7 @@ _OF_INDEXES: Final = re.compile(
     rb"_?FT\._?(CREATE|ALTER|DROP|DROPINDEX|ALIASADD|ALIASUPDATE|ALIASDEL|SYNUPDATE|DICTADD|DICTDEL|INTERNAL_UPDATE)"
     rb"(?:IFN?X)?"
 )
-"""Replicas may get an internal form, such as FT._CREATEIFNX."""
+"""Matches the commands that change indexes or dictionaries, also in forms for replicas such as FT._CREATEIFNX."""
 
 
 class IndexChange(NamedTuple):
@@ -51,7 +51,7 @@ class Forwarding:
         self._cluster = cluster
         self._one_of_several = one_of_several
         self._databases: set[bytes] = set()
-        """Those that are known to exist."""
+        """The databases that the cluster is known to have."""
         self._sent: queue.Queue[tuple[list[bytes], int]] = queue.Queue(_IN_PROGRESS)
         self._limit = math.inf
         self._stopped = False

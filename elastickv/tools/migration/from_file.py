@@ -25,7 +25,7 @@ from elastickv.tools.migration.writing import KeyWriter
 
 
 def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) -> None:
-    """Raises TransferError, redis.RedisError, OSError and ValueError."""
+    """Import an RDB file and check the copy. Raises TransferError, redis.RedisError, OSError and ValueError."""
     progress, contents, writer = Progress(show), _Contents(), KeyWriter(cluster, replace=replace)
     with _opened(path) as file:
         TurnedOff(cluster).check_file(file)

@@ -23,7 +23,7 @@ from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.turned_off import TurnedOff
 
 StopRequests = Callable[[], Callable[[], bool]]
-"""After this call, the operator can ask for the end. Its result reports whether that has happened."""
+"""Starts to accept the operator's request to stop. Returns a function that tells whether the request has come."""
 
 _NOT_EXPIRING: Final = (
     "elastickv: the copied keys do not expire yet; repeat the import with --replace, or keep them as they are with "
@@ -37,7 +37,7 @@ _INCOMPLETE: Final = (
 def import_server(
     cluster: redis.Redis, given: Server, show: Show, requests: StopRequests, *, replace: bool, with_indexes: bool = True
 ) -> None:
-    """Raises TransferError, redis.RedisError and OSError."""
+    """Copy a server and follow it until the operator stops that. Raises TransferError, redis.RedisError and OSError."""
     with ExitStack() as stack:
         shards = Shards(stack.enter_context(closing(given)))
         for server in shards.servers:

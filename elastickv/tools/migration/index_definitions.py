@@ -23,7 +23,7 @@ _FLAGS: Final = (
     b"UNF",
     b"NOINDEX",
 )
-"""Redis wants the last three at the end of a field."""
+"""The flags of a field. Redis wants the last three at the end of the field."""
 _FLAGS_OF_VALKEY: Final = {b"NO_STEM": b"NOSTEM", b"WITH_SUFFIX_TRIE": b"WITHSUFFIXTRIE"}
 _OPTIONS: Final = {
     b"FILTER": (b"FILTER", b""),
@@ -33,7 +33,7 @@ _OPTIONS: Final = {
     b"SCORE_FIELD": (b"SCORE_FIELD", b"__score"),
     b"PAYLOAD_FIELD": (b"PAYLOAD_FIELD", b"__payload"),
 }
-"""By their names in FT.INFO, and with the value that some servers show if the option was not given."""
+"""The options of FT.CREATE by their names in FT.INFO, each with the value that some servers show if it is not set."""
 _UNSET: Final = dict(_OPTIONS.values())
 _TUNING: Final = (b"M", b"EF_CONSTRUCTION", b"EF_RUNTIME")
 _ESCAPED: Final = re.compile(rb'[^ -~]|["\\]')
@@ -47,7 +47,7 @@ class SearchIndex:
     database: int
     name: bytes
     arguments: tuple[bytes, ...]
-    """Those of FT.CREATE after the name, but never TEMPORARY: a copy that is not in use yet would delete its keys."""
+    """The arguments of FT.CREATE after the name, but never TEMPORARY: an unused copy would delete its keys."""
     aliases: tuple[bytes, ...] = ()
     problem: str = ""
     """Why Elastickv cannot have this index."""
@@ -97,7 +97,7 @@ class SearchIndex:
 
 
 def command_line(words: Sequence[bytes]) -> str:
-    """As redis-cli reads it."""
+    """Return a command as a line for redis-cli, with quotes where they are needed."""
 
     def quoted(word: bytes) -> str:
         if re.fullmatch(rb"[\w$.:*\[\]-]+", word):
@@ -111,7 +111,10 @@ def command_line(words: Sequence[bytes]) -> str:
 
 
 def index_of(database: int, name: bytes, definition: Definition, aliases: Sequence[bytes] = ()) -> SearchIndex:
-    """The arguments lack SKIPINITIALSCAN, and all that has its default value, which not every server accepts."""
+    """Return the index for a parsed definition.
+
+    The arguments lack SKIPINITIALSCAN, and all that has its default value, which not every server accepts.
+    """
     arguments, meaning = (tuple(_arguments(definition, tuned=tuned)) for tuned in (True, False))
     details = [option for option, _ in _document_fields(definition)]
     details += [field.phonetic for field in definition.by_name.values()]
@@ -185,7 +188,7 @@ def _field_arguments(field: Field, *, on_json: bool, tuned: bool) -> Iterator[by
 
 
 def index_in(database: int, name: bytes, reply: Any) -> SearchIndex:
-    """`reply` is the one to FT.INFO in RESP2, from Redis, valkey-search or Elastickv."""
+    """Return the index that a reply to FT.INFO describes, in RESP2, from Redis, valkey-search or Elastickv."""
     try:
         info = named(reply)
         arguments = list(_arguments_in(info))
@@ -240,7 +243,10 @@ def _arguments_in(info: dict[bytes, Any]) -> Iterator[bytes]:
 
 
 def _field_in(attribute: list[Any], phonetic: dict[bytes, bytes]) -> Iterator[bytes]:
-    """Redis lists the flags that a field has. Valkey lists all, each followed by 0 or 1."""
+    """Yield the arguments of FT.CREATE for one attribute in FT.INFO.
+
+    Redis lists the flags that a field has. Valkey lists all, each followed by 0 or 1.
+    """
     values: dict[bytes, Any] = {}
     rest = attribute[::-1]
     while rest:

@@ -17,13 +17,13 @@ from elastickv.tools.migration.index_definitions import SearchIndex, index_in, n
 from elastickv.tools.migration.progress import Progress
 
 Indexes = dict[tuple[int, bytes], SearchIndex]
-"""By their places."""
+"""Search indexes by database and name."""
 
 _MAX_DATABASES: Final = 1 << 14
 _DATABASES_AT_ONCE: Final = 32
 _PAUSE_SECONDS: Final = 0.1
 _WITHOUT_SYNONYMS: Final = ("unknown command", "needs format version")
-"""In the replies to FT.SYNDUMP of valkey-search, of release 0.4.0, and of a cluster that is not finalized."""
+"""Parts of the errors for FT.SYNDUMP from valkey-search, release 0.4.0, and a cluster that is not finalized."""
 
 
 def has_search(client: redis.Redis) -> bool:
@@ -35,7 +35,7 @@ def has_search(client: redis.Redis) -> bool:
 
 
 def read_indexes(client: redis.Redis, databases: Iterable[int] | None = None) -> Indexes:
-    """By default, those of all databases. Raises redis.ResponseError if the user may not see them."""
+    """Return the indexes of these databases, or of all. Raises redis.ResponseError if the user may not see them."""
     found: Indexes = {}
     if not has_search(client):
         return found
@@ -62,7 +62,10 @@ def _with_synonyms(client: redis.Redis, index: SearchIndex) -> SearchIndex:
 
 
 def _listed(client: Any) -> Iterator[tuple[int, list[bytes]]]:
-    """Redis has indexes only in database 0, but lists them in each. A database without keys may have indexes, too."""
+    """Yield the number of each database with the names of its indexes.
+
+    Redis has indexes only in database 0, but lists them in each. A database without keys may have indexes, too.
+    """
     count = _MAX_DATABASES
     with suppress(redis.exceptions.NoPermissionError):  # `export` needs no INFO
         count = count if {"valkey_version", "elastickv_version"} & set(client.info()) else 1
@@ -84,7 +87,7 @@ def _listed(client: Any) -> Iterator[tuple[int, list[bytes]]]:
 
 
 def create(client: redis.Redis, index: SearchIndex, replaced: SearchIndex | None = None) -> None:
-    """Without the aliases and synonyms of `index`; the aliases of `replaced` stay. Raises TransferError."""
+    """Create an index without its aliases and synonyms; the aliases of `replaced` stay. Raises TransferError."""
     commands = index.commands()[:1]
     if replaced is not None:
         commands = [(b"MULTI",), (b"FT.DROPINDEX", index.name), *commands, *replaced.commands()[1:], (b"EXEC",)]
@@ -95,7 +98,7 @@ def create(client: redis.Redis, index: SearchIndex, replaced: SearchIndex | None
 
 
 def add_synonyms(client: redis.Redis, index: SearchIndex, copy: SearchIndex | None) -> None:
-    """Add those that `copy` lacks. Raises TransferError after all groups have been tried."""
+    """Add the synonyms of `index` that `copy` lacks. Raises TransferError after all groups have been tried."""
     commands = index.synonym_commands(copy)
     answers = ask(client, index.database, commands, strict=False) if commands else []
     refused = {
@@ -109,7 +112,7 @@ def add_synonyms(client: redis.Redis, index: SearchIndex, copy: SearchIndex | No
 
 
 def wait_until_filled(cluster: redis.Redis, indexes: Iterable[SearchIndex], show: Show) -> None:
-    """Also says if the cluster could not index some documents."""
+    """Wait for the backfill of each index, and warn if the cluster could not index some documents."""
     progress = Progress(show)
     for index in indexes:
         while True:

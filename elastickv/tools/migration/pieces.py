@@ -25,11 +25,11 @@ class Pieces:
         self._postpone_expiry = postpone_expiry
         self.length_command = self._kind.count_request(key.name)
         self.elements = 0
-        """How many the commands so far have added."""
+        """How many elements the commands so far have added."""
         self.expiring = 0
-        """How many of them may have expired."""
+        """How many of these elements may have expired."""
         self.needs_format_2 = ""
-        """Why, if the commands so far do."""
+        """Why the commands so far need format 2; empty if they do not."""
 
     def __iter__(self) -> Iterator[Command]:
         for piece in self._kind.pieces(self._value):

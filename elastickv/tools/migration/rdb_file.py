@@ -24,10 +24,10 @@ from elastickv.tools.migration.rdb_input import Incomplete, Recording, Source, S
 
 NEWEST_FILE: Final = rdb.NEWEST_VERSION
 LARGE_BYTES = 1 << 20
-"""A value is large if it has more, decompressed."""
+"""A value with more bytes, after decompression, becomes a `LargeKey`."""
 _FIRST_WITH_CHECKSUM: Final = 5
 _LONGEST_NAME: Final = 64 << 20
-"""Of a key, and the code of a library."""
+"""The limit in bytes for the name of a key and for the code of a library."""
 _LONGEST_EMPTY: Final = 64
 _MAX_FIELDS: Final = 100
 _SEARCH_MODULES: Final = {"ft_index0"}
@@ -39,7 +39,7 @@ class _Code(IntEnum):
     """Opcodes. Smaller numbers are types of values."""
 
     SLOT_IMPORT = 0xF3
-    """In Valkey. In Redis, this is `rdb_foreign.METADATA`."""
+    """Valkey's meaning of this opcode. In Redis, it is `rdb_foreign.METADATA`."""
     SLOT_SIZES = 0xF4
     FUNCTION = 0xF5
     DRAFT_FUNCTION = 0xF6
@@ -81,7 +81,7 @@ class LargeKey(NamedTuple):
     version: int
     file: IO[bytes]
     size: int
-    """Of its strings, decompressed."""
+    """The decompressed size of the strings in the value."""
 
     @classmethod
     def of(cls, key: Key) -> LargeKey:
@@ -116,18 +116,18 @@ Item: TypeAlias = Key | LargeKey | Refused | Function
 
 
 class RdbReader:
-    """Raises ValueError when the file is invalid."""
+    """Reads the keys and functions of an RDB file. Raises ValueError when the file is invalid."""
 
     def __init__(self, source: Source) -> None:
         self._recording = Recording(source)
         self.fields: dict[bytes, bytes] = {}
         """The auxiliary fields that were read so far."""
         self.arriving_slots: set[int] = set()
-        """They were being moved to this node of a Valkey cluster. Their keys belong to another, and are skipped."""
+        """The slots that were migrating to this Valkey node. Their keys belong to another node, and are skipped."""
         self._modules: set[str] = set()
         self._database = 0
         self._name: bytes | None = None
-        """Of the key whose value is being read."""
+        """The name of the key whose value is being read."""
         head = self._recording.read(9)
         valkey = head.startswith(b"VALKEY")
         digits = head.removeprefix(b"VALKEY" if valkey else b"REDIS")
@@ -279,7 +279,10 @@ class RdbReader:
 
 
 def _payload(kind: int, value: bytes, version: int) -> bytes:
-    """Nodes of older releases accept only the types and versions that Redis and Valkey have in common."""
+    """Return a value as a payload of DUMP.
+
+    Nodes of older releases accept only the types and versions that Redis and Valkey have in common.
+    """
     return rdb.framed(kind, [value], version if kind >= rdb_values.FIRST_OF_DIALECTS else rdb.COMMON_VERSION)
 
 
@@ -299,7 +302,7 @@ class RdbWriter:
         self._write(b"REDIS%04d" % rdb.WRITTEN_VERSION)
 
     def function(self, code: bytes) -> None:
-        """Functions must come before the keys."""
+        """Write a library of functions. Libraries must come before the keys."""
         self._write(bytes((_Code.FUNCTION,)) + b"".join(rdb.string(code)))
 
     def key(self, key: Key) -> None:

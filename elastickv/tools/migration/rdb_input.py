@@ -21,7 +21,7 @@ class Incomplete(ValueError):
 
 
 class SourceReader(rdb.Reader):
-    """Allocates no more than the source really has, whatever a damaged length says."""
+    """Reads from a stream, and allocates no more than the stream really has, whatever a damaged length says."""
 
     def __init__(self, source: Source, *, valkey: bool = False) -> None:
         super().__init__(b"", at=0)

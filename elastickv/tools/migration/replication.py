@@ -49,7 +49,7 @@ class Replication:
         self.offset = 0
         """How much of the replication stream was read. INFO on the source shows the total as master_repl_offset."""
         self.executed: Callable[[], int] = int
-        """Returns how much of it is in the cluster. The source counts that as a copy for WAIT."""
+        """Returns the offset that the cluster has executed. The source counts that as a copy for WAIT."""
         self._ended = threading.Event()
 
     def begin(self) -> RdbReader:

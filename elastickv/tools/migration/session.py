@@ -34,7 +34,7 @@ TARGET: Final = Side("the target", "rediss://", "--targetTlsCaFile", "--targetTl
 
 @contextmanager
 def session(call: Call[RedisClientSettings]) -> Iterator[tuple[redis.Redis, Signals]]:
-    """Errors of the cluster, of the source and in files become a Failure."""
+    """Connect to the cluster and handle signals. Errors of the cluster, of the source and in files become a Failure."""
     settings, signals = call.settings, Signals()
     if settings.tls_ca_file is not None:
         call.warn_unused("on connections to the Redis API", "tlsNodeName")

@@ -19,11 +19,11 @@ from elastickv.tools.migration.replication import Replication
 
 STRICT_CHECKS: Final = strict_checks()
 _LONGEST_CHAIN: Final = 10
-"""Of replicas of replicas."""
+"""How many servers of a chain of replicas are asked in search of the primary."""
 
 
 class Tls(NamedTuple):
-    """The authorities of the system are trusted, too."""
+    """The files for TLS connections to a server. The system's certificate authorities are trusted, too."""
 
     authorities: Path | None = None
     certificate: Path | None = None
@@ -88,7 +88,7 @@ class Server:
         return {"master_replid": info.get("run_id"), **info}  # before Redis 4, the ID of the server names its stream
 
     def has_exact_expiry(self) -> bool:
-        """Servers before Redis 7 have no PEXPIRETIME, and they replicate TTLs instead of times."""
+        """Return whether the server is Redis 7 or newer. Older servers lack PEXPIRETIME, and replicate TTLs."""
         return int(str(self.info()["redis_version"]).partition(".")[0]) >= 7
 
     def primary(self) -> Server | None:
@@ -153,7 +153,7 @@ class Shards:
     def __init__(self, given: Server) -> None:
         self.servers = [given]
         self._slots: dict[str, tuple[str, ...]] | None = None
-        """By the IDs of the primaries. None if the source is no Redis Cluster."""
+        """The slots of each primary, by its ID. None if the source is no Redis Cluster."""
         if given.info().get("cluster_enabled"):
             primaries = _primaries(given)
             if not primaries:

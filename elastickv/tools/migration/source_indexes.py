@@ -22,13 +22,14 @@ from elastickv.tools.migration.source import Server
 
 
 class SourceIndexes:
-    """Without `servers`, it copies nothing. The methods raise TransferError and redis.RedisError."""
+    """Copies the search indexes of `servers`, if there are any. The methods raise TransferError and
+    redis.RedisError."""
 
     def __init__(self, cluster: redis.Redis, servers: Sequence[Server], show: Show, *, replace: bool) -> None:
         self._cluster, self._servers, self._show, self._replace = cluster, servers, show, replace
         self._shown: set[str] = set()
         self._own: set[tuple[int, bytes]] = set()
-        """The places of the indexes that the cluster has as the source had them."""
+        """The database and the name of each index that the cluster has as the source had it."""
         self.wanted = self._read()
 
     @property
@@ -112,7 +113,7 @@ class SourceIndexes:
         self._report(created)
 
     def _without_dictionaries(self, changes: Iterable[IndexChange]) -> Iterator[IndexChange]:
-        """The changes alone would make a dictionary that lacks its older terms."""
+        """Filter out the changes of dictionaries, with a warning: a copy made from them would lack the older terms."""
         for change in changes:
             if change.command.startswith(b"DICT"):
                 name = key_text(change.arguments[0])
@@ -121,7 +122,10 @@ class SourceIndexes:
                 yield change
 
     def _copy(self, index: SearchIndex, former: SearchIndex, copy: SearchIndex | None) -> bool:
-        """Report whether the index was created. `former` is how the source had it before."""
+        """Bring the copy of an index up to date, and return whether it had to be created.
+
+        `former` is the index as the source had it before.
+        """
         # No command removes a synonym, so the source has then dropped the index and created it again.
         has_lost_synonyms = not index.synonyms_problem and not former.synonyms <= index.synonyms
         creates = copy is None or not copy.is_like(index) or has_lost_synonyms

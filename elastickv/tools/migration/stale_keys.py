@@ -20,7 +20,7 @@ class StaleKeys:
 
     def __init__(self) -> None:
         self.keys: set[tuple[int, bytes]] = set()
-        """Their databases and names. A key that was deleted since then may still be listed."""
+        """The database and the name of each stale key. A key that was deleted meanwhile may still be listed."""
 
     def replayed(self, database: int, words: Command) -> list[Command]:
         """Return what the cluster executes of a command in the replication stream, which may be nothing."""

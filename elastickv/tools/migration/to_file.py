@@ -32,7 +32,10 @@ _WATCHING_CONNECTIONS: Final = 16
 
 
 def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") -> None:
-    """An existing file stays unless the new one is right. Raises TransferError, redis.RedisError and OSError."""
+    """Write the keys and functions of the cluster to an RDB file, and check the file.
+
+    An existing file stays unless the new one is right. Raises TransferError, redis.RedisError and OSError.
+    """
     progress, before = Progress(show), census(cluster)
     total = sum(count.keys for count in before.counts.values())
     code = libraries(cluster)
@@ -118,7 +121,10 @@ class _Tee:
 def _compare_counts(
     before: Census, after: Census, written: Counter[int], lasting: Counter[int] | None, comparison: Comparison
 ) -> None:
-    """`lasting` counts the written keys that have no expiry time. It is None if hashes may expire with their fields."""
+    """Compare the key counts of the cluster and the file.
+
+    `lasting` counts the written keys that have no expiry time. It is None if hashes may expire with their fields.
+    """
     for database in sorted({*written, *before.counts, *after.counts}):
         count, excuse = after.counts.get(database, Count()), ""
         if before != after:

@@ -20,7 +20,7 @@ _VALUES_AT_ONCE: Final = 50
 def compare(
     cluster: redis.Redis, target: redis.Redis, show: Callable[[str], object], slack_ms: int, *, clean_up: bool
 ) -> None:
-    """Raises TransferError if they differ, and redis.RedisError."""
+    """Compare the target with the cluster. Raises TransferError if they differ, and redis.RedisError."""
     info: Any = target.info()
     databases = census(cluster).counts
     _check_sides(info, bool(databases), clean_up=clean_up)
@@ -55,7 +55,7 @@ def compare(
 
 
 def _check_sides(target: dict[str, Any], has_keys: bool, *, clean_up: bool) -> None:
-    """`target` is its reply to INFO."""
+    """Raise TransferError for a Redis Cluster, or if the two sides seem swapped. `target` is the target's INFO."""
     if target.get("cluster_enabled") and "elastickv_version" not in target:
         raise TransferError("the target is a Redis Cluster; only a single server can be compared")
     if clean_up and "elastickv_version" in target:
@@ -71,7 +71,10 @@ def _batches(client: redis.Redis, database: int) -> Iterator[list[bytes]]:
 
 
 def _leftovers(cluster: redis.Redis, target: redis.Redis, database: int) -> Iterator[list[bytes]]:
-    """The cluster is asked for each name, because SCAN may repeat names, and lists of them prove nothing."""
+    """Yield the names of the keys that only the target has, in batches.
+
+    The cluster is asked for each name, because SCAN may repeat names, and lists of them prove nothing.
+    """
     for names in _batches(target, database):
         exist = ask(cluster, database, [("EXISTS", name) for name in names])
         yield [name for name, found in zip(names, exist, strict=True) if not found]

@@ -38,7 +38,7 @@ class TurnedOff:
         return bool(self._names)
 
     def problem(self, database: int, name: bytes, type: RecordType) -> str:
-        """Return "" if the cluster accepts this type."""
+        """Return why the cluster refuses this key's type; empty if it accepts the type."""
         if type not in self._names:
             return ""
         key = f"the key {key_text(name)} of database {database}"
@@ -50,7 +50,7 @@ class TurnedOff:
                 raise TransferError(problem + _NOTHING_WRITTEN)
 
     def check_file(self, file: BinaryIO) -> None:
-        """The file stays at its position. A pipe cannot be read twice, so it is not checked."""
+        """Check the keys of an RDB file, and keep its position. A pipe cannot be read twice, so it is not checked."""
         if not self or not file.seekable():
             return
         start = file.tell()
@@ -71,7 +71,10 @@ class TurnedOff:
         return False
 
     def check_server(self, server: Server) -> None:
-        """A server that does not know a type, or that refuses SCAN, is not checked."""
+        """Scan a server for keys of the types that are turned off.
+
+        A server that does not know a type, or that refuses SCAN, is not checked.
+        """
         if not self or not (info := server.info()).get("modules"):
             return
         for type, type_name in self._names.items():

@@ -27,7 +27,9 @@ _LIMIT: Final = "--raftMaxEntryBytes"
 
 
 class KeyWriter:
-    """Existing keys are only replaced if `replace` is set. Several threads may use it.
+    """Writes keys and functions to the cluster.
+
+    Existing keys are only replaced if `replace` is set. Several threads may use it.
 
     With `lifetime_ms`, a key without an expiry time expires so long after the last batch of its pieces began.
     """
@@ -49,7 +51,10 @@ class KeyWriter:
         return most_bytes(self._cluster) or rdb.MAX_STRING
 
     def write(self, found: Iterable[Item]) -> Iterator[int]:
-        """Yield how many keys were written, after each batch. Raises TransferError and redis.RedisError."""
+        """Write the keys and functions in batches.
+
+        Yield how many keys were written, after each batch. Raises TransferError and redis.RedisError.
+        """
         batch: list[Key] = []
         size = done = database = 0
         for each in found:
@@ -113,7 +118,10 @@ class KeyWriter:
         return ""
 
     def _write_pieces(self, key: LargeKey) -> Iterator[None]:
-        """Yield after each batch. The expiry time comes last, or later pieces could create the key again without it."""
+        """Write a large value in pieces, and yield after each batch.
+
+        The expiry time comes last, or later pieces could create the key again without it.
+        """
         if self._options:
             self._execute(key, [[b"UNLINK", key.name]])
         elif self._execute(key, [[b"EXISTS", key.name]]) == [1]:

@@ -21,7 +21,7 @@ from elastickv.tools.object_storage.object_lock import (
 from elastickv.tools.object_storage.s3 import Conflict, Objects, Refused, Unsupported
 
 NONCURRENT_DAYS: Final = 7
-"""For so long, the suggested rule keeps what was deleted or overwritten."""
+"""How many days the suggested lifecycle rule keeps deleted and overwritten objects."""
 _COLD_CLASSES: Final = ("GLACIER", "DEEP_ARCHIVE")
 _WITHOUT_CONDITIONS: Final = {"backblazeb2.com": "Backblaze B2", "storage.googleapis.com": "Google Cloud Storage"}
 _MANUAL: Final = "docs/object-storage.md"
@@ -32,7 +32,7 @@ Rule = Mapping[str, Any]
 
 @dataclass(slots=True)
 class Findings:
-    """None means that the access keys may not ask, or that the server does not say."""
+    """What a bucket can do. None means that the access keys may not ask, or that the server does not say."""
 
     quoted_etags: bool
     """Whether If-Match takes an ETag with its quotes. Ceph and DigitalOcean Spaces only accept it without them."""
@@ -101,7 +101,10 @@ def _refuses(objects: Objects, name: str, replaces: str) -> bool:
 
 
 def examine(bucket: Encrypted) -> Findings:
-    """Call this after `try_conditions`. Raises PermissionError if a lifecycle rule would destroy the archive."""
+    """Check the bucket's versioning, Object Lock and lifecycle rules.
+
+    Call this after `try_conditions`. Raises PermissionError if a lifecycle rule would destroy the archive.
+    """
     objects = bucket.objects
     lock = _setting(objects, "GetObjectLockConfiguration", "ObjectLockConfigurationNotFoundError")
     locked = None if lock is None else lock.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled"
@@ -163,7 +166,10 @@ def examine(bucket: Encrypted) -> Findings:
 
 
 def _examine_locks(bucket: Encrypted, retention: Retention, trial: Trial, found: Findings) -> None:
-    """The trial object has a new lock, so only the archive's own objects tell whether the archive is protected."""
+    """Add the findings about Object Lock to `found`.
+
+    The trial object has a new lock, so only the archive's own objects tell whether the archive is protected.
+    """
     found.retention_mode, found.retention_days = retention.mode, retention.days
     if retention.mode != COMPLIANCE:
         found.warnings.append(

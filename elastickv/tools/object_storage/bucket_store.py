@@ -40,7 +40,10 @@ _PART_OF_ARCHIVE: Final = re.compile(rf"(.*?)(?:/{CLUSTERS}([0-9a-f]{{32}})(?:/(
 
 
 class BucketStore:
-    """For reading, the location may also be that of a cluster, or of one timeline."""
+    """An archive in a bucket.
+
+    For reading, the location may also be that of a cluster, or of one timeline.
+    """
 
     poll_seconds = 3.0
 

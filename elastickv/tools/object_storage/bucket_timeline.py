@@ -45,10 +45,10 @@ UNKNOWN_WRITER: Final = "unknown"
 @dataclass(frozen=True, slots=True)
 class Head:
     writer: str = ""
-    """Empty if no process has the lock."""
+    """The name of the process that has the lock; empty if no process has it."""
     statuses: dict[int, Status] = field(default_factory=dict)
     format_version: int = FIRST_FORMAT
-    """It only rises after `finalize`, because earlier releases refuse a higher one."""
+    """The version only rises after `finalize`, because earlier releases refuse a higher version."""
 
     def encode(self) -> bytes:
         record = {"version": self.format_version, "writer": self.writer, "timelines": self.statuses}
@@ -70,7 +70,7 @@ def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
 
 
 def timeline_numbers(bucket: Encrypted, cluster_id: str) -> list[int]:
-    """Return those of the timelines that have objects."""
+    """Return the numbers of the cluster's timelines that have objects."""
     return sorted(int(name) for name in bucket.objects.folders(f"{CLUSTERS}{cluster_id}/") if name.isdecimal())
 
 
@@ -80,7 +80,7 @@ class Entries:
     listed: Listed
     after: int
     last: int
-    """0 unless it was merged, or has a pointer."""
+    """The index of the last entry; 0 unless the object was merged or has a pointer."""
     pointer: str = ""
     """The empty object in merged/ that names this one."""
 
@@ -114,7 +114,7 @@ class Backup:
         return io.BufferedReader(_Joined(self._contents()), 1 << 20)
 
     def _contents(self) -> Generator[bytes, None, None]:
-        """Those who only read the header fetch no part."""
+        """Yield the beginning of the backup and then its parts, so that reading the header fetches no part."""
         try:
             count, _, beginning = self.bucket.read(self.name).partition(b"\n")
             yield beginning
@@ -200,7 +200,10 @@ class BucketTimeline(Timeline):
             return Status()
 
     def read(self, files: Sequence[Entries]) -> Iterator[bytes]:
-        """Raises Corruption after the last file if that one is damaged, because no later one shows the gap."""
+        """Yield the content of each file, which is empty if the file is damaged.
+
+        Raises Corruption if the last file is damaged, because no later file shows the gap.
+        """
         content: bytes | None = b""
         with closing(self._bucket.get_all(file.listed for file in files)) as contents:
             for content in contents:

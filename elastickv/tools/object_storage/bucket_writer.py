@@ -47,20 +47,20 @@ if TYPE_CHECKING:
 _log = logging.getLogger(__name__)
 
 _RENEW_SECONDS: Final = 7.0
-"""Usually, a report or the status renews the lock before this time."""
+"""The head is written again after this time, unless a report or a new status has renewed the lock, as is usual."""
 _CONFIRM_SECONDS: Final = 60.0
 """How often a busy process checks that it still has the lock. After a pause, it always does."""
 _KEY_SECONDS: Final = 600.0
 """How often it is checked that the key exists."""
 _IDLE_SECONDS: Final = 60.0
-"""`status` and the alerts warn about an archive that is twice as old."""
+"""The pause between two writes for an idle cluster. `status` and the alerts warn at twice this age."""
 _STATUS_SECONDS: Final = 3600.0
 """From format 4 on, the status is rarely written, because the last entry also tells how far a timeline reaches."""
 _BEGINNING_BYTES: Final = 4096
 _MERGE_COUNT: Final = 256
 _SMALL_BYTES: Final = 1 << 20
 _ABANDONED_SECONDS: Final = 12 * 3600.0
-"""Twice the time after which an archiver gives up a backup."""
+"""The parts of a draft are deleted at this age: twice the time after which an archiver gives up a backup."""
 
 
 class BucketWriter(Writer):
@@ -88,7 +88,7 @@ class BucketWriter(Writer):
         self.timeline = self._timeline(max(known, default=0))
 
     def start(self) -> None:
-        """Renew the lock and clean up in the background, so that neither waits for the other, nor entries for them."""
+        """Renew the lock and clean up, each in its own thread, so that neither delays the other or the log entries."""
         for task in (self._renew, self.clean_up):
             threading.Thread(target=self._repeat, args=(task,), name="bucket", daemon=True).start()
 
@@ -126,7 +126,7 @@ class BucketWriter(Writer):
         self._unmerged += 1
 
     def close_entries(self) -> None:
-        """Each object is complete."""
+        """Do nothing, because each object is complete when it is written."""
 
     def note(self, status: Status) -> None:
         self._check_key()
@@ -281,7 +281,10 @@ def _joined(timeline: BucketTimeline, group: Sequence[Entries], last: int) -> by
 
 
 class _Draft(io.RawIOBase):
-    """Each part is an object. Unlike those of a multipart upload, they need no name before the backup is complete."""
+    """A backup that is uploaded as one object for each part.
+
+    A multipart upload would need the name of the backup before the backup is complete.
+    """
 
     def __init__(self, bucket: Encrypted, folder: str, ended: threading.Event) -> None:
         self._bucket, self._folder, self._ended = bucket, folder, ended

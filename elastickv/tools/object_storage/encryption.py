@@ -60,7 +60,7 @@ def passwords_in(environment: Mapping[str, str]) -> list[str]:
 
 
 def create_key(objects: Objects, password: str) -> None:
-    """If another process does this at the same time, one of both keys stays."""
+    """Create the key of the archive. If two processes do this at the same time, the first key stays."""
     with suppress(Conflict):
         objects.put(KEY, _wrapped(f"{pyrage.x25519.Identity.generate()}\n".encode(), password), "")
 
@@ -83,7 +83,7 @@ def _wrapped(identity: bytes, password: str) -> bytes:
 
 
 def _work_factor(key: bytes) -> int:
-    """The second line is `-> scrypt <salt> <binary logarithm of the cost>`."""
+    """Return the cost of scrypt from the key's second line, `-> scrypt <salt> <binary logarithm of the cost>`."""
     return int(key.split(b"\n")[1].split()[-1])
 
 
@@ -93,14 +93,14 @@ def _bare(password: str) -> str:
 
 
 def _other_readings(password: str) -> list[str]:
-    """Return what the archive may have got instead, from someone who meant the same password."""
+    """Return the variants of a password with and without quotes and the variable's name, which the archive may have."""
     bare = _bare(password)
     readings = (bare, f'"{bare}"', f"'{bare}'", f"{_PASSWORD}={bare}")
     return [reading for reading in readings if reading != password]
 
 
 def change_password(objects: Objects, passwords: Sequence[str]) -> bool:
-    """Return whether the first password did not open the key before."""
+    """Encrypt the key with the first password. Return whether the key had another password before."""
     changed = False
     while True:
         data, version = objects.get(KEY)
@@ -147,7 +147,10 @@ class Encrypted:
         self.fingerprint = hashlib.sha256(str(self._recipient).encode()).hexdigest()[:16]
 
     def key_has_changed(self) -> bool:
-        """It does with the password. Raises FileNotFoundError if it is gone, because nothing can be restored then."""
+        """Return whether `key.age` has changed, as it does with a new password.
+
+        Raises FileNotFoundError if the key is gone, because nothing can be restored then.
+        """
         return self.objects.get(KEY)[0] != self._key
 
     def get(self, name: str) -> tuple[bytes | None, str]:
@@ -160,7 +163,7 @@ class Encrypted:
         return content if own_name == name.encode() else None, version
 
     def read(self, name: str) -> bytes:
-        """Raises Corruption."""
+        """Return the content of an object. Raises Corruption if it cannot be decrypted."""
         content, _ = self.get(name)
         if content is None:
             raise Corruption(f"{self.objects.text}/{name} is damaged: it cannot be decrypted")

@@ -11,7 +11,7 @@ from elastickv.tools.object_storage.encryption import KEY
 from elastickv.tools.object_storage.s3 import Objects, Unsupported
 
 _SHOWN: Final = 3
-"""Of a long history, so many of the first and of the last changes are shown."""
+"""How many changes are shown at each end of a long history."""
 
 
 class Change(NamedTuple):

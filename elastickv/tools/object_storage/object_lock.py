@@ -157,7 +157,10 @@ def _read_lock(objects: Objects, name: str) -> Lock:
 
 
 def _extend(objects: Objects, name: str, lock: Lock, retention: Retention) -> Lock:
-    """Servers refuse to shorten a running lock. Only keys that may override GOVERNANCE can make it COMPLIANCE."""
+    """Extend the lock of an object to a whole retention period, and return the new lock.
+
+    Servers refuse to shorten a running lock. Only keys that may override GOVERNANCE can make it COMPLIANCE.
+    """
     until = int(max(lock.until, retention.time_after(1))) + 1
 
     def put(mode: str, **options: bool) -> Lock:
@@ -207,7 +210,7 @@ class Renewals:
         return ""
 
     def _renewed(self, objects: Objects, retention: Retention, listed: Listed) -> Lock | Refused:
-        """A refusal is returned, so that the other objects are still renewed."""
+        """Extend an object's lock if it is due. A refusal is returned, so that the other objects are still renewed."""
         lock = self._locks.get(listed, _UNLOCKED)
         try:
             if not lock.lasts(retention, _RENEWED_SHARE):

@@ -54,7 +54,7 @@ class Conflict(OSError):
 
 class Refused(PermissionError):
     def __init__(self, message: str, code: str) -> None:
-        """`code` is that of S3, such as AccessDenied."""
+        """`code` is the error code of S3, such as AccessDenied."""
         super().__init__(message)
         self.code = code
 
@@ -70,7 +70,7 @@ class _Throttled(ConnectionError):
 @dataclass(frozen=True, slots=True)
 class Location:
     endpoint: str
-    """Empty for the usual one of AWS."""
+    """The URL of the server; empty for the default endpoint of AWS."""
     bucket: str
     prefix: str
     """Empty, or with a slash at its end."""
@@ -107,9 +107,12 @@ class Listed:
 
 
 class Objects:
-    """Names are relative to the prefix. Threads may share this.
+    """The objects below a prefix of a bucket.
 
-    All methods raise PermissionError if the settings are the cause, and otherwise ConnectionError."""
+    Names are relative to the prefix. Threads may share this.
+
+    All methods raise PermissionError if the settings are the cause, and otherwise ConnectionError.
+    """
 
     def __init__(self, location: Location, text: str, environment: Mapping[str, str]) -> None:
         """`text` names the location in messages. Raises UsageError."""
@@ -135,9 +138,11 @@ class Objects:
             return answer["Body"].read(), answer["ETag"]
 
     def put(self, name: str, data: bytes, replaces: str | None = None) -> str:
-        """Return the new ETag. `replaces` is the one that the object must have, or empty if it must not exist.
+        """Write an object, and return its new ETag.
 
-        Raises Conflict, also if an attempt has succeeded whose answer was lost."""
+        `replaces` is the ETag that the object must have, or empty if the object must not exist. Raises Conflict, also
+        if an attempt has succeeded whose answer was lost.
+        """
         if replaces:
             condition = {"IfMatch": replaces if self.quoted_etags else replaces.strip('"')}
         else:
@@ -172,7 +177,7 @@ class Objects:
         ]
 
     def folders(self, folder: str) -> list[str]:
-        """Return the names that follow this one, up to the next slash."""
+        """Return the names of the folders directly below `folder`."""
         pages = self._pages("ListObjectsV2", folder, Delimiter="/")
         return [one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ())]
 
@@ -200,7 +205,10 @@ class Objects:
         return self._with_present_keys("list", folder, read)
 
     def _with_present_keys(self, verb: str, name: str, call: Callable[[Any], T]) -> T:
-        """botocore reads a credentials file only once. So after a refusal, the file may have newer keys."""
+        """Make a request, and retry it with freshly read access keys if the keys were refused.
+
+        botocore reads a credentials file only once. So after a refusal, the file may have newer keys.
+        """
         client = self._client
         try:
             with self._errors(verb, name):
@@ -212,7 +220,7 @@ class Objects:
             return call(self._client)
 
     def _renew(self, refused: object) -> bool:
-        """Return whether there is a newer client than this one."""
+        """Read the access keys again if that is due. Return whether there is a newer client than `refused`."""
         with self._renewing:
             if self._client is refused and time.monotonic() > self._renewed_at + _RENEW_SECONDS:
                 self._renewed_at = time.monotonic()
@@ -222,7 +230,7 @@ class Objects:
 
     @contextmanager
     def _errors(self, verb: str, name: str) -> Iterator[None]:
-        """Most messages do not have the name, so that a lasting problem is logged once."""
+        """Translate botocore's errors. Most messages omit the object, so that a lasting problem is logged once."""
         what = f"cannot {verb} {self.text}"
         try:
             yield

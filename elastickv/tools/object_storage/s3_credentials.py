@@ -24,7 +24,7 @@ logging.getLogger("botocore.credentials").setLevel(logging.WARNING)  # it would 
 
 
 def connect(endpoint: str, environment: Mapping[str, str], config: Config) -> Any:
-    """Raises BotoCoreError and ValueError."""
+    """Return a new S3 client. Raises BotoCoreError and ValueError."""
     session = botocore.session.Session()
     with _credentials_file(environment) as path:
         if path:

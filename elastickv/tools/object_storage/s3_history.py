@@ -9,7 +9,7 @@ from elastickv.tools.object_storage.s3 import Listed, Location, Objects
 
 
 class PastObjects(Objects):
-    """Only reads. The times are those of the server, which may have only whole seconds."""
+    """Reads objects as they were at `unix_ms` by the server's clock, which may have only whole seconds."""
 
     def __init__(self, location: Location, text: str, environment: Mapping[str, str], unix_ms: int) -> None:
         super().__init__(location, text, environment)
@@ -31,7 +31,7 @@ class PastObjects(Objects):
         return self._lists[folder, after]
 
     def folders(self, folder: str) -> list[str]:
-        """Folders that were created later are among them, and are empty."""
+        """Return the folders directly below `folder`, including those that were created later and so appear empty."""
         pages = self._pages("ListObjectVersions", folder, Delimiter="/")
         return list(
             dict.fromkeys(one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ()))
@@ -52,5 +52,5 @@ class PastObjects(Objects):
 
 
 def _order(version: Mapping[str, Any]) -> tuple[float, bool]:
-    """A delete marker has no size."""
+    """Return a sort key by time. At the same time, a version follows a delete marker, which has no size."""
     return version["LastModified"].timestamp(), "Size" in version

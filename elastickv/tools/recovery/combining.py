@@ -102,7 +102,10 @@ def _mismatch(applied: Applied, own_log: DiskLog, log: DiskLog) -> str:
 
 
 def _other_history(own_log: DiskLog, log: DiskLog) -> str:
-    """An index and a term are used again after all nodes were set back to older copies of their disks."""
+    """Say where the logs have different entries with the same index and term; empty if they have none.
+
+    An index and a term are used again after all nodes were set back to older copies of their disks.
+    """
     before = max(own_log.first_index(), log.first_index()) - 1
     if before > min(own_log.last_index(), log.last_index()):
         return ""

@@ -71,7 +71,7 @@ class Contents:
     last_unix_ms: int = 0
     """The time of the last change."""
     learners: tuple[str, ...] = ()
-    """The IDs of those of the members that do not vote."""
+    """The IDs of the members that do not vote."""
     first_index: int = 0
     """The log has the entries from this one to `last_index`. Earlier ones are only in the state."""
     damage: str = ""
@@ -395,7 +395,7 @@ def apply(engine: Engine, mark: Applied, entries: Sequence[Entry]) -> Applied:
 
 
 def _collected(parts: Iterable[Sequence[Entry]]) -> Iterator[Sequence[Entry]]:
-    """Combine small parts, because each of them needs a commit."""
+    """Join short lists of entries, because each list costs an LMDB commit."""
     together: list[Entry] = []
     size = 0
     for entries in parts:

@@ -32,9 +32,12 @@ def selected_dictionaries(view: View, database: int | None) -> list[tuple[int, D
 def undo_dictionary(
     cluster: redis.Redis, database: int, name: bytes, terms: set[bytes], report: Report, *, replace: bool
 ) -> None:
-    """An existing dictionary gets its missing terms, too, so that a second run completes an interrupted one.
+    """Restore the terms of a spelling dictionary.
 
-    Raises TransferError and redis.RedisError."""
+    An existing dictionary gets its missing terms, too, so that a second run completes an interrupted one.
+
+    Raises TransferError and redis.RedisError.
+    """
 
     def send(command: str, changed: list[bytes]) -> None:
         for start in range(0, len(changed), _TERMS_AT_ONCE):

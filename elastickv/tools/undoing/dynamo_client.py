@@ -59,7 +59,7 @@ class DynamoClient:
             raise TransferError(f"{self._address} cannot be reached: {error_text(error).strip()}; {advice}") from None
 
     def __call__(self, operation: str, **request: Any) -> Any:
-        """The request must be idempotent. Raises TransferError."""
+        """Send an idempotent request, with retries, and return the response. Raises TransferError."""
         return with_retry(partial(self._send, operation, request), _is_temporary)
 
     def _connection(self) -> http.client.HTTPConnection:

@@ -21,7 +21,7 @@ from elastickv.tools.undoing.report import Outcome, Report
 
 
 def selected_indexes(view: View, database: int | None, matches: Matcher | None) -> list[SearchIndex]:
-    """With `matches`, only those that have the prefix of a matching key. Expired indexes are left out."""
+    """Return the indexes that have not expired; with `matches`, only those whose prefixes cover a matching key."""
     catalog, found = read_catalog(view), []
     for db in rdb_saving.databases_of(view, {listing.generation for listing in catalog.listings}):
         if database not in (None, db.number):
@@ -45,7 +45,7 @@ def selected_indexes(view: View, database: int | None, matches: Matcher | None) 
 def undo_indexes(
     cluster: redis.Redis, indexes: list[SearchIndex], into_database: int | None, report: Report, *, replace: bool
 ) -> None:
-    """Raises TransferError and redis.RedisError."""
+    """Create the indexes again, and wait for their backfill. Raises TransferError and redis.RedisError."""
     written = []
     for former in indexes:
         index = former if into_database is None else replaced(former, database=into_database)
@@ -91,7 +91,7 @@ def _restore(cluster: redis.Redis, index: SearchIndex, report: Report, *, replac
 
 
 def _restore_synonyms(cluster: redis.Redis, index: SearchIndex, kept: SearchIndex | None, report: Report) -> None:
-    """An index that is kept gets its missing synonyms, too, so that a second run completes an interrupted one."""
+    """Add the missing synonyms, also to an index that is kept, so that a second run completes an interrupted one."""
     if not index.synonym_commands(kept):
         return
     outcome = Outcome.RESTORED

@@ -36,25 +36,28 @@ from elastickv.tools.undoing.report import Outcome, Report
 
 KEYS_AT_ONCE: Final = 100
 LARGE_BYTES: Final = 32 << 10
-"""Less than for an import, because the writes of other clients wait while RESTORE runs. Smaller values always fit into
-a log entry."""
+"""A larger value is written as a draft.
+
+Less than for an import, because the writes of other clients wait while RESTORE runs. Smaller values always fit into a
+log entry.
+"""
 _DRAFT_MS: Final = 3_600_000
 """The draft of a run that was killed expires after this time."""
 _TOO_NEW: Final = ("unknown command", "needs format version")
-"""In the errors of a leader of an earlier release, and of a cluster that is not finalized."""
+"""Parts of the errors from a leader of an earlier release, and from a cluster that is not finalized."""
 
 
 @dataclass(frozen=True, slots=True)
 class Selection:
     database: int | None
-    """None for all."""
+    """None selects all databases."""
     pattern: bytes
     into_database: int | None = None
     prefix: bytes = b""
 
 
 def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Report, *, replace: bool) -> None:
-    """Raises TransferError and redis.RedisError."""
+    """Restore the selected keys, indexes and dictionaries. Raises TransferError and redis.RedisError."""
     matches = glob.matcher(selection.pattern)
     then = {db.number: db for db in rdb_saving.databases_with_keys(past.view)}
     numbers = sorted(then) if selection.database is None else [selection.database]
@@ -119,7 +122,7 @@ class _Target:
             with_retry(partial(self._write_pending, db, pending), is_temporary)
 
     def _write_pending(self, db: Database, pending: dict[bytes, Record]) -> None:
-        """Remove each key from `pending` when it is done, so that another attempt continues with the others."""
+        """Write the keys, and remove each from `pending` when it is done, so that a retry continues with the others."""
 
         def done(name: bytes, outcome: Outcome) -> None:
             del pending[name]
@@ -155,7 +158,7 @@ class _Target:
         return LargeKey(self._number, name, record.deadline, kind, version, file, size)
 
     def _write_small(self, keys: list[Key]) -> Iterator[tuple[bytes, bool]]:
-        """Yield the names, and whether they were written. The first error comes after all of these."""
+        """RESTORE the keys, and yield each name with whether it was written. The first error is raised at the end."""
         options = ("ABSTTL", "REPLACE") if self._replace else ("ABSTTL",)
         answers = self._ask(
             [("RESTORE", key.name, key.expires_ms, key.payload, *options) for key in keys], strict=False
@@ -171,7 +174,7 @@ class _Target:
             raise not_written(key, error) from error
 
     def _write_draft(self, key: LargeKey, details: Iterator[list[bytes]], success: Outcome) -> Outcome:
-        """Each attempt has its own draft, because requests may arrive late."""
+        """Write a value as a draft and rename it. Each attempt has its own draft, because requests may arrive late."""
         draft = key.name + DRAFT_MARK + secrets.token_hex(8).encode()
         try:
             for _ in self._writer.write([key._replace(name=draft, expires_ms=0)]):
@@ -187,7 +190,7 @@ class _Target:
             with_retry(partial(self._ask, [("UNLINK", draft)]), is_temporary)
 
     def _add_details(self, key: LargeKey, draft: bytes, details: Iterator[list[bytes]]) -> bool:
-        """Report whether the cluster knows all these commands."""
+        """Apply the commands in `details` to the draft. Return False if the cluster is too old for one of them."""
         while batch := [(name, draft, *words) for name, *words in islice(details, KEYS_AT_ONCE)]:
             for answer in self._ask([*batch, ("PEXPIRE", draft, _DRAFT_MS)], strict=False):
                 if isinstance(answer, Exception):

@@ -15,11 +15,11 @@ T = TypeVar("T")
 PATIENCE_SECONDS = 60.0
 _PAUSE_SECONDS: Final = 0.25
 _TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
-"""The last one is about a draft that has expired or was evicted."""
+"""The prefixes of temporary errors. "no such key" is about a draft that has expired or was evicted."""
 
 
 def is_temporary(error: BaseException) -> bool:
-    """For the errors of the Redis API."""
+    """Return whether a retry may succeed after this error of the Redis API."""
     if isinstance(error, TransferError):
         return error.__cause__ is not None and is_temporary(error.__cause__)
     if isinstance(error, redis.ConnectionError | redis.TimeoutError | redis.exceptions.ClusterDownError):
@@ -28,7 +28,10 @@ def is_temporary(error: BaseException) -> bool:
 
 
 def with_retry(work: Callable[[], T], is_temporary: Callable[[Exception], bool]) -> T:
-    """`work` must be idempotent, because an attempt that has failed may have taken effect."""
+    """Call `work`, and retry it after temporary errors for up to PATIENCE_SECONDS.
+
+    `work` must be idempotent, because an attempt that has failed may have taken effect.
+    """
     end = None
     while True:
         try:

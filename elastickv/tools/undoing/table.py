@@ -30,7 +30,7 @@ _INCOMPLETE: Final = {"Key": "elastickv-undo", "Value": "incomplete"}
 
 
 def undo_table(ask: DynamoClient, past: Past, name: str, into: str, report: Report, *, replace: bool) -> None:
-    """Raises TransferError."""
+    """Restore the items of the past table `name` into the table `into`. Raises TransferError."""
     old = tables.find(past.view, name)
     if old is None:
         others = ", ".join(tables.names(past.view, "", 20)) or "none"
@@ -125,7 +125,7 @@ class _Target:
     # the items
 
     def for_each(self, found: Iterator[Item], work: Callable[[Item], Outcome]) -> None:
-        """An item that the cluster refuses does not keep the others from being written."""
+        """Call `work` for the items in parallel, and report the outcomes. A refused item does not stop the others."""
 
         def attempt(item: Item) -> tuple[Outcome, str]:
             try:
@@ -145,7 +145,7 @@ class _Target:
         return "/".join(key_text(str(value).encode()) for value in values) + reason
 
     def _has_expired(self, item: Item) -> bool:
-        """Report whether time to live would delete it at once."""
+        """Return whether time to live would delete the item at once."""
         deadline = float(item.get(self._ttl_attribute, {}).get("N", 0))
         return 0 <= time.time() - deadline <= OLDEST_SECONDS
 
