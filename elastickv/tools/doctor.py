@@ -48,7 +48,7 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     text = "\n".join(lines if found or errors else [*lines, "Nothing needs attention."])
     result = {"notices": list(map(dataclasses.asdict, found)), "not_examined": errors, "zones": facts["zones"]}
     call.result(result | soundness(reports), text)
-    return FAILED if any(each.level == PROBLEM for each in found) else OK
+    return FAILED if any(notice.level == PROBLEM for notice in found) else OK
 
 
 doctor = Tool("doctor", USAGE, {"": Action(DoctorSettings, _doctor)})

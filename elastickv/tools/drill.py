@@ -359,7 +359,7 @@ def summary_text(summary: Mapping[str, Any]) -> str:
     if "transactions" in summary:  # `stop` may show the report of an earlier release
         lines += _transaction_lines(summary["transactions"])
     lines += verdict["violations"]
-    lines += [f"failed: {each}" for each in summary["failures"]]
+    lines += [f"failed: {failure}" for failure in summary["failures"]]
     return "\n".join(lines if summary["failures"] else [*lines, "passed"])
 
 

@@ -20,7 +20,15 @@ OK, FAILED = 0, 1
 Show: TypeAlias = Callable[[str], object]
 """Writes lines to standard output."""
 
-_OF_CONNECTIONS = ("address", "redisAddress", "raftDataDir", "redisUser", "redisRequirePassFile", "dynamo", "tls")
+_CONNECTION_FLAG_PREFIXES = (
+    "address",
+    "redisAddress",
+    "raftDataDir",
+    "redisUser",
+    "redisRequirePassFile",
+    "dynamo",
+    "tls",
+)
 """The prefixes of the flags that the help lists under "Connection and credentials"."""
 
 S_co = TypeVar("S_co", covariant=True)
@@ -93,7 +101,7 @@ class Action(Generic[S_co]):
         """Return the flags of the action itself, and those for the connection to the cluster."""
         flags = sorted(flags_of(self.settings), key=lambda f: (f.name == "json", f.name.startswith("tls")))
         connects = issubclass(self.settings, TlsClientSettings)
-        shared = [f for f in flags if connects and f.name.startswith(_OF_CONNECTIONS)]
+        shared = [f for f in flags if connects and f.name.startswith(_CONNECTION_FLAG_PREFIXES)]
         return [f for f in flags if f not in shared], shared
 
     def help(self) -> str:
@@ -125,7 +133,9 @@ class Tool:
                 similar = nearest(name, self.actions, prefix="")
                 raise UsageError(f'unexpected argument "{name}"{similar}; {known}')
         # Without an action, the help has the flags of the one that has most.
-        action = self.actions.get(name) or max(self.actions.values(), key=lambda each: len(flags_of(each.settings)))
+        action = self.actions.get(name) or max(
+            self.actions.values(), key=lambda candidate: len(flags_of(candidate.settings))
+        )
         flags = flags_of(action.settings)
         line = read_command_line(words, flags, action.operands if name in self.actions else (), action.instead)
         if line.wanted:

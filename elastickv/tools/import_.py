@@ -47,7 +47,7 @@ class ImportSettings(RedisClientSettings):
     dry_run: bool = flag("dryRun", BOOLEAN, "false", "write nothing: read the source, and list what would not fit")
 
 
-_OF_TLS = ("sourceTlsCaFile", "sourceTlsCertFile", "sourceTlsKeyFile")
+_TLS_FLAGS = ("sourceTlsCaFile", "sourceTlsCertFile", "sourceTlsKeyFile")
 
 
 USAGE = """\
@@ -82,9 +82,9 @@ def _import(call: Call[ImportSettings]) -> None:
     if settings.finish and settings.dry_run:
         raise UsageError("--dryRun cannot be used with --finish")
     if settings.finish:
-        call.warn_unused("with --finish", "replace", "indexes", "scratch", "sourcePassFile", *_OF_TLS)
+        call.warn_unused("with --finish", "replace", "indexes", "scratch", "sourcePassFile", *_TLS_FLAGS)
     elif "://" not in source:
-        call.warn_unused("when SOURCE is a file", "indexes", "sourcePassFile", *_OF_TLS)
+        call.warn_unused("when SOURCE is a file", "indexes", "sourcePassFile", *_TLS_FLAGS)
     if re.fullmatch(r"[^/]+:[0-9]+", source) and not Path(source).exists():
         raise UsageError("SOURCE is no file; the URL of a running server begins with redis:// or rediss://")
     tls = Tls(settings.source_ca_file, settings.source_cert_file, settings.source_key_file)

@@ -52,7 +52,7 @@ def _list(call: Call[ClusterSettings]) -> None:
 
     call.use_credentials()
     members = summary(ask_members(call.settings.address_texts, QUERY_SECONDS))["members"]
-    call.result(members, "\n".join(f"{each['id']}  {each['address']}  {each['suffrage']}" for each in members))
+    call.result(members, "\n".join(f"{listed['id']}  {listed['address']}  {listed['suffrage']}" for listed in members))
 
 
 def _add(call: Call[AddSettings]) -> None:

@@ -34,7 +34,11 @@ def _section(tool: Tool) -> Iterator[str]:
     yield f"\n## {tool.name}\n\n```\n{tool.usage.rstrip()}\n```"
     flags = {name: [f for part in action.flags() for f in part] for name, action in tool.actions.items()}
     # Each flag is listed once, below the names of the actions that have it.
-    having = {f: ", ".join(f"`{name}`" for name in flags if f in flags[name]) for each in flags.values() for f in each}
+    having = {
+        f: ", ".join(f"`{name}`" for name in flags if f in flags[name])
+        for action_flags in flags.values()
+        for f in action_flags
+    }
     for actions in dict.fromkeys(having.values()):
         yield "" if "" in tool.actions else f"\nFlags of {actions}:\n"
         yield from flag_table(f for f in having if having[f] == actions)

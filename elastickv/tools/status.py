@@ -120,30 +120,34 @@ def _status(call: Call[StatusSettings]) -> int:
         nodes = {report["id"]: report["address"] for report in own_answers(reports)}
         digests, differences = compare_data(nodes, secret)
         wrong += differences
-        redis_keys = {node_id: each.redis_keys for node_id, each in digests.items() if each.HasField("redis_keys")}
+        redis_keys = {
+            node_id: digest.redis_keys for node_id, digest in digests.items() if digest.HasField("redis_keys")
+        }
         facts["digests"] = {
             node_id: {
-                "index": each.index,
-                "digest": each.digest,
-                "keys": each.keys,
+                "index": digest.index,
+                "digest": digest.digest,
+                "keys": digest.keys,
                 "redis_keys": redis_keys.get(node_id),
             }
-            for node_id, each in digests.items()
+            for node_id, digest in digests.items()
         }
         if digests and not differences:
-            each = next(iter(digests.values()))
-            compared = f"{', '.join(digests)} have the same {each.keys} records at index {each.index}: {each.digest}"
+            digest = next(iter(digests.values()))
+            compared = (
+                f"{', '.join(digests)} have the same {digest.keys} records at index {digest.index}: {digest.digest}"
+            )
             if redis_keys:
                 compared += f"\nthey contain {max(redis_keys.values())} Redis keys: the sum of DBSIZE of all databases"
     found = notices(reports, wrong, time.time(), read_playbooks(settings.secret_dir))
-    facts["notices"] = [dataclasses.asdict(each) for each in found]
+    facts["notices"] = [dataclasses.asdict(notice) for notice in found]
     if settings.as_json:
-        show(json.dumps(facts | {"members": [_with_status(each, reports) for each in facts["members"]]}, indent=2))
+        show(json.dumps(facts | {"members": [_with_status(listed, reports) for listed in facts["members"]]}, indent=2))
     else:
         cluster = f"cluster {' and '.join(facts['cluster_ids']) or 'not created'}"
         formats = f"format version {facts['format_version']}" + (f"; {facts['upgrade']}" if facts["upgrade"] else "")
         # The line about the format version contains the one about an upgrade.
-        others = [each for each in found if each.code not in (Code.UPGRADE_READY, Code.UPGRADE_BLOCKED)]
+        others = [notice for notice in found if notice.code not in (Code.UPGRADE_READY, Code.UPGRADE_BLOCKED)]
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
         lines = [*table(facts), *zone_lines(facts), formats, cluster, *soundness_lines(reports, time.time())]

@@ -137,9 +137,11 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
             [report["id"], report["state"], *load, _size(report["disk_free_bytes"]), *clients, lag, report["version"]]
         )
     apis = [["REQUESTS", "PER SECOND", "MEDIAN", "99 %", "99.9 %"]]
-    for name, each in requests(figures.values()).items():
-        times = [_time(each.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
-        apis.append([name.replace("redis", "Redis").replace("dynamodb", "DynamoDB"), f"{each.per_second:,.0f}", *times])
+    for name, traffic in requests(figures.values()).items():
+        times = [_time(traffic.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
+        apis.append(
+            [name.replace("redis", "Redis").replace("dynamodb", "DynamoDB"), f"{traffic.per_second:,.0f}", *times]
+        )
     attention = notice_lines(examine(reports, figures, time.time(), playbooks))
     idle = ["No client has sent a request in the last ten seconds."]
     return [
@@ -187,14 +189,14 @@ def _clients(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[
     from elastickv.admin.notices import age_text
 
     lists = {node_id: node["clients"] for node_id, node in figures.items() if "clients" in node}
-    clients = [(client, node_id) for node_id, each in lists.items() for client in each["largest"]]
+    clients = [(client, node_id) for node_id, listing in lists.items() for client in listing["largest"]]
     clients.sort(key=lambda found: (-found[0]["memory"], found[0]["idle"]))
     rows = [["NODE", "ADDRESS", "USER", "AGE", "IDLE", "MEMORY", "LAST COMMAND", "NAME"]]
     for client, node_id in clients:
         address, user, command, name = (_text(client[key]) or "-" for key in ("address", "user", "command", "name"))
         times = age_text(client["age"]), age_text(client["idle"])
         rows.append([node_id, address, user, *times, _size(client["memory"]), command, name])
-    total = sum(each["count"] for each in lists.values())
+    total = sum(listing["count"] for listing in lists.values())
     title = f"Redis clients: {total:,}"
     if len(clients) < total:
         title += f"; these {len(clients):,} have the most memory on their nodes, and --match finds others"

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from elastickv.tools.undoing.report import Report
 
 _DATABASE: Final = optional(integer(least=0, most=(1 << 14) - 1))
-_OF_KEYS: Final = ("database", "match", "intoDatabase", "prefix")
-_OF_TABLES: Final = ("table", "intoTable")
+_KEY_FLAGS: Final = ("database", "match", "intoDatabase", "prefix")
+_TABLE_FLAGS: Final = ("table", "intoTable")
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,11 +130,11 @@ def _undo(call: Call[UndoSettings]) -> None:
 def _check(call: Call[UndoSettings]) -> None:
     settings = call.settings
     # An empty variable of a script must not select more than was meant.
-    if empty := [name for name in ("until", *_OF_KEYS, *_OF_TABLES) if call.given.get(name) == ""]:
+    if empty := [name for name in ("until", *_KEY_FLAGS, *_TABLE_FLAGS) if call.given.get(name) == ""]:
         raise UsageError(f"--{empty[0]} is empty")
     if settings.database is None and not settings.pattern and not settings.table:
         raise UsageError("select data with --database, --match or --table; --match '*' selects all Redis keys")
-    if wrong := list(filter(call.given.get, _OF_KEYS if settings.table else _OF_TABLES)):
+    if wrong := list(filter(call.given.get, _KEY_FLAGS if settings.table else _TABLE_FLAGS)):
         raise UsageError(f"--{wrong[0]} {'cannot be used with' if settings.table else 'needs'} --table")
     if settings.into_database is not None and settings.database is None:
         raise UsageError("--intoDatabase needs --database")

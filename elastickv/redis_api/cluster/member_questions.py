@@ -92,7 +92,7 @@ class MemberQuestions:
             for question in questions:
                 del self._open[question]
                 question.transport.abort()
-        unanswered = [node for one, node in questions.items() if one.answer is None and self._network.hears(node)]
+        unanswered = [node for asked, node in questions.items() if asked.answer is None and self._network.hears(node)]
         if unanswered:
             nodes = ", ".join(unanswered).encode()
             raise RedisError(b"ERR no answer from %b about its clients; the other nodes have executed this" % nodes)

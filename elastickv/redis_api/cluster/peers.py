@@ -63,7 +63,8 @@ class Peers:
         """Whether no message waits here for a node that is heard."""
         streams = self._streams.outgoing.values()
         return not (
-            self._state.pubsub.waiting.held_bytes() or any(one.awaited and one.waiting_bytes for one in streams)
+            self._state.pubsub.waiting.held_bytes()
+            or any(stream.awaited and stream.waiting_bytes for stream in streams)
         )
 
     async def stop(self) -> None:
@@ -207,7 +208,9 @@ class Peers:
         reason = self._why_cut_off()
         self._cut_off = bool(reason)
         if reason:
-            redirects = {one.tracking.redirect for one in self._state.tracking.sessions.values() if one.tracking}
+            redirects = {
+                session.tracking.redirect for session in self._state.tracking.sessions.values() if session.tracking
+            }
             self._disconnect(reason, redirects)
 
     def _time_is_up(self) -> None:
@@ -234,7 +237,7 @@ class Peers:
         self._disconnect(f"messages of {node} were lost", set())
 
     def _disconnect(self, reason: str, further_ids: set[int]) -> None:
-        sessions = [one for one in self._clients.values() if one.subscriptions or one.id in further_ids]
+        sessions = [client for client in self._clients.values() if client.subscriptions or client.id in further_ids]
         if sessions:
             reached("subscribers that miss messages are disconnected")
             log.warning("%d subscribers are disconnected: %s", len(sessions), reason)

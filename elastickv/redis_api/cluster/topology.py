@@ -136,7 +136,7 @@ class SentinelEvents:
         if now.master is None:
             return
         before, self._master = self._master, now.master
-        known, self._replicas = self._replicas, {one.id: one.up for one in now.replicas}
+        known, self._replicas = self._replicas, {replica.id: replica.up for replica in now.replicas}
         if before is None:
             return
         for name in self._state.settings.sentinel_masters:
@@ -152,12 +152,12 @@ def _changes(
     if (before.host, before.port) != (master.host, master.port):
         yield b"+switch-master", f"{name} {before.host} {before.port} {master.host} {master.port}"
     of = f"@ {name} {master.host} {master.port}"
-    for one in replicas:
-        replica = f"slave {one.host}:{one.port} {one.host} {one.port} {of}"
-        if one.id not in known:
+    for instance in replicas:
+        replica = f"slave {instance.host}:{instance.port} {instance.host} {instance.port} {of}"
+        if instance.id not in known:
             yield b"+slave", replica
-        if one.up != known.get(one.id, True):
-            channel = b"-sdown" if one.up else b"+sdown"
+        if instance.up != known.get(instance.id, True):
+            channel = b"-sdown" if instance.up else b"+sdown"
             yield channel, replica
             # Every node is a sentinel, too. After this message, Lettuce subscribes on a restarted node again.
-            yield channel, f"sentinel {one.id} {one.host} {one.port} {of}"
+            yield channel, f"sentinel {instance.id} {instance.host} {instance.port} {of}"

@@ -50,7 +50,7 @@ _HAND_OVER: Final[int] = Flag.HAND_OVER.value
 ROLE_CHANGED: Final = RedisError(
     b"UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 )
-_LONGEST_TIMER: Final = 365 * 86400.0
+_MAX_TIMER_SECONDS: Final = 365 * 86400.0
 """Seconds; longer timeouts are treated as no timeout."""
 
 
@@ -205,7 +205,7 @@ class Blocking:
         client.session.blocked = blocked
         client.session.blocked_bytes = BLOCKED_KEY_BYTES * len(block.names or blocked.queues) + length_of(block.encoded)
         waited_ms = client.session.begin_waiting(block.original, block.argv)
-        if 0 < block.timeout_ms < _LONGEST_TIMER * 1000:
+        if 0 < block.timeout_ms < _MAX_TIMER_SECONDS * 1000:
             blocked.timer = self._loop.call_later(max(0, block.timeout_ms - waited_ms) / 1000, blocked.unblock, None)
         self._set_again(blocked, block.again_ms)
 
@@ -213,7 +213,7 @@ class Blocking:
         if blocked.again is not None:
             blocked.again.cancel()
             blocked.again = None
-        if 0 < after_ms < _LONGEST_TIMER * 1000:
+        if 0 < after_ms < _MAX_TIMER_SECONDS * 1000:
             blocked.again = self._loop.call_later(after_ms / 1000, self._time_to_look, blocked)
 
     def _time_to_look(self, blocked: Blocked) -> None:

@@ -14,7 +14,7 @@ from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.table.registry import Flag
 
 _REDACTED: Final = b'"(redacted)"'
-_SAMPLED_OF_PIPELINE: Final = 20
+_SAMPLED_PER_PIPELINE: Final = 20
 """A sample takes about this many commands from a long pipeline, so that one client does not fill the sample."""
 _SAMPLED_KEYS: Final = 10
 """A sample takes at most this many keys from the start of a command such as MGET."""
@@ -85,7 +85,7 @@ def feed(session: Session, commands: Sequence[list[bytes]]) -> None:
     samples, clients = _watchers(session)
     head = _head(session, session.call.db.number, session.address)
     lines = []
-    for argv in commands if clients else commands[:: len(commands) // _SAMPLED_OF_PIPELINE + 1]:
+    for argv in commands if clients else commands[:: len(commands) // _SAMPLED_PER_PIPELINE + 1]:
         route = session.state.routes.get(argv)
         if route is not None and route.accepts(len(argv)) and not _is_hidden(route):
             for sample in samples:
@@ -116,8 +116,8 @@ def show(call: Call, route: Route, argv: Sequence[bytes], source: bytes | None) 
 def _watchers(session: Session) -> tuple[list[KeySample], list[Session]]:
     """Return the samples, and the clients in MONITOR."""
     monitors = session.state.monitors
-    samples = [one for one in monitors if isinstance(one, KeySample)]
-    return samples, [one for one in monitors if isinstance(one, Session)]
+    samples = [monitor for monitor in monitors if isinstance(monitor, KeySample)]
+    return samples, [monitor for monitor in monitors if isinstance(monitor, Session)]
 
 
 def _is_hidden(route: Route) -> bool:

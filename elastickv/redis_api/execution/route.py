@@ -176,11 +176,11 @@ class Routes:
         """All commands that `may_grow` get the error `growth_refused` (`View.reserve_is_low`)."""
         self.has_modules = False
         """The setting json-and-search."""
-        self._of_modules: list[Route] = []
+        self._module_routes: list[Route] = []
         for route in routes:
             self._add_stats(route)
             if route.command.module:
-                self._of_modules.append(route)
+                self._module_routes.append(route)
             else:
                 self._add(route)
 
@@ -196,7 +196,7 @@ class Routes:
             return
         self.has_modules = turned_on
         if turned_on:
-            for route in self._of_modules:
+            for route in self._module_routes:
                 self._add(route)
             return
         for table in (self._known, self._spelled, self.plain, self.readable):

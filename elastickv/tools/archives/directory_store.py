@@ -64,7 +64,7 @@ class DirectoryTimeline(Timeline):
 
     def former(self) -> list[DirectoryTimeline]:
         beside = map(DirectoryTimeline, self.directory.parent.glob("*.*"))
-        return [each for each in beside if each.cluster_id == self.cluster_id and each.number]
+        return [timeline for timeline in beside if timeline.cluster_id == self.cluster_id and timeline.number]
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +95,7 @@ class _Writer(Writer):
 
     def keep_timeline(self) -> str:
         directory = self.timeline.directory
-        number = max((each.number for each in self.former_timelines()), default=0) + 1
+        number = max((timeline.number for timeline in self.former_timelines()), default=0) + 1
         former = directory.with_name(f"{directory.name}.{number}")
         rename(directory, former)
         self.discard_timeline()
@@ -163,11 +163,11 @@ class DirectoryStore:
     def timelines(self) -> list[DirectoryTimeline]:
         own = DirectoryTimeline(self._directory.resolve())
         if not own.exists():
-            found = [DirectoryTimeline(each) for each in self._directory.iterdir() if each.is_dir()]
+            found = [DirectoryTimeline(path) for path in self._directory.iterdir() if path.is_dir()]
         else:
             found = [own] if own.number else [own, *own.former()]
         existing = filter(DirectoryTimeline.exists, found)
-        return sorted(existing, key=lambda each: (each.cluster_id, not each.number, each.number))
+        return sorted(existing, key=lambda timeline: (timeline.cluster_id, not timeline.number, timeline.number))
 
     def prepare(self) -> str:
         self._directory.mkdir(parents=True, exist_ok=True)

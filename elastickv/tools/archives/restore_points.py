@@ -66,7 +66,9 @@ def time_text(unix_ms: int) -> str:
 
 def spans(store: Store) -> list[Span]:
     """Return what can be restored, the oldest first. This reads all entries, but only the headers of the backups."""
-    return sorted((span for each in store.timelines() for span in _spans_of(each)), key=lambda span: span.first_ms)
+    return sorted(
+        (span for timeline in store.timelines() for span in _spans_of(timeline)), key=lambda span: span.first_ms
+    )
 
 
 def _spans_of(archive: Timeline) -> Iterator[Span]:
@@ -106,18 +108,29 @@ def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], clus
     With `cluster_id`, only this cluster counts, and for an earlier time those from which it may have been restored.
     Raises Corruption, which says what can be restored.
     """
-    found = [each for each in store.timelines() if each.files(BACKUP)]
+    found = [timeline for timeline in store.timelines() if timeline.files(BACKUP)]
     if not found:
         raise Corruption(f"{store.location} contains no backup")
-    newest_timestamp = max(each.newest_timestamp() for each in found)
-    corrections = {each: each.corrections() for each in found}
-    newest = max(corrections.values(), key=lambda one: one.lead_ms)
-    suitable = [each for each in found if until_ms is None or _covers(each, corrections[each].steady_ms(until_ms))]
+    newest_timestamp = max(timeline.newest_timestamp() for timeline in found)
+    corrections = {timeline: timeline.corrections() for timeline in found}
+    newest = max(corrections.values(), key=lambda correction: correction.lead_ms)
+    suitable = [
+        timeline
+        for timeline in found
+        if until_ms is None or _covers(timeline, corrections[timeline].steady_ms(until_ms))
+    ]
     if cluster_id:
-        own = [header.steady_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
-        former = [each for each in suitable if until_ms is not None and each.end_ms() <= min(own, default=inf)]
-        suitable = [each for each in suitable if each.cluster_id == cluster_id] or former
-    if len(clusters := {each.cluster_id: each.cluster_location for each in suitable}) > 1:
+        own = [
+            header.steady_ms
+            for timeline in found
+            if timeline.cluster_id == cluster_id
+            for header, _ in timeline.headers()
+        ]
+        former = [
+            timeline for timeline in suitable if until_ms is not None and timeline.end_ms() <= min(own, default=inf)
+        ]
+        suitable = [timeline for timeline in suitable if timeline.cluster_id == cluster_id] or former
+    if len(clusters := {timeline.cluster_id: timeline.cluster_location for timeline in suitable}) > 1:
         names = ", ".join(clusters.values())
         raise Corruption(f"{store.location} contains several clusters; choose one of {names}{_offer(store)}")
     problem = (
@@ -128,7 +141,7 @@ def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], clus
     for archive in suitable[-1:]:
         steady_ms = archive.end_ms() if until_ms is None else corrections[archive].steady_ms(until_ms)
         unix_ms = corrections[archive].unix_ms(steady_ms)
-        for header, file in reversed([each for each in archive.headers() if each[0].steady_ms <= steady_ms]):
+        for header, file in reversed([backup for backup in archive.headers() if backup[0].steady_ms <= steady_ms]):
             reader = None
             try:
                 with file.open("rb") as stream:
@@ -164,5 +177,7 @@ def _entries_until(archive: Timeline, backup: Header, until_ms: int | None) -> I
 
 
 def _offer(store: Store) -> str:
-    lines = [f"\n  {time_text(one.first_ms)} to {time_text(one.last_ms)} in {one.directory}" for one in spans(store)]
+    lines = [
+        f"\n  {time_text(span.first_ms)} to {time_text(span.last_ms)} in {span.directory}" for span in spans(store)
+    ]
     return "\nThese times can be restored:" + "".join(lines) if lines else ""

@@ -122,14 +122,14 @@ class Archiver:
     def _look(self) -> Cluster:
         cluster_id, self._secret = self._credentials()
         nodes = [
-            one for one in candidates(ask_members(self._addresses, STATUS_SECONDS, cluster_id)) if one["cluster_id"]
+            node for node in candidates(ask_members(self._addresses, STATUS_SECONDS, cluster_id)) if node["cluster_id"]
         ]
-        sources = [one["address"] for one in nodes]
+        sources = [node["address"] for node in nodes]
         if not sources:
             raise AdminError("no node can be archived: there is no leader, or no node answers")
         # The members may all be replaced while this runs.
         self._addresses += [address for address in sources if address not in self._addresses]
-        newest = max(nodes, key=lambda one: one["applied_index"])
+        newest = max(nodes, key=lambda node: node["applied_index"])
         self._cluster = Cluster(newest["cluster_id"], sources, newest["format_version"], newest["archivers"])
         return self._cluster
 

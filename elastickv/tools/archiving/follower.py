@@ -28,7 +28,7 @@ _log = logging.getLogger(__name__)
 _UNSAVED_BYTES: Final = 8 << 20
 _OVERDUE_SECONDS: Final = 0.5
 """Entries are saved when the node has sent all that it has. For a busy one, they wait this much longer."""
-_WHY: Final = "; were the nodes set back to an older copy of their disks?"
+_DIVERGENCE_HINT: Final = "; were the nodes set back to an older copy of their disks?"
 _FIRST_RETRY_MS: Final = 1000
 _LAST_RETRY_MS: Final = 60_000
 """A failed backup is repeated so long after it began. Each further failure doubles the time, up to the last."""
@@ -147,7 +147,9 @@ class Follower:
             self.needs_from = self._last + 1
         for entry in record.entries[: len(self._expected)]:
             if entry != self._expected.popleft():
-                raise Diverged(f"log entry {entry.index} of the cluster is not the one that was archived{_WHY}")
+                raise Diverged(
+                    f"log entry {entry.index} of the cluster is not the one that was archived{_DIVERGENCE_HINT}"
+                )
         new = [entry for entry in record.entries if entry.index > self._last]
         if new:
             if not self._has_changes and not all(map(_is_report, new)):
@@ -181,7 +183,9 @@ class Follower:
 
         Returns a backup that has to be made now, if one is due."""
         if self._expected:
-            raise Diverged(f"the cluster does not have log entry {self._expected[0].index}, which was archived{_WHY}")
+            raise Diverged(
+                f"the cluster does not have log entry {self._expected[0].index}, which was archived{_DIVERGENCE_HINT}"
+            )
         if self._unsaved:
             if time.monotonic() < self._save_at or self._may_stay_idle(unix_ms):
                 return None
@@ -239,7 +243,7 @@ class Follower:
         return continued[-1] if continued else None
 
     def _end_of_former_timelines(self) -> int:
-        return max((each.status().unix_ms for each in self.writer.former_timelines()), default=0)
+        return max((timeline.status().unix_ms for timeline in self.writer.former_timelines()), default=0)
 
     def _note(self, status: Status) -> None:
         self.writer.note(status)

@@ -76,7 +76,7 @@ def candidates(reports: Sequence[Report]) -> list[Report]:
     """
     learners = {report["id"] for report in own_answers(reports) if report["id"] in learners_of(report["members"])}
     working = [report for report in own_answers(reports) if not report["problem"] and report["leader_id"]]
-    return sorted(working, key=lambda one: (one["state"] == "leader", one["id"] in learners, -one["applied_index"]))
+    return sorted(working, key=lambda node: (node["state"] == "leader", node["id"] in learners, -node["applied_index"]))
 
 
 class _Copy(io.RawIOBase):

@@ -88,7 +88,7 @@ class Cluster:
         """Stop the node if it runs, start it, and wait until it answers. It cannot be ready without a majority."""
         node = next((node for node in self.nodes if node.id == node_id), None)
         if node is None:
-            raise UsageError(f'the demo has no node "{node_id}", only {", ".join(each.id for each in self.nodes)}')
+            raise UsageError(f'the demo has no node "{node_id}", only {", ".join(known.id for known in self.nodes)}')
         self._stop([node])
         self._signals.check()
         node.start()

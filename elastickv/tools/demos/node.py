@@ -64,7 +64,7 @@ class Node:
             f"--dynamoAddress={HOST}:{member.dynamo_port}",
             f"--metricsAddress={HOST}:{member.console_port}",
             "--raftBootstrap",
-            f"--raftBootstrapMembers={','.join(f'{each.id}={each.grpc_address}' for each in members)}",
+            f"--raftBootstrapMembers={','.join(f'{peer.id}={peer.grpc_address}' for peer in members)}",
             "--logFormat=text",
         ]
 

@@ -92,12 +92,12 @@ def _field_deadlines(payload: bytes, now_ms: int) -> dict[bytes, int]:
     return {field: deadline for field, _, deadline in fields if deadline > now_ms}
 
 
-def _same_value(one: bytes, other: bytes, now_ms: int) -> bool:
+def _same_value(payload: bytes, other: bytes, now_ms: int) -> bool:
     """Compare payloads of DUMP. Servers encode the same value in different ways."""
-    if one[:-10] == other[:-10]:
+    if payload[:-10] == other[:-10]:
         return True
     try:
-        (type, first), (other_type, second) = rdb_values.restore(one), rdb_values.restore(other)
+        (type, first), (other_type, second) = rdb_values.restore(payload), rdb_values.restore(other)
     except rdb.BadFormat:
         return False
     return type is other_type and KINDS[type].same(first, second, now_ms)

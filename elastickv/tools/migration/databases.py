@@ -111,7 +111,9 @@ def sample(client: redis.Redis, counts: Mapping[int, Count], parts: int = 1) -> 
     """Choose keys of every database at random. `parts` servers share the sample."""
     chosen: list[tuple[int, bytes]] = []
     # The smallest databases come first, and leave the rest of their share to the others.
-    for done, (database, count) in enumerate(sorted(counts.items(), key=lambda each: each[1])):
+    for done, (database, count) in enumerate(
+        sorted(counts.items(), key=lambda database_and_count: database_and_count[1])
+    ):
         wanted = max((SAMPLE_KEYS // parts - len(chosen)) // (len(counts) - done), 10)
         bytes_left = max(SAMPLE_BYTES // parts // len(counts), LARGEST_SAMPLED)
         if count.keys > wanted:

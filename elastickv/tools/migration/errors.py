@@ -10,4 +10,4 @@ class TransferError(Exception):
 def key_text(name: bytes) -> str:
     """Return the name of a key for a message. Bytes that are not printable text are escaped."""
     text = name.decode(errors="backslashreplace")
-    return '"' + "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text) + '"'
+    return '"' + "".join(character if character.isprintable() else ascii(character)[1:-1] for character in text) + '"'

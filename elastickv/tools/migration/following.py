@@ -120,33 +120,33 @@ class Following:
         """Copy all keys, and return their number. The changes are followed from then on."""
         for follower in self.followers:
             follower.start()
-        for due in self._waiting(lambda: all(each.copied for each in self.followers)):
+        for due in self._waiting(lambda: all(shard.copied for shard in self.followers)):
             if due:
                 self.shards.check()
-                done = sum(each.keys for each in self.followers)
-                begun = any(each.begun for each in self.followers)
+                done = sum(shard.keys for shard in self.followers)
+                begun = any(shard.begun for shard in self.followers)
                 self._show(f"{done} keys copied" if begun else "waiting for the data of the source")
         # After the keys, because each piece of a large value would be indexed.
         self.update_indexes()
-        for warning in sorted({line for each in self.followers for line in each.warnings(self._indexes.are_copied)}):
+        for warning in sorted({line for shard in self.followers for line in shard.warnings(self._indexes.are_copied)}):
             self._show(warning)
-        return sum(each.keys for each in self.followers)
+        return sum(shard.keys for shard in self.followers)
 
     def update_indexes(self) -> None:
-        queues = [each.forwarding.index_changes for each in self.followers]
+        queues = [follower.forwarding.index_changes for follower in self.followers]
         self._indexes.update([queue.popleft() for queue in queues for _ in range(len(queue))])
 
     def follow(self, until: Callable[[], bool]) -> None:
         """Follow the changes until the condition holds, and regularly show the replication lag."""
         for due in self._waiting(until):
-            if any(each.forwarding.index_changes for each in self.followers):
+            if any(shard.forwarding.index_changes for shard in self.followers):
                 self.update_indexes()
             if due:
                 try:
                     self.shards.check()
                     for follower in self.followers:
                         self._copy_again_and_go_on(follower)
-                    behind = self._behind({each: each.position() for each in self.followers})
+                    behind = self._behind({shard: shard.position() for shard in self.followers})
                 except ShardsChanged:
                     raise
                 except TransferError as error:

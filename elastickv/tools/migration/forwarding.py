@@ -24,13 +24,13 @@ _NOT_FORWARDED: Final = (b"PING", b"REPLCONF", b"PFDEBUG")
 """These change no value. The cluster gets a PING instead, so that every command has a reply."""
 _ALSO_WHEN_IDLE: Final = (*_NOT_FORWARDED, b"SELECT", b"MULTI", b"EXEC", b"DEL", b"UNLINK", b"HDEL", b"PUBLISH")
 """A server sends these without an application, too: keys and fields expire, and sentinels publish."""
-_OF_NEW_TYPES: Final = {
+_UNSUPPORTED_COMMANDS: Final = {
     **dict.fromkeys(b"ARDEL ARDELRANGE ARINSERT ARMSET ARRING ARSEEK ARSET".split(), "an array"),
     **dict.fromkeys((b"VADD", b"VREM", b"VSETATTR"), "a vector set"),
     **{name: what for kind in KINDS.values() for name, what in kind.following.refused.items()},
 }
-_IN_PROGRESS: Final = 10_000
-_OF_INDEXES: Final = re.compile(
+_MAX_IN_FLIGHT: Final = 10_000
+_INDEX_COMMAND: Final = re.compile(
     rb"_?FT\._?(CREATE|ALTER|DROP|DROPINDEX|ALIASADD|ALIASUPDATE|ALIASDEL|SYNUPDATE|DICTADD|DICTDEL|INTERNAL_UPDATE)"
     rb"(?:IFN?X)?"
 )
@@ -52,7 +52,7 @@ class Forwarding:
         self._one_of_several = one_of_several
         self._databases: set[bytes] = set()
         """The databases that the cluster is known to have."""
-        self._sent: queue.Queue[tuple[list[bytes], int]] = queue.Queue(_IN_PROGRESS)
+        self._sent: queue.Queue[tuple[list[bytes], int]] = queue.Queue(_MAX_IN_FLIGHT)
         self._limit = math.inf
         self._stopped = False
         self._changed = threading.Condition()
@@ -92,8 +92,8 @@ class Forwarding:
                 if self._stopped or self.failure:
                     return
                 replayed = self.stale.replayed(self._database, self._translated(words)) or [[b"PING"]]
-                translated = [each for command in replayed for each in for_clients(command, from_valkey=from_valkey)]
-                connection.send_packed_command([encode_command(with_postponed_expiry(each)) for each in translated])
+                translated = [argv for command in replayed for argv in for_clients(command, from_valkey=from_valkey)]
+                connection.send_packed_command([encode_command(with_postponed_expiry(argv)) for argv in translated])
                 for _ in translated[1:]:
                     self._sent.put((words[:2], start))
                 self._sent.put((words[:2], end))
@@ -109,7 +109,7 @@ class Forwarding:
             return [b"PING"]
         if name == b"SELECT":
             self._select(words[1])
-        if found := _OF_INDEXES.fullmatch(name):
+        if found := _INDEX_COMMAND.fullmatch(name):
             self._note_index_change(found[1], words[1:])
             return [b"PING"]
         if name == b"RESTORE-ASKING":
@@ -117,7 +117,7 @@ class Forwarding:
         if name in (b"CLUSTER", b"TRIMSLOTS"):
             command = b" ".join(words[:2]).decode(errors="replace")
             raise TransferError(f"the source has moved or emptied slots ({command}), but they must not change")
-        if what := _OF_NEW_TYPES.get(name):
+        if what := _UNSUPPORTED_COMMANDS.get(name):
             raise TransferError(f"the key {key_text(words[1])} is now {what}, which is not supported")
         if self._one_of_several and name in (b"FLUSHALL", b"FLUSHDB"):
             raise TransferError(f"{name.decode()} on one shard would delete the keys of all shards in the cluster")
@@ -159,12 +159,12 @@ class Forwarding:
                 answer = error
             name = words[0].upper()
             # EXEC returns the errors of its commands in a list.
-            for each in answer if isinstance(answer, list) else [answer]:
-                if not isinstance(each, Exception) or is_harmless(each):
+            for reply in answer if isinstance(answer, list) else [answer]:
+                if not isinstance(reply, Exception) or is_harmless(reply):
                     continue
-                if not (self._one_of_several and str(each) == "Library not found"):
+                if not (self._one_of_several and str(reply) == "Library not found"):
                     command = " ".join([name.decode(errors="replace"), *map(key_text, words[1:])])
-                    self.failure = f"{command} failed in the cluster: {each}"
+                    self.failure = f"{command} failed in the cluster: {reply}"
             if not self.failure:
                 if name in (b"FLUSHALL", b"FLUSHDB", b"SWAPDB"):  # it may have hit an index that is newer
                     self.index_changes.append(IndexChange(0, name, []))

@@ -107,15 +107,15 @@ class _Contents:
         self._room = SAMPLE_BYTES
 
     def noting(self, found: Iterable[Item]) -> Iterator[Item]:
-        for each in found:
-            if isinstance(each, Key | LargeKey):
-                self.counts[each.database] += 1
-                self.sample.setdefault(each.database, [])
-                if end_ms := _end_ms(each):
-                    self.expiry_times[each.database].append(end_ms)
-            if isinstance(each, Key):
-                self._offer(each)
-            yield each
+        for item in found:
+            if isinstance(item, Key | LargeKey):
+                self.counts[item.database] += 1
+                self.sample.setdefault(item.database, [])
+                if end_ms := _end_ms(item):
+                    self.expiry_times[item.database].append(end_ms)
+            if isinstance(item, Key):
+                self._offer(item)
+            yield item
 
     def _offer(self, key: Key) -> None:
         """Reservoir sampling: all keys of a database have the same chance."""

@@ -143,7 +143,7 @@ def _compare_counts(cluster: redis.Redis, following: Following, before: Census, 
     found = Counter({database: count.keys for database, count in census(cluster).counts.items()})
     for database in sorted(wanted | found):
         excuse = ""
-        if any(number == database for each in following.followers for number, _ in each.forwarding.stale.keys):
+        if any(number == database for shard in following.followers for number, _ in shard.forwarding.stale.keys):
             excuse = "clients are still editing JSON documents" if found[database] > wanted[database] else ""
         if database in before.counts and found[database] > wanted[database]:
             excuse = f"it had {before.counts[database].keys} before the import"

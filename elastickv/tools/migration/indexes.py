@@ -39,7 +39,11 @@ def read_indexes(client: redis.Redis, databases: Iterable[int] | None = None) ->
     found: Indexes = {}
     if not has_search(client):
         return found
-    listed = _listed(client) if databases is None else [(one, *ask(client, one, [("FT._LIST",)])) for one in databases]
+    listed = (
+        _listed(client)
+        if databases is None
+        else [(number, *ask(client, number, [("FT._LIST",)])) for number in databases]
+    )
     for database, names in listed:
         replies = ask(client, database, [("FT.INFO", name) for name in names], strict=False) if names else []
         for name, reply in zip(names, replies, strict=True):

@@ -26,9 +26,9 @@ NEWEST_FILE: Final = rdb.NEWEST_VERSION
 LARGE_BYTES = 1 << 20
 """A value with more bytes, after decompression, becomes a `LargeKey`."""
 _FIRST_WITH_CHECKSUM: Final = 5
-_LONGEST_NAME: Final = 64 << 20
+_MAX_NAME_BYTES: Final = 64 << 20
 """The limit in bytes for the name of a key and for the code of a library."""
-_LONGEST_EMPTY: Final = 64
+_MAX_EMPTY_BYTES: Final = 64
 _MAX_FIELDS: Final = 100
 _SEARCH_MODULES: Final = {"ft_index0"}
 _EMPTY_AUX_BYTES: Final = 5
@@ -186,7 +186,7 @@ class RdbReader:
     def _items(self) -> Iterator[Item]:
         reader, expires_ms, refused = self._reader, 0, ""
         while True:
-            reader.room, self._name = _LONGEST_NAME, None
+            reader.room, self._name = _MAX_NAME_BYTES, None
             match code := reader.take(1)[0]:
                 case _ if code < _Code.SLOT_IMPORT:
                     if item := self._key(code, expires_ms, refused):
@@ -266,7 +266,7 @@ class RdbReader:
                 item = Refused(database, name, refused)
             elif isinstance(value, bytes) and size <= LARGE_BYTES:
                 item = Key(database, name, _payload(kind, value, self.version), expires_ms)
-                if len(value) + size <= _LONGEST_EMPTY and _is_empty(item.payload):
+                if len(value) + size <= _MAX_EMPTY_BYTES and _is_empty(item.payload):
                     return None  # old versions have written such keys, and servers skip them
             else:
                 file = io.BytesIO(value) if isinstance(value, bytes) else value

@@ -158,8 +158,10 @@ class Shards:
             primaries = _primaries(given)
             if not primaries:
                 raise TransferError(f"the source {given} is in cluster mode, but knows no node that has slots")
-            self._slots = {id: each.slots for id, each in primaries.items()}
-            self.servers = [given if each.myself else given.at(each.host, each.port) for each in primaries.values()]
+            self._slots = {id: primary.slots for id, primary in primaries.items()}
+            self.servers = [
+                given if primary.myself else given.at(primary.host, primary.port) for primary in primaries.values()
+            ]
 
     def check(self) -> None:
         """Raises TransferError unless all servers agree that they have the same slots as at first."""
@@ -179,7 +181,7 @@ class Shards:
                     raise ShardsChanged(
                         f"{other} is no longer the primary of its slots, after a failover or a resharding"
                     )
-            if self._slots != {id: each.slots for id, each in primaries.items()}:
+            if self._slots != {id: primary.slots for id, primary in primaries.items()}:
                 raise ShardsChanged("slots have moved to another shard")
         if silent:
             raise silent

@@ -51,16 +51,16 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
         chunks = downloaded or _chunks(cluster, code, sorted(before.counts))
         # The comparison uses what a reader finds in the bytes of the file.
         reader = RdbReader(_Tee(chunks, file))
-        for each in reader.items():
-            if isinstance(each, Refused):
-                raise TransferError(str(each))
-            if isinstance(each, Function):
-                written_code.append(each.code)
+        for item in reader.items():
+            if isinstance(item, Refused):
+                raise TransferError(str(item))
+            if isinstance(item, Function):
+                written_code.append(item.code)
                 continue
-            written[each.database] += 1
-            lasting[each.database] += not each.expires_ms
-            types[each.type] += 1
-            watched.note(each)
+            written[item.database] += 1
+            lasting[item.database] += not item.expires_ms
+            types[item.type] += 1
+            watched.note(item)
             if progress.due():
                 show(f"{written.total()} keys written, of about {total}")
         comparison = Comparison("the cluster", "the file")

@@ -57,26 +57,26 @@ class KeyWriter:
         """
         batch: list[Key] = []
         size = done = database = 0
-        for each in found:
-            if isinstance(each, Function):
-                self._load(each.code)
+        for item in found:
+            if isinstance(item, Function):
+                self._load(item.code)
                 continue
-            if isinstance(each, Refused):
-                raise TransferError(str(each))
-            self.rounding.note(each)
-            if each.database != database or len(batch) >= _COMMANDS_PER_BATCH or size >= _BYTES_PER_BATCH:
+            if isinstance(item, Refused):
+                raise TransferError(str(item))
+            self.rounding.note(item)
+            if item.database != database or len(batch) >= _COMMANDS_PER_BATCH or size >= _BYTES_PER_BATCH:
                 self._restore(database, batch)
                 done += len(batch)
                 batch, size = [], 0
                 yield done
-            if each.database != database:
-                database = each.database
+            if item.database != database:
+                database = item.database
                 ask(self._cluster, database, [])  # if it does not exist, a pipeline would change another one
-            if isinstance(each, LargeKey) and (each.type is not RecordType.STRING or each.size > self._most_bytes):
-                yield from (done for _ in self._write_pieces(each))
+            if isinstance(item, LargeKey) and (item.type is not RecordType.STRING or item.size > self._most_bytes):
+                yield from (done for _ in self._write_pieces(item))
                 done += 1
                 continue
-            batch.append(each.whole() if isinstance(each, LargeKey) else each)
+            batch.append(item.whole() if isinstance(item, LargeKey) else item)
             size += len(batch[-1].payload)
         self._restore(database, batch)
         yield done + len(batch)

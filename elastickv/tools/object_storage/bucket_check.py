@@ -231,7 +231,9 @@ def _named(rule: Rule) -> str:
 def _about_cold_storage(rules: Sequence[Rule]) -> Iterator[str]:
     for rule in rules:
         transitions = (*rule.get("Transitions", ()), *rule.get("NoncurrentVersionTransitions", ()))
-        if cold := [one["StorageClass"] for one in transitions if one.get("StorageClass") in _COLD_CLASSES]:
+        if cold := [
+            transition["StorageClass"] for transition in transitions if transition.get("StorageClass") in _COLD_CLASSES
+        ]:
             yield (
                 f"{_named(rule)} moves objects to {cold[0]}, where a restore cannot read them; "
                 "STANDARD_IA and GLACIER_IR can be read at once"

@@ -65,7 +65,7 @@ def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
     if data is None:
         return Head(UNKNOWN_WRITER), version
     record = load_object(data, f"{bucket.objects.text}/{name}")
-    statuses = {int(key): Status.of(one) for key, one in record["timelines"].items()}
+    statuses = {int(key): Status.of(status) for key, status in record["timelines"].items()}
     return Head(record["writer"], statuses, record["version"]), version
 
 
@@ -164,32 +164,32 @@ class BucketTimeline(Timeline):
         self._head = head
 
     def files(self, suffix: str) -> Sequence[tuple[int, Backup | Entries]]:
-        return self.backups() if suffix == BACKUP else [(one.after, one) for one in self.entries()[0]]
+        return self.backups() if suffix == BACKUP else [(file.after, file) for file in self.entries()[0]]
 
     def backups(self) -> list[tuple[int, Backup]]:
         return [
-            (int(found[1]), Backup(self._bucket, one.name, f"{self.folder}parts/{found[2]}/"))
-            for one, found in self._named("backups/", r"(\d+)-(\w+)")
+            (int(found[1]), Backup(self._bucket, listed.name, f"{self.folder}parts/{found[2]}/"))
+            for listed, found in self._named("backups/", r"(\d+)-(\w+)")
         ]
 
     def entries(self) -> tuple[list[Entries], list[Entries]]:
         """Return the objects that count, and those that a merged one has replaced."""
-        found = [self._merged(one, name) for one, name in self._named("merged/", r"(\d+)-(\d+)(?:=([\d-]+))?")]
+        found = [self._merged(listed, name) for listed, name in self._named("merged/", r"(\d+)-(\d+)(?:=([\d-]+))?")]
         # The deletion of what the last one has replaced may have been interrupted.
         start = f"{found[-1].after - 1:016}~" if found and found[-1].after else ""
         named = self._named("entries/", r"(\d+)(?:-(\d+))?", start)
-        pointed_at = {one.listed.name for one in found}
+        pointed_at = {file.listed.name for file in found}
         found += [
-            Entries(self._bucket, one, int(name[1]), int(name[2] or 0))
-            for one, name in named
-            if one.name not in pointed_at
+            Entries(self._bucket, listed, int(name[1]), int(name[2] or 0))
+            for listed, name in named
+            if listed.name not in pointed_at
         ]
         valid: list[Entries] = []
         replaced: list[Entries] = []
         merged_to = 0
-        for one in sorted(found, key=lambda one: (one.after, -one.last)):
-            (replaced if max(one.after + 1, one.last) <= merged_to else valid).append(one)
-            merged_to = max(merged_to, one.last)
+        for file in sorted(found, key=lambda file: (file.after, -file.last)):
+            (replaced if max(file.after + 1, file.last) <= merged_to else valid).append(file)
+            merged_to = max(merged_to, file.last)
         return valid, replaced
 
     def status(self) -> Status:
@@ -219,5 +219,7 @@ class BucketTimeline(Timeline):
 
     def _named(self, folder: str, pattern: str, after: str = "") -> list[tuple[Listed, re.Match[str]]]:
         folder = self.folder + folder
-        listed = sorted(self._bucket.objects.below(folder, after and folder + after), key=lambda one: one.name)
-        return [(one, found) for one in listed if (found := re.fullmatch(pattern, one.name.rpartition("/")[2]))]
+        listed = sorted(self._bucket.objects.below(folder, after and folder + after), key=lambda stored: stored.name)
+        return [
+            (stored, found) for stored in listed if (found := re.fullmatch(pattern, stored.name.rpartition("/")[2]))
+        ]

@@ -107,8 +107,8 @@ class BucketWriter(Writer):
         self.remove(former)
 
     def remove(self, former: BucketTimeline) -> None:
-        for one in self._bucket.objects.below(former.folder):
-            self._bucket.objects.delete(one.name)
+        for listed in self._bucket.objects.below(former.folder):
+            self._bucket.objects.delete(listed.name)
         if former.number in self._head.statuses:
             self._set_status(former.number, None)
 
@@ -192,7 +192,7 @@ class BucketWriter(Writer):
 
     def _set_status(self, number: int, status: Status | None) -> None:
         with self._changing:
-            statuses = {key: one for key, one in (self._head.statuses | {number: status}).items() if one is not None}
+            statuses = {key: kept for key, kept in (self._head.statuses | {number: status}).items() if kept is not None}
             self._write_head(replace(self._head, statuses=statuses))
 
     def _write_head(self, head: Head) -> None:
@@ -231,20 +231,20 @@ class BucketWriter(Writer):
 
     def _merge(self, timeline: BucketTimeline) -> None:
         valid, replaced = timeline.entries()
-        for one in replaced:
-            one.unlink()
-        for group, last in _groups([one for one in valid if not one.is_in_merged]):
+        for file in replaced:
+            file.unlink()
+        for group, last in _groups([file for file in valid if not file.is_in_merged]):
             if self._closed.is_set():
                 return
             if len(group) > 1 and (content := _joined(timeline, group, last)):
                 folder = "merged" if self._is_quiet else "entries"
                 self._bucket.put(f"{timeline.folder}{folder}/{group[0].after:016}-{last:016}", content)
-                for one in group:
-                    one.unlink()
+                for file in group:
+                    file.unlink()
             elif self._is_quiet:
-                for one, end in zip(group, [*(one.after for one in group[1:]), last], strict=True):
-                    name = one.listed.name.rpartition("/")[2]
-                    self._bucket.put(f"{timeline.folder}merged/{one.after:016}-{one.last or end:016}={name}", b"")
+                for file, end in zip(group, [*(later.after for later in group[1:]), last], strict=True):
+                    name = file.listed.name.rpartition("/")[2]
+                    self._bucket.put(f"{timeline.folder}merged/{file.after:016}-{file.last or end:016}={name}", b"")
 
     def _remove_abandoned_drafts(self, timeline: BucketTimeline) -> None:
         parts = self._bucket.objects.below(f"{timeline.folder}parts/")  # first, because a backup may be added
@@ -258,14 +258,14 @@ class BucketWriter(Writer):
 def _groups(objects: Sequence[Entries]) -> Iterator[tuple[list[Entries], int]]:
     """Divide the objects into groups that will not grow, and yield each with its last entry. A large one is alone."""
 
-    def is_small(one: Entries) -> bool:
-        return not one.last and one.listed.size < _SMALL_BYTES
+    def is_small(file: Entries) -> bool:
+        return not file.last and file.listed.size < _SMALL_BYTES
 
     group: list[Entries] = []
-    for one, following in pairwise(objects):
-        group.append(one)
-        is_full = len(group) >= _MERGE_COUNT or sum(each.listed.size for each in group) >= PART_BYTES
-        if is_full or not is_small(one) or not is_small(following):
+    for file, following in pairwise(objects):
+        group.append(file)
+        is_full = len(group) >= _MERGE_COUNT or sum(grouped.listed.size for grouped in group) >= PART_BYTES
+        if is_full or not is_small(file) or not is_small(following):
             yield group, following.after
             group = []
 
@@ -277,7 +277,7 @@ def _joined(timeline: BucketTimeline, group: Sequence[Entries], last: int) -> by
     except Corruption:
         return b""
     ends = [max((r.previous_index + len(r.entries) for r in records_in(data)), default=0) for data in contents]
-    return b"".join(contents) if ends == [*(one.after for one in group[1:]), last] else b""
+    return b"".join(contents) if ends == [*(file.after for file in group[1:]), last] else b""
 
 
 class _Draft(io.RawIOBase):

@@ -178,8 +178,8 @@ class Encrypted:
         ahead: deque[tuple[Future[tuple[bytes | None, str]], int]] = deque()
         pool, ended = ThreadPoolExecutor(CONNECTIONS), threading.Event()
         try:
-            for one in wanted:
-                ahead.append((pool.submit(with_retry, partial(self.get, one.name), ended), one.size))
+            for listed in wanted:
+                ahead.append((pool.submit(with_retry, partial(self.get, listed.name), ended), listed.size))
                 while len(ahead) >= CONNECTIONS or sum(size for _, size in ahead) > _AHEAD_BYTES:
                     yield ahead.popleft()[0].result()[0]
             while ahead:

@@ -33,7 +33,7 @@ class KeyHistory:
         self.error = ""
         """Why the versions could not be listed. Then `changes` is empty, although the bucket may have versions."""
         try:
-            versions = [one for one in objects.versions(KEY) if one["Key"] == objects.prefix + KEY]
+            versions = [version for version in objects.versions(KEY) if version["Key"] == objects.prefix + KEY]
         except Unsupported:
             return
         except OSError as error:
@@ -44,7 +44,7 @@ class KeyHistory:
         exists = False
         versions.sort(key=_moment)
         for (unix_ms, _), simultaneous in groupby(versions, _moment):
-            are_versions = ["Size" in one for one in simultaneous]
+            are_versions = ["Size" in version for version in simultaneous]
             writes, markers = are_versions.count(True), are_versions.count(False)
             while writes or (exists and markers):
                 if exists and markers:

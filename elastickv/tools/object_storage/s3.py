@@ -29,7 +29,7 @@ CONNECTIONS: Final = 16
 _FORM: Final = "write s3:https://HOST[:PORT]/BUCKET/PREFIX, or s3://BUCKET/PREFIX for AWS"
 _VERBS: Final = {"GetObject": "read", "PutObject": "write", "DeleteObject": "delete"}
 _NO_KEYS: Final = "NoCredentials"
-_ABOUT_KEYS: Final = (
+_CREDENTIAL_ERRORS: Final = (
     _NO_KEYS, "AccessDenied", "ExpiredToken", "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId",
     "SignatureDoesNotMatch", "Unauthorized",
 )  # fmt: skip
@@ -171,20 +171,20 @@ class Objects:
         """Return all objects whose names begin with `folder`, and come after the name `after`."""
         pages = self._pages("ListObjectsV2", folder, **({"StartAfter": self.prefix + after} if after else {}))
         return [
-            Listed(one["Key"].removeprefix(self.prefix), one["Size"], one["LastModified"].timestamp())
+            Listed(listed["Key"].removeprefix(self.prefix), listed["Size"], listed["LastModified"].timestamp())
             for page in pages
-            for one in page.get("Contents", ())
+            for listed in page.get("Contents", ())
         ]
 
     def folders(self, folder: str) -> list[str]:
         """Return the names of the folders directly below `folder`."""
         pages = self._pages("ListObjectsV2", folder, Delimiter="/")
-        return [one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ())]
+        return [common["Prefix"].split("/")[-2] for page in pages for common in page.get("CommonPrefixes", ())]
 
     def versions(self, folder: str, after: str = "") -> list[Mapping[str, Any]]:
         """Like `below`, but return all versions and delete markers, as botocore describes them."""
         pages = self._pages("ListObjectVersions", folder, **({"KeyMarker": self.prefix + after} if after else {}))
-        return [one for page in pages for one in (*page.get("Versions", ()), *page.get("DeleteMarkers", ()))]
+        return [version for page in pages for version in (*page.get("Versions", ()), *page.get("DeleteMarkers", ()))]
 
     def request(self, operation: str, name: str = "", **options: Any) -> Mapping[str, Any]:
         """Call an operation of S3 for an object, or without a name for the bucket."""
@@ -214,7 +214,7 @@ class Objects:
             with self._errors(verb, name):
                 return call(client)
         except Refused as error:
-            if error.code not in _ABOUT_KEYS or not self._renew(client):
+            if error.code not in _CREDENTIAL_ERRORS or not self._renew(client):
                 raise
         with self._errors(verb, name):
             return call(self._client)

@@ -34,21 +34,23 @@ class PastObjects(Objects):
         """Return the folders directly below `folder`, including those that were created later and so appear empty."""
         pages = self._pages("ListObjectVersions", folder, Delimiter="/")
         return list(
-            dict.fromkeys(one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ()))
+            dict.fromkeys(
+                common["Prefix"].split("/")[-2] for page in pages for common in page.get("CommonPrefixes", ())
+            )
         )
 
     def _existing(self, folder: str, after: str) -> Iterator[Listed]:
         newest: dict[str, Mapping[str, Any]] = {}
         # The newest version of a name comes first. Of a version and a deletion in one second, the version counts.
-        for one in self.versions(folder, after):
-            known = newest.get(one["Key"])
-            if one["LastModified"].timestamp() <= self._time and (known is None or _order(one) > _order(known)):
-                newest[one["Key"]] = one
-        for key, one in newest.items():
-            if "Size" in one:
+        for version in self.versions(folder, after):
+            known = newest.get(version["Key"])
+            if version["LastModified"].timestamp() <= self._time and (known is None or _order(version) > _order(known)):
+                newest[version["Key"]] = version
+        for key, version in newest.items():
+            if "Size" in version:
                 name = key.removeprefix(self.prefix)
-                self._versions[name] = one["VersionId"]
-                yield Listed(name, one["Size"], one["LastModified"].timestamp())
+                self._versions[name] = version["VersionId"]
+                yield Listed(name, version["Size"], version["LastModified"].timestamp())
 
 
 def _order(version: Mapping[str, Any]) -> tuple[float, bool]:

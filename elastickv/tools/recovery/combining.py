@@ -109,7 +109,9 @@ def _other_history(own_log: DiskLog, log: DiskLog) -> str:
     before = max(own_log.first_index(), log.first_index()) - 1
     if before > min(own_log.last_index(), log.last_index()):
         return ""
-    both = (chain.from_iterable(directories.entries_after(_at(one, before), one)) for one in (own_log, log))
+    both = (
+        chain.from_iterable(directories.entries_after(_at(disk_log, before), disk_log)) for disk_log in (own_log, log)
+    )
     for own, other in zip(*both, strict=False):
         if own.term == other.term and own != other:
             return f"they have different histories, because their entries {own.index} differ"

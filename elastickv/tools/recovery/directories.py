@@ -48,7 +48,7 @@ CLOCK_TOLERANCE_MS: Final = 500
 _BYTES_PER_COMMIT: Final = 16 << 20
 _PAIR_OVERHEAD_BYTES: Final = 100
 _DRAFT: Final = "restored.draft"
-_PLACES: Final = ("log", "state")
+_SUBDIRECTORIES: Final = ("log", "state")
 _INTERRUPTED: Final = "`elastickv recover` was interrupted: run it again"
 
 
@@ -145,10 +145,10 @@ def drafted(path: Path, node_id: str) -> Iterator[DataDirectory]:
     _require_empty(path)
     draft = path / _DRAFT
     # A log/ or state/ that exists may be on another file system. So it stays, and has a draft of its own.
-    places = [path / name for name in _PLACES if (path / name).is_dir()]
+    places = [path / name for name in _SUBDIRECTORIES if (path / name).is_dir()]
     drafts = [draft, *(place / _DRAFT for place in places)]
-    for one in drafts:
-        remove_tree(one)
+    for leftover in drafts:
+        remove_tree(leftover)
     try:
         make_directory(draft)
         for place in places:
@@ -164,8 +164,8 @@ def drafted(path: Path, node_id: str) -> Iterator[DataDirectory]:
             elif child.name != "LOCK":
                 rename(child, path / child.name)
     finally:
-        for one in drafts:
-            remove_tree(one)
+        for leftover in drafts:
+            remove_tree(leftover)
 
 
 def count_expired(path: Path, since_ms: int, now_ms: int) -> int:
@@ -189,7 +189,7 @@ def _batches(pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[Puts]:
 
 def _require_empty(path: Path) -> None:
     names = {child.name for child in path.iterdir()} if path.exists() else set()
-    names -= {name for name in _PLACES if (path / name).is_dir() and not has_data(path / name)}
+    names -= {name for name in _SUBDIRECTORIES if (path / name).is_dir() and not has_data(path / name)}
     names -= {"lost+found", "LOCK", PLAYBOOKS_FILE, _DRAFT}
     present = sorted(name for name in names if not name.startswith("aside-"))
     if present:

@@ -19,7 +19,7 @@ from elastickv.tools.migration.source import Tls
 from elastickv.tools.undoing.patience import with_retry
 
 _TEMPORARY: Final = ("InternalServerError", "ServiceUnavailable", "ProvisionedThroughputExceededException")
-_OF_CONNECTIONS: Final = (OSError, http.client.HTTPException)
+_CONNECTION_ERRORS: Final = (OSError, http.client.HTTPException)
 
 
 class Refusal(TransferError):
@@ -54,7 +54,7 @@ class DynamoClient:
         except Refusal as error:
             if error.code != "ResourceNotFoundException" and not _is_temporary(error):
                 raise TransferError(f"{error}; check the table and --dynamoCredentialsFile") from None
-        except _OF_CONNECTIONS as error:
+        except _CONNECTION_ERRORS as error:
             advice = "check --dynamoAddress, and with TLS --tlsCaFile and --tlsCertFile"
             raise TransferError(f"{self._address} cannot be reached: {error_text(error).strip()}; {advice}") from None
 
@@ -98,4 +98,4 @@ class DynamoClient:
 
 
 def _is_temporary(error: Exception) -> bool:
-    return error.code in _TEMPORARY if isinstance(error, Refusal) else isinstance(error, _OF_CONNECTIONS)
+    return error.code in _TEMPORARY if isinstance(error, Refusal) else isinstance(error, _CONNECTION_ERRORS)

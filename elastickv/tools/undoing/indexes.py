@@ -67,7 +67,7 @@ def _restore(cluster: redis.Redis, index: SearchIndex, report: Report, *, replac
     ask(cluster, index.database, [("FT._LIST",)])  # fails if search is turned off
     present = read_indexes(cluster, [index.database])
     same_name = present.get(index.place)
-    owners = {name: one.name for one in present.values() for name in (one.name, *one.aliases)}
+    owners = {name: existing.name for existing in present.values() for name in (existing.name, *existing.aliases)}
     # Newer synonyms can only be removed together with their index.
     differs = same_name is not None and not (same_name.is_like(index) and same_name.synonyms <= index.synonyms)
     if index.name in owners and not (replace and differs):

@@ -69,8 +69,10 @@ class _Target:
             is_new = self._create()
             described = self._in_table("DescribeTable")["Table"]
         self.exists = True
-        types = {one["AttributeName"]: one["AttributeType"] for one in described["AttributeDefinitions"]}
-        keys = [(one["AttributeName"], types[one["AttributeName"]]) for one in described["KeySchema"]]
+        types = {
+            attribute["AttributeName"]: attribute["AttributeType"] for attribute in described["AttributeDefinitions"]
+        }
+        keys = [(element["AttributeName"], types[element["AttributeName"]]) for element in described["KeySchema"]]
         if keys != [(key.name, key.type) for key in self._old.keys]:
             raise TransferError(f"the table {self._name} has other key attributes than it had; use --intoTable")
         arn = described["TableArn"]
