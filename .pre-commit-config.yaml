@@ -28,5 +28,5 @@ repos:
         name: mypy --strict
         entry: make types
         language: system
-        files: ^(elastickv|images|molecule|plugins|release)/.+\.py$
+        files: ^(elastickv|images|molecule|plugins|release|roles)/.+\.py$
         pass_filenames: false

@@ -109,7 +109,7 @@ lint: $(READY) ## run ruff and actionlint
 types: $(READY) ## run mypy --strict
 	@mypy
 	@MYPYPATH=images:release mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py \
-		molecule/first-day/*.py molecule/run.py
+		molecule/first-day/*.py molecule/run.py roles/*/files/*.py
 
 .PHONY: imports
 imports: $(READY) ## check which packages import which
