@@ -155,12 +155,15 @@ _MOVED_NAMES: Final = {
     "kv.executor": "kv.replicator",
     "redis_api.client.forwarding": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
     "redis_api.client.format_1.unblocking",
+    "redis_api.search.commands.info": "redis_api.search.commands.settings",
     "runtime.copies": "runtime.operations.copies",
     "runtime.leadership": "runtime.operations.leadership",
     "runtime.operations": "runtime.operations.base",
     "tools.migration.pieces": "redis_api.values.pieces redis_api.values.stream.kind",
 }
 """Where the classes and constants are that have left a module which still exists, perhaps as a package."""
+_MOVED_FUNCTIONS: Final = ("ft_config",)
+"""The names in lower case that are looked up there, too."""
 
 _RENAMED: Final = {
     "admin.mistakes": {"MOST": "MAX_LISTED"},
@@ -223,7 +226,9 @@ def keep_moved_names(namespace: dict[str, object]) -> None:
 
     def find(name: str) -> object:
         # The modules of a package are left to the import system.
-        for path in _MOVED_NAMES[old.removeprefix(_PREFIX)].split() if name[0].isupper() else ():
+        for path in (
+            _MOVED_NAMES[old.removeprefix(_PREFIX)].split() if name[0].isupper() or name in _MOVED_FUNCTIONS else ()
+        ):
             if hasattr(module := import_module(_PREFIX + path), name):
                 return getattr(module, name)
         raise AttributeError(f"module {old!r} has no attribute {name!r}")
@@ -264,6 +269,8 @@ class _WithFormerNames:
         module.__loader__ = module.__spec__.loader = self._loader
         self._loader.exec_module(module)
         add_former_names(vars(module))
+        if module.__name__.removeprefix(_PREFIX) in _MOVED_NAMES:
+            keep_moved_names(vars(module))
 
 
 class _Importer:

@@ -4,21 +4,33 @@ from __future__ import annotations
 
 import ast
 import importlib
+import io
 import json
 import signal
 import subprocess
 import sys
+import tarfile
+import tomllib
 from pathlib import Path
 from pkgutil import resolve_name
 
 import pytest
 
-from elastickv import __version__, cli
+from elastickv import __version__, _moved, cli
 from elastickv.config import load
 from elastickv.runtime.settings import GroupSettings
 from tests.formats.released import COMMITS
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.eventually import wait_until
+
+DELETED = {
+    "elastickv.dynamodb_api.housekeeping.T",
+    "elastickv.dynamodb_api.housekeeping.log",
+    "elastickv.grpc_api.raw_purge.BUSY_SECONDS",
+    "elastickv.grpc_api.raw_purge.log",
+    "elastickv.redis_api.housekeeping.log",
+}
+"""Internal names of 0.4.0 without a successor. They belonged to the loops that `kv.scheduler` has replaced."""
 
 RUN_WITHOUT_LOAD = """
 import logging, sys
@@ -69,6 +81,8 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("admin.top", "top", "tools.top"),
         ("backups.command", "restore", "tools.restore"),
         ("backups.directories", "Contents", "tools.recovery.directories"),
+        ("tools.backups.locations", "open_store", "tools.archive_locations"),
+        ("redis_api.execution.peers", "Peers", "redis_api.cluster.peers"),
         ("drill.command", "REPORT_JSON", "tools.drill"),
         ("config.load", "FLAGS", "config.merging"),
         ("config.tls_client", "STRICT_CHECKS", "tools.migration.source"),
@@ -86,10 +100,14 @@ def test_a_moved_module_has_the_same_objects_at_its_old_path(old: str, name: str
     assert found is getattr(importlib.import_module(f"elastickv.{new}"), name)
 
 
+def module_at(path: str) -> str:
+    return path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+
+
 def modules_of(commit: str) -> set[str]:
     listing = ["git", "ls-tree", "-r", "--name-only", "--full-tree", commit, "elastickv"]
     paths = subprocess.check_output(listing, cwd=REPOSITORY, text=True).split()
-    return {path[:-3].removesuffix("/__init__").replace("/", ".") for path in paths if path.endswith(".py")}
+    return {module_at(path) for path in paths if path.endswith(".py")}
 
 
 @pytest.mark.slow
@@ -103,6 +121,8 @@ def test_the_modules_of_released_commits_can_be_imported() -> None:
 @pytest.mark.parametrize(
     ("old", "new"),
     [
+        ("codecs.resp.MOST_WORDS", "codecs.resp.MAX_WORDS"),
+        ("commands.search.info.ft_config", "search.commands.settings.ft_config"),
         ("search.execution.finding.Found", "search.execution.searcher.Searcher"),
         ("search.rows.content.MOST_ROW_BYTES", "search.rows.content.MAX_ROW_BYTES"),
         ("search.segments.writing.SegmentWriter", "search.segments.serializer.SegmentSerializer"),
@@ -116,18 +136,31 @@ def test_a_renamed_object_has_its_old_name(old, new):
 def public_names(source):
     for statement in ast.parse(source).body:
         targets = getattr(statement, "targets", None) or [getattr(statement, "target", statement)]
+        targets = [element for target in targets for element in getattr(target, "elts", [target])]
         names = [getattr(target, "id", None) or getattr(target, "name", "_") for target in targets]
         yield from (name for name in names if not name.startswith("_"))
 
 
 @pytest.mark.slow
-def test_search_has_the_names_of_its_first_release():
-    missing = []
-    for name in sorted(name for name in modules_of(COMMITS[4]) if ".search." in name):
-        show = ["git", "show", f"{COMMITS[4]}:{name.replace('.', '/')}.py"]
-        source = subprocess.run(show, cwd=REPOSITORY, capture_output=True, text=True).stdout  # empty for a package
-        missing += [f"{name}.{old}" for old in public_names(source) if not hasattr(importlib.import_module(name), old)]
-    assert not missing
+def test_each_module_has_the_names_of_release_0_4():
+    """This needs the history of the repository."""
+    archive = subprocess.check_output(["git", "archive", COMMITS[4], "elastickv"], cwd=REPOSITORY)
+    missing = set()
+    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
+        for path in files.getnames():
+            if path.endswith(".py") and path != "elastickv/__main__.py":
+                module = importlib.import_module(module_at(path))
+                names = public_names(files.extractfile(path).read())
+                missing |= {f"{module_at(path)}.{name}" for name in names if not hasattr(module, name)}
+    assert missing == DELETED
+
+
+def test_a_compiled_module_adds_its_former_names_itself():
+    """Compiled modules import each other without the loader of `_moved`."""
+    for path in tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["tool"]["elastickv"]["compiled"]:
+        source = (REPOSITORY / path).read_text()
+        if module_at(path).removeprefix("elastickv.") in _moved._RENAMED or "add_former_names" in source:
+            assert source.endswith("add_former_names(globals())\n"), path
 
 
 def test_a_module_that_never_existed_is_not_found_in_a_moved_package() -> None:
