@@ -192,6 +192,7 @@ def test_undo_restores_synonyms_and_dictionaries_but_not_temporary(client, node,
     assert 'the spelling dictionary "names" of database 0 cannot be restored' in run(*undo, code=1)
 
 
+@pytest.mark.slow
 def test_an_import_follows_synonyms_and_names_what_it_leaves_out(client, node):
     changes = ["FT.SYNUPDATE titles g engine machines", "FT.DICTADD brands a b", "_FT.DICTDEL names a"]
     with running_primary(REDIS_8, VALUES, changes) as primary:
@@ -299,6 +300,7 @@ def test_compare_creates_the_indexes_that_the_target_lacks(client, run):
         assert b"FT.CREATE titles ON JSON PREFIX 1 book: SCHEMA $.title AS title TEXT".split() in target.received
 
 
+@pytest.mark.slow
 def test_the_way_out_has_synonyms_and_names_what_it_leaves_out(client, run, tmp_path):
     add_people(client)
     client.set("plain", "x")

@@ -23,6 +23,7 @@ from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.examples import TURN_ON_MODULES, Words, all_commands, calls, examples, large_keys
+from tests.kit.clients.searching import SearchClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
@@ -163,6 +164,7 @@ def count_few_elements_as_many() -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
     set_thresholds(many_elements=100, chunk_elements=4, largest_window=32, steps_between_pauses=32)
     set_thresholds(sorted_at_once=250, step_writes=250, waiting_members=50, whole_reservoir=250, trimmed_singly=250)
+    set_thresholds(idle_index_ns=3600 * 10**9, open_block_ns=3600 * 10**9)  # no timer starts a new segment
     gc.disable()
     yield
     gc.enable()
@@ -191,6 +193,7 @@ async def client(store: MeasuredStore, keys: list[str]) -> AsyncIterator[Client]
         client = Client(reader, writer)
         for words in chain([TURN_ON_MODULES], *[large_keys(ELEMENTS)[key] for key in keys]):
             assert not (await client.run(encoded(words))).startswith(b"-")
+        await SearchClient(node).upkeep()  # `undo_writes` must not remove chunks of a segment that is being written
         store.before.clear()
         yield client
         writer.close()

@@ -134,7 +134,7 @@ def _large_cases() -> Iterator[Case]:
         name, before = example.command.name, []
         grows = "O(" in _CONSTANT_TERMS.sub("", documentation_of(example.command).complexity)
         for text in example.text.split(" ; "):
-            [call] = calls(text, 1000)
+            call = calls(text, 1000)[0]
             if name_of(call) != name:
                 before.append(text)
             elif name not in own and call.count("PERSIST") <= 1:

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from elastickv.formats import SUPPORTED
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.commands.parameters import PARAMETERS
 from tests.kit.clients.direct_client import DirectClient
@@ -158,7 +159,7 @@ async def test_new_clients_are_served_with_all_numbers_at_an_end_of_their_range(
     commands = text.split(", ")
     commands += [f"{command} {key}" for key in "shitzlpx" for command in ("DUMP", "OBJECT ENCODING", "MEMORY USAGE")]
     async with RedisNode() as node:
-        node.store.view.format_version = 3
+        node.store.view.format_version = SUPPORTED.newest
         admin = DirectClient(node)
         for name, value in {**values, "maxmemory-policy": "allkeys-lfu"}.items():
             assert admin.ask("CONFIG", "SET", name, value) == b"+OK\r\n", name

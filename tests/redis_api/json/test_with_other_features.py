@@ -29,7 +29,7 @@ def test_nothing_announces_json_while_it_is_off():
     for value in ("no", "yes", "no"):
         client.run("CONFIG", "SET", "json-and-search", value)
         assert traces_of_json(client) == {value == "yes"}
-        assert client.run("COMMAND", "COUNT") == count + (25 + 17 + 11) * (value == "yes")  # JSON.*, FT.* and BF.*
+        assert client.run("COMMAND", "COUNT") == count + (25 + 28 + 11) * (value == "yes")  # JSON.*, FT.* and BF.*
         # Dapr finds out about JSON in this way.
         start = b"ERR wrong number" if value == "yes" else b"ERR unknown command 'Json.get'"
         assert client.error("Json.get").startswith(start)
