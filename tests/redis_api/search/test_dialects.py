@@ -1,7 +1,11 @@
 """Dialects 3 and 4, and the defaults of queries."""
 
+import asyncio
+
 import pytest
 
+from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.resp import decode
 from tests.kit.clients.searching import SearchClient
 
 DOCUMENT = b'{"tags":["a","b"],"n":2}'
@@ -42,6 +46,21 @@ def test_the_default_dialect_holds_unless_a_query_names_one(client):
         == [b"n", b"[2]"]
     )
     assert client.do("FT.SEARCH index * RETURN 1 n DIALECT 2")[-1] == [b"n", b"2"]
+
+
+@pytest.mark.parametrize("before", ["PING", "FT.CONFIG SET DEFAULT_DIALECT 2"])
+async def test_a_suspended_search_keeps_the_default_dialect_of_its_snapshot(node, before):
+    reader, operator = SearchClient(node), SearchClient(node)
+    operator.do("FT.CREATE index ON JSON SCHEMA $.n AS n NUMERIC", """JSON.SET k $ '{"n": 7}'""", before)
+    await operator.upkeep()
+    THRESHOLDS.many_elements, THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 0, 1
+    reader.send("FT.SEARCH index * RETURN 1 n")
+    async with asyncio.timeout(60):
+        while not reader.state.jobs.snapshots:  # noqa: ASYNC110  # the change must come after the first slice
+            await asyncio.sleep(0)
+    operator.do("FT.CONFIG SET DEFAULT_DIALECT 3")
+    await operator.upkeep()
+    assert decode(reader.wire.take()) == [1, b"k", [b"n", b"7"]]
 
 
 def test_the_default_timeout_holds_unless_a_query_names_one(client):

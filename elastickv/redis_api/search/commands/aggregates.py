@@ -9,7 +9,14 @@ from elastickv.redis_api.search.aggregation import replies
 from elastickv.redis_api.search.aggregation.cursors import Cursor, Paging, size_of
 from elastickv.redis_api.search.aggregation.pipeline import Pipeline
 from elastickv.redis_api.search.aggregation.syntax import Request, read_request
-from elastickv.redis_api.search.commands.access import RunQuery, find_index, reading, run_query, wants_maps
+from elastickv.redis_api.search.commands.access import (
+    RunQuery,
+    default_options,
+    find_index,
+    reading,
+    run_query,
+    wants_maps,
+)
 from elastickv.redis_api.search.expressions.effort import Effort
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.schema.arguments import Arguments
@@ -35,7 +42,7 @@ from elastickv.redis_api.table.registry import Reply
 @reading("ft.aggregate", arity=-3)
 def ft_aggregate(call: Call) -> Reply:
     index = find_index(call, call.argv[1])
-    request = read_request(Arguments(call.argv, 3), call.view.step, call.state.query_defaults.options())
+    request = read_request(Arguments(call.argv, 3), call.view.step, default_options(call))
     return aggregate(call, index, call.argv[2], request, run_query)
 
 

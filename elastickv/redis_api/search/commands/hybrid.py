@@ -11,7 +11,13 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.aggregation.pipeline import Pipeline
 from elastickv.redis_api.search.aggregation.replies import flattened
 from elastickv.redis_api.search.aggregation.syntax import Group, Limit, Load, read_request
-from elastickv.redis_api.search.commands.access import begin_search, extended_reading, find_index, parse
+from elastickv.redis_api.search.commands.access import (
+    begin_search,
+    default_options,
+    extended_reading,
+    find_index,
+    parse,
+)
 from elastickv.redis_api.search.commands.aggregates import will_hold
 from elastickv.redis_api.search.expressions.effort import Effort
 from elastickv.redis_api.search.query.hybrid import SCORE, Hybrid, read_hybrid
@@ -49,7 +55,7 @@ _DEFAULT_LIMIT: Final = 10
 def ft_hybrid(call: Call) -> Reply:
     began_ns, index = call.state.stopwatch_ns(), find_index(call, call.argv[1])
     arguments = Arguments(call.argv, 2)
-    options = replace(call.state.query_defaults.options(), dialect=2, scores_tags=False)
+    options = replace(default_options(call), dialect=2, scores_tags=False)
     hybrid = read_hybrid(arguments, options)
     _check_score_names(index, hybrid)
     request = read_request(arguments, call.view.step, options, is_hybrid=True)

@@ -6,7 +6,13 @@ from typing import TYPE_CHECKING
 
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.aggregation.syntax import read_request
-from elastickv.redis_api.search.commands.access import begin_search, extended_reading, find_index, parse
+from elastickv.redis_api.search.commands.access import (
+    begin_search,
+    default_options,
+    extended_reading,
+    find_index,
+    parse,
+)
 from elastickv.redis_api.search.commands.aggregates import aggregate
 from elastickv.redis_api.search.commands.queries import query_options, search
 from elastickv.redis_api.search.query.options import QueryOptions
@@ -101,7 +107,7 @@ def ft_profile(call: Call) -> Reply:
     if is_search:
         reply = search(call, index, query, arguments, profile.run_query)
     else:
-        request = read_request(arguments, call.view.step, call.state.query_defaults.options())
+        request = read_request(arguments, call.view.step, default_options(call))
         if request.paging is not None:
             raise not_supported(b"WITHCURSOR in FT.PROFILE")
         reply = aggregate(call, index, query, request, profile.run_query)

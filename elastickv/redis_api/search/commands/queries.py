@@ -9,7 +9,14 @@ from typing import TYPE_CHECKING, Final
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.search.commands.access import RunQuery, find_index, reading, run_query, wants_maps
+from elastickv.redis_api.search.commands.access import (
+    RunQuery,
+    default_options,
+    find_index,
+    reading,
+    run_query,
+    wants_maps,
+)
 from elastickv.redis_api.search.query.excerpts import Excerpts
 from elastickv.redis_api.search.query.options import MAX_RESULTS, QueryOptions
 from elastickv.redis_api.search.rows.catalog import Index
@@ -43,7 +50,7 @@ class _Request:
 
 
 def _parse(call: Call, index: Index, arguments: Arguments) -> _Request:
-    request = _Request(call.state.query_defaults.options())
+    request = _Request(default_options(call))
     while arguments:
         option = arguments.keyword()
         if option in _FLAGS:

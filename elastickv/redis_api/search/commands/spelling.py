@@ -8,7 +8,14 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.search.commands.access import extended_command, extended_reading, find_index, parse, run_query
+from elastickv.redis_api.search.commands.access import (
+    default_options,
+    extended_command,
+    extended_reading,
+    find_index,
+    parse,
+    run_query,
+)
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
 from elastickv.redis_api.search.query.nodes import Form, Query, Word, nodes_in
 from elastickv.redis_api.search.query.options import QueryOptions
@@ -31,7 +38,7 @@ class _Request:
 
 
 def _read_request(call: Call, arguments: Arguments) -> _Request:
-    request = _Request(call.state.query_defaults.options())
+    request = _Request(default_options(call))
     request.options.verbatim = True
     while arguments:
         option = arguments.keyword()

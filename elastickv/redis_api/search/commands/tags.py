@@ -6,7 +6,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.analysis.tokenizer import shown_tag
-from elastickv.redis_api.search.commands.access import extended_reading, find_index, run_query
+from elastickv.redis_api.search.commands.access import default_options, extended_reading, find_index, run_query
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
 from elastickv.redis_api.search.schema.definition import TAG
 from elastickv.redis_api.table.documentation import manual
@@ -27,7 +27,7 @@ def ft_tagvals(call: Call) -> Reply:
     field = index.definition.by_name.get(call.argv[2])
     if field is None or field.type != TAG:
         raise RedisError(b"No such field" if field is None else b"Not a tag field")
-    context = run_query(call, index, b"*", call.state.query_defaults.options()).context
+    context = run_query(call, index, b"*", default_options(call)).context
     from elastickv.redis_api.search.execution.vocabulary import live_terms
 
     tags: set[bytes] = set()
