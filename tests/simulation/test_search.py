@@ -8,6 +8,7 @@ import asyncio
 import os
 import sys
 from collections import Counter
+from dataclasses import replace
 from itertools import chain, count
 from pathlib import Path
 
@@ -17,22 +18,29 @@ import elastickv.redis_api
 from elastickv.redis_api.search.rows import indexes
 from elastickv.redis_api.search.segments import writer
 from elastickv.redis_api.search.upkeep.compaction import Compaction
+from elastickv.redis_api.search.upkeep.temporary import TemporaryIndexes
 from elastickv.runtime.store import GroupStore
 from tests.kit.compiled import IS_COMPILED, needs_source
 from tests.kit.sim import coverage
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
+from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
-QUICK = (2, 17, 23, 22, 168, 190, 21, 44)
+QUICK = (2, 17, 21, 22, 168, 190, 2_000_030, 2_000_043, 2_000_049, 2_000_069, 2_000_088)
 """The first two have a failing operation and a damaged state."""
-SEEDS = range(400)
+SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
     "an empty index shares the scan of another one",
     "a step deletes documents of an index that is dropped",
 }
 """These need maxmemory, many indexes or a large one. test_pressure.py checks that its seeds reach them."""
+COUNTED = {
+    "refused before finalize",
+    *[f"FT.{name} with results" for name in ("HYBRID", "PROFILE", "SPELLCHECK", "TAGVALS")],
+}
+"""The model must have judged each of these."""
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
 
 
@@ -52,11 +60,11 @@ def passed(seed, kind="search"):
 @needs_source  # for the seeds in which an operation fails
 def test_the_seeds_pass_and_reach_all_marks_of_search():
     """If a change moves the marks to other seeds, this takes longer until QUICK has these."""
-    counts, missing = Counter(), marks_of_search() | set(KINDS)
+    counts, missing = Counter(), marks_of_search() | set(KINDS) | COUNTED
     for seed in chain(QUICK, SEEDS):
         outcome = passed(seed)
         counts.update(outcome.counts)
-        missing -= {*outcome.marks, type(build(seed, "search"))}
+        missing -= {*outcome.marks, *outcome.counts, type(build(seed, "search"))}
         if not missing:
             break
     assert not missing
@@ -77,7 +85,9 @@ def test_a_seed_determines_its_run():
 def test_many_seeds():
     """Compiled modules run all seeds but those in which an operation fails, because these replace functions."""
     seeds = [
-        seed for seed in range(SLOW) if not (IS_COMPILED and isinstance(search_cluster(seed), FailingSearchCluster))
+        seed
+        for seed in (*range(SLOW), *EXTENDED_SEEDS[: SLOW // 4])
+        if not (IS_COMPILED and isinstance(search_cluster(seed), FailingSearchCluster))
     ]
     failures = [each for each in run_seeds(seeds, processes=2, kind="search") if isinstance(each, Failure)]
     assert not failures, f"seeds {[each.seed for each in failures]} failed, the first:\n{failures[0]}"
@@ -140,6 +150,27 @@ def an_incomplete_segment_is_never_dropped(monkeypatch):
     monkeypatch.setattr(Compaction, "drop_incomplete", nothing)
 
 
+@inject(2_000_001)
+def the_use_of_a_temporary_index_does_not_count(monkeypatch):
+    original = TemporaryIndexes._next_due
+
+    def next_due(temporary):
+        temporary._state.indexes.used.clear()
+        return original(temporary)
+
+    monkeypatch.setattr(TemporaryIndexes, "_next_due", next_due)
+
+
+@inject(2_000_031)
+def a_key_that_is_written_after_the_expiry_stays_in_its_index(monkeypatch):
+    original = indexes.index_key
+    monkeypatch.setattr(
+        indexes,
+        "index_key",
+        lambda database, index, *rest: original(database, replace(index, has_expired=False), *rest),
+    )
+
+
 def find(name, seeds):
     with pytest.MonkeyPatch.context() as monkeypatch:
         BUGS[name][0](monkeypatch)
@@ -150,13 +181,15 @@ def find(name, seeds):
 @needs_source
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name):
-    found = find(name, chain([BUGS[name][1]], SEEDS))
-    assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    seed = BUGS[name][1]
+    seeds = [other for other in SEEDS if (other in EXTENDED_SEEDS) == (seed in EXTENDED_SEEDS)]
+    found = find(name, chain([seed], seeds))
+    assert found is not None, f"{name} was not noticed in {len(seeds)} seeds"
     passed(found[0])
 
 
 if __name__ == "__main__":
-    marks = {seed: marks_of_search() & set(passed(seed).marks) for seed in range(60)}
+    marks = {seed: marks_of_search() & set(passed(seed).marks) for seed in SEEDS[:120]}
     quick = []
     while best := max(marks.values(), key=len):
         quick.append(next(seed for seed in marks if marks[seed] == best))

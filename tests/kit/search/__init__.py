@@ -8,6 +8,7 @@
     documents   random fields, indexes and documents
     queries     random queries
     workload    random commands
+    extended    a smaller model and workload for the features that need format 5
     distributions  vectors far from the origin, in clusters, or with unequal norms
 
 Nothing here imports the server's search. What the model leaves open:

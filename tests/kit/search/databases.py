@@ -55,6 +55,8 @@ class Index:
     may_be_filling: bool
     skipped: dict[bytes, Key] = field(default_factory=dict)
     """With SKIPINITIALSCAN: the keys as they were before the index."""
+    synonyms: dict[bytes, set[str]] = field(default_factory=dict)
+    """The terms of each group."""
 
 
 @dataclass
@@ -63,6 +65,7 @@ class Database:
     indexes: dict[bytes, Index] = field(default_factory=dict)
     """By their names and aliases."""
     was_written: bool = False
+    dictionaries: dict[bytes, set[bytes]] = field(default_factory=dict)
 
 
 class Databases:

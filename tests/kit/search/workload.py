@@ -114,6 +114,9 @@ class Workload:
         name = self._rng.choice(self.names)
         return [words("FT.DROPINDEX", name, *options), self.create(name)]
 
+    def _alter(self, name):
+        return [Alter(name, self.documents.spare, self._on_json[name])]
+
     def of_indexes(self):
         """Return commands that change indexes or whole databases. As a rule, the first index exists after them."""
         rng = self._rng
@@ -122,7 +125,7 @@ class Workload:
         if kind < 3:
             return [self.create(rng.choice([name, b"second"]))]
         if kind < 5:
-            return [Alter(name, self.documents.spare, self._on_json[name])]
+            return self._alter(name)
         if kind < 7:
             self._searched.append(alias)
             return [words(rng.choice(["FT.ALIASADD", "FT.ALIASUPDATE"]), alias, name)]

@@ -13,6 +13,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clients.resp import words
+from tests.kit.search.extended.workload import ExtendedWorkload
 from tests.kit.search.workload import Workload
 from tests.kit.soak import in_soak
 
@@ -35,6 +36,15 @@ _OPTIONS = b"""
     EF_RUNTIME SKIPINITIALSCAN
 """
 OPTIONS = _OPTIONS.split()
+_EXTENDED_OPTIONS = b"""
+    HIGHLIGHT SUMMARIZE FIELDS TAGS FRAGS LEN SEPARATOR EXPANDER LIMITED YIELD_SCORE_AS COMBINE WINDOW KNN RANGE LOAD
+    GROUPBY NOSORT TERMS DISTANCE FILTER SCORE_FIELD LANGUAGE_FIELD TEMPORARY PHONETIC GEOSHAPE SPHERICAL SLOP INORDER
+"""
+EXTENDED_OPTIONS = _EXTENDED_OPTIONS.split()
+ENDINGS = [
+    *["SUMMARIZE LEN 2", "SLOP 1 INORDER", "SCORER TFIDF", "SCORER BM25STD.NORM", "SORTBY area WITHSORTKEYS"],
+    *["LOAD * DIALECT 3", "LOAD 2 @area @__score SORTBY 2 @area DESC", "GROUPBY 1 @tags", *[""] * 8],
+]
 
 
 def new_client():
@@ -98,7 +108,7 @@ def mutated_text(rng, text):
     return text[:start] + rng.choice([b"", text[start:end] * 2, *map(rng.choice, (SIGNS, PARTS, VALUES))]) + text[end:]
 
 
-def mutated(rng, argv):
+def mutated(rng, argv, options=OPTIONS):
     """Change a few of the words after the name of the index."""
     argv = list(argv)
     for _ in range(rng.choice([1, 1, 2, 3])):
@@ -111,15 +121,15 @@ def mutated(rng, argv):
                 text[: found.start()] + rng.choice(VALUES) + text[found.end() :] if found else mutated_text(rng, text)
             )
             continue
-        option = [rng.choice(OPTIONS), *rng.choices(VALUES + argv[2:], k=rng.randrange(3))]
+        option = [rng.choice(options), *rng.choices(VALUES + argv[2:], k=rng.randrange(3))]
         changes = [[argv[at]] * 2, [rng.choice(VALUES)], [rng.choice(argv)], [mutated_text(rng, argv[at])]]
         argv[at : at + 1] = rng.choice([*changes, [*option, argv[at]], [argv[at], *option], *[[]] * (len(argv) > 3)])
     return argv
 
 
-def loaded(seed):
+def loaded(seed, workload_type=Workload):
     client, rng = new_client(), Random(seed)
-    workload = Workload(rng, lambda: 0, keys=6)
+    workload = workload_type(rng, lambda: 0, keys=6)
     for argv in (workload.create(), *map(workload.document, workload.keys)):
         client.reply(list(argv))
     return client, rng, workload
@@ -162,3 +172,38 @@ def test_an_index_with_a_mutated_definition_can_be_written_searched_and_dropped(
                 assert client.run("FT.INFO", "second")
                 assert client.run("FT.DROPINDEX", "second") == b"OK"
     assert 0.05 < sum(created) / len(created) < 0.9
+
+
+def test_mutated_commands_with_the_features_of_format_5():
+    answered = []
+    for seed in range(in_soak(10)):
+        client, rng, workload = loaded(seed, ExtendedWorkload)
+        client.call.protocol = 2 + seed % 2
+        for _ in range(80):
+            if rng.random() < 0.2:
+                client.reply(words("FT.DROPINDEX", "second"))
+                definition = workload.create(b"second")
+                if not is_answered(client, mutated(rng, definition, EXTENDED_OPTIONS)):
+                    client.run(*definition[: -1 if definition[-1] == b"FLAT" else None])  # shapes on the sphere
+            write, read = list(workload.write()), [*workload.search(), *words(*rng.choice(ENDINGS).split())]
+            at = rng.randrange(1, len(write))
+            write[at] = rng.choice([mutated_text(rng, write[at]), rng.choice(VALUES)])
+            is_answered(client, write)
+            if len(read) > 2 and rng.random() < 0.7:
+                read = mutated(rng, read, EXTENDED_OPTIONS)
+            answered.append(is_answered(client, read))
+            is_answered(client, [b"FT.EXPLAIN", *read[1:]])
+    assert 0.1 < sum(answered) / len(answered) < 0.9
+
+
+def test_each_query_that_is_answered_can_be_explained_profiled_and_highlighted():
+    for seed in range(in_soak(4)):
+        client, _, workload = loaded(seed)
+        for _ in range(30):
+            _, index, *query = argv = list(workload.queries.search(b"first"))
+            if is_answered(client, argv):
+                assert is_answered(client, words("FT.EXPLAIN", index, *query))
+                returned = ("RETURN", 1, workload.documents.stored[0].name) * (b"RETURN" not in query)
+                assert is_answered(
+                    client, words("FT.PROFILE", index, "SEARCH", "QUERY", *query, *returned, "HIGHLIGHT")
+                )

@@ -13,7 +13,9 @@ from tests.kit.clients.resp import decode, words
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.documents.replies import encode
 from tests.kit.search.conditions import Word
-from tests.kit.search.databases import Create, Databases
+from tests.kit.search.databases import Create
+from tests.kit.search.extended.databases import ExtendedDatabases
+from tests.kit.search.extended.workload import ExtendedWorkload
 from tests.kit.search.schemas import Field, Schema
 from tests.kit.search.searches import Mismatch, Page, Query, Search
 from tests.kit.search.thresholds import small_thresholds
@@ -24,7 +26,7 @@ from tests.kit.thresholds import thresholds
 
 class Run:
     def __init__(self, node, seed):
-        self.client, self.model, self.rng = DirectClient(node), Databases(), Random(seed)
+        self.client, self.model, self.rng = DirectClient(node), ExtendedDatabases(), Random(seed)
         self.client.run(*TURN_ON_MODULES)
         self.housekeeping = node.server.housekeeping
         self.protocol = self.rng.choice([2, 3])
@@ -51,6 +53,8 @@ class Run:
             self.execute(*workload.drop("DD"))
         elif chance < 0.08 and (payload := self.execute(words("DUMP", workload.key()))):
             self.execute(words("RESTORE", workload.key(), 0, payload, "REPLACE"))
+        elif chance > 0.96 and isinstance(workload, ExtendedWorkload):
+            self.execute(workload.set_default_dialect())
         else:
             self.execute(workload.write())
         self.now_ms += rng.choice([0, 1, 3])
@@ -63,10 +67,10 @@ class Run:
         await self.client.state.scheduler.turn()
 
 
-async def compare(seed, keys, steps):
+async def compare(seed, keys, steps, workload_type=Workload):
     async with RedisNode() as node:
         run = Run(node, seed)
-        workload = Workload(run.rng, lambda: run.now_ms, keys=keys)
+        workload = workload_type(run.rng, lambda: run.now_ms, keys=keys)
         run.execute(*map(workload.document, workload.keys), workload.create())
         for _ in range(steps):
             run.change(workload)
@@ -94,6 +98,15 @@ async def test_random_queries_with_the_default_thresholds():
     for seed in range(in_soak(8)):
         counts += await compare(seed, keys=2 * THRESHOLDS.block_rows, steps=50)
     assert_most_were_judged(counts)
+
+
+async def test_random_queries_with_the_features_of_format_5():
+    counts = Counter()
+    for seed in range(in_soak(10)):
+        with thresholds(**small_thresholds(Random(seed)) if seed % 5 else {}):
+            counts += await compare(seed, keys=[8, 20][seed % 2], steps=80, workload_type=ExtendedWorkload)
+    for command in ("SEARCH", "PROFILE", "HYBRID", "TAGVALS", "SPELLCHECK"):
+        assert counts[f"FT.{command} with results"] > counts[f"FT.{command} without results"], counts
 
 
 async def test_with_skipinitialscan_only_the_keys_that_were_written_since_are_found():

@@ -30,6 +30,8 @@ KINDS = {
 
 
 class SearchClient:
+    kinds = KINDS
+
     def __init__(self, cluster: ServerCluster, node: SimNode) -> None:
         self._cluster = cluster
         self._rng = cluster.search.rng
@@ -43,15 +45,18 @@ class SearchClient:
             if not self._connection.open:
                 self._connection = Connection(cluster, cluster.running_node())
                 await self.select(self._workload.databases[rng.random() < 0.1])
-            [kind] = rng.choices(list(KINDS), list(KINDS.values()))
+            [kind] = rng.choices(list(self.kinds), list(self.kinds.values()))
             cluster.counts[f"request of search: {kind}"] += 1
             await getattr(self, kind)()
 
-    async def select(self, database: int) -> bool:
-        greeting = [words("SELECT", database), *[words("HELLO", 3)] * (self._rng.random() < 0.3)]
+    async def select(self, database: int, may_use_resp3: bool = True) -> bool:
+        greeting = [words("SELECT", database), *[words("HELLO", 3)] * (may_use_resp3 and self._rng.random() < 0.3)]
         if not await self._connection.send(*map(Request, greeting)):
             self._connection.close()
         return self._connection.open
+
+    def close(self) -> None:
+        self._connection.close()
 
     async def search_other_keys(self) -> None:
         """Go on for as long as the other clients do."""
@@ -126,7 +131,7 @@ class SearchClient:
                 cluster.world.after(0.03, cluster.network.cut_links([(leader.id, follower.id)]))
             await self.send(workload.document(workload.key()))
             await other.send(workload.queries.everything(b"first"))
-        other._connection.close()
+        other.close()
 
     async def restore(self) -> None:
         dumped = await self.send(words("DUMP", self._workload.key()))
@@ -140,3 +145,14 @@ class SearchClient:
         if self._cluster.only_search and self._rng.random() < 0.3:
             commands = [words("FLUSHALL"), self._workload.create()]
         await self.send(*commands, invites_faults=True)
+
+
+class ExtendedSearchClient(SearchClient):
+    kinds = KINDS | {"default_dialect": 1.5}
+
+    async def default_dialect(self) -> None:
+        await self.send(self._workload.set_default_dialect(), self._workload.search(), invites_faults=True)
+
+    async def drop_all(self) -> None:
+        """FLUSHALL would also drop the index of `temporary`."""
+        await self.send(*self._workload.drop("DD"), invites_faults=True)

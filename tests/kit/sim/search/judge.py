@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from tests.conformance.words import Words
-from tests.kit.search.databases import Databases
+from tests.kit.search.extended.databases import ExtendedDatabases
 from tests.kit.search.searches import Mismatch, require
-from tests.kit.sim.search import other_keys
+from tests.kit.sim.search import other_keys, temporary
 from tests.kit.sim.server.clients import DATABASES
 from tests.kit.sim.server.commands import Script
 from tests.kit.sim.server.documents import TURN_ON
@@ -16,7 +16,7 @@ from tests.kit.sim.server.replies import elements
 
 class SearchJudge(Judge):
     def _clear(self) -> None:
-        self._model = Databases()
+        self._model = ExtendedDatabases()
         self.counts = self._model.counts
         if self._reference:
             super()._clear()
@@ -31,6 +31,8 @@ class SearchJudge(Judge):
         request, model = execution.request, self._model
         if not self._is_of_model(request):
             return super()._difference_of(execution)
+        if request.database == temporary.DATABASE:
+            return ""
         if self._reference and request.database in DATABASES:
             if not request.only_reads or other_keys.has_no_index(request.reply):
                 return ""

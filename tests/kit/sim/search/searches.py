@@ -11,12 +11,14 @@ from elastickv.errors import KvError
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows import catalog
 from tests.kit.clients.resp import decode, words
+from tests.kit.search.extended.workload import ExtendedWorkload
 from tests.kit.search.thresholds import NAMES, small_thresholds
 from tests.kit.search.workload import Workload
 from tests.kit.sim.cluster import RECOVERY_SECONDS
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.search.clients import SearchClient
+from tests.kit.sim.search.clients import ExtendedSearchClient, SearchClient
 from tests.kit.sim.search.leftovers import unfinished_work
+from tests.kit.sim.search.temporary import TemporaryIndexClient
 from tests.kit.sim.search.upgrade import upgrade
 from tests.kit.sim.server.history import Request
 from tests.kit.sim.violation import InjectedMemoryError, expect
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
     from tests.kit.sim.server.cluster import ServerCluster
 
 DATABASES = (10, 11)
+EXTENDED_SEEDS = range(2_000_000, 3_000_000)
+"""All of these use the features that need format 5, and so does each third larger seed, as `make soak` draws them."""
 ENTRY_BYTES = (16 << 10, 64 << 10, 1 << 20)
 """The manifest of an index must fit into an entry, and so must the rows of a document."""
 SLICES = {(0, 2): 1, (0, 16): 2, (8000, 4): 6, (30_000, 4): 10, (4_000_000, 64): 14}
@@ -49,7 +53,11 @@ class Searches:
         self._cluster = cluster
         self.rng = rng = Random(f"search/{cluster.seed}")
         now_ms = cluster.client_loop._clock.wall_ms
-        self.workload = Workload(
+        seed = cluster.seed
+        self._is_extended = cluster.only_search and (
+            seed in EXTENDED_SEEDS or (seed > EXTENDED_SEEDS[-1] and seed % 3 == 0)
+        )
+        self.workload = (ExtendedWorkload if self._is_extended else Workload)(
             rng,
             now_ms,
             keys=rng.choice([5, 10, 10, 16]),
@@ -78,6 +86,9 @@ class Searches:
 
     async def start_clients(self) -> list[asyncio.Task[None]]:
         cluster, workload = self._cluster, self.workload
+        if self._is_extended and self.upgrades:
+            await self._try_before_finalize()
+            await upgrade(cluster, self.rng)
         commands = [workload.document(key) for key in workload.keys]
         commands.insert(self.rng.choice([0, len(commands), len(commands)]), workload.create())
         while True:
@@ -86,8 +97,16 @@ class Searches:
                 break
             commands = [workload.create()]
             await asyncio.sleep(0.05)
-        tasks = [cluster.spawn(SearchClient(cluster, node).work()) for node in (leader, *cluster.nodes.values())]
+        client_type = ExtendedSearchClient if self._is_extended else SearchClient
+        tasks = [cluster.spawn(client_type(cluster, node).work()) for node in (leader, *cluster.nodes.values())]
+        if self._is_extended:
+            return [*tasks, cluster.spawn(TemporaryIndexClient(cluster).work())] if cluster.seed % 2 else tasks
         return [*tasks, cluster.spawn(upgrade(cluster, self.rng))] if self.upgrades else tasks
+
+    async def _try_before_finalize(self) -> None:
+        client, workload = SearchClient(self._cluster, self._cluster.running_node()), self.workload
+        if await client.select(DATABASES[0]):
+            await client.send(*workload.before_finalize(), *map(workload.document, workload.keys))
 
     def start_in_other_keys(self) -> asyncio.Task[None]:
         return self._cluster.spawn(SearchClient(self._cluster, self._cluster.running_node()).search_other_keys())
