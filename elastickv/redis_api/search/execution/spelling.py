@@ -29,7 +29,7 @@ def suggestions_for(
     for term in _similar_terms(context, included, pattern):
         if folded(lowered(term)) not in counts:
             counts[term] = 0
-    return paced_sorted(context.view, list(counts.items()), lambda pair: (-pair[1], pair[0]))
+    return paced_sorted(context.view, list(context.view.paced(counts.items())), lambda pair: (-pair[1], pair[0]))
 
 
 def _similar_terms(context: SearchContext, dictionaries: list[Dictionary], pattern: Pattern) -> Iterator[bytes]:
