@@ -14,8 +14,8 @@ from elastickv.kv.keyspace import META
 from elastickv.kv.ports import Store
 from elastickv.redis_api.table import modules
 
-_SETTINGS_KEY: Final = META + b"redis-settings"
-SETTINGS_OF_NEW_CLUSTERS: Final = (_SETTINGS_KEY, modules.SETTING.encode() + b" yes")
+SETTINGS_KEY: Final = META + b"redis-settings"
+SETTINGS_OF_NEW_CLUSTERS: Final = (SETTINGS_KEY, modules.SETTING.encode() + b" yes")
 """The record with which a cluster begins. A default would also change the clusters that are upgraded."""
 
 
@@ -69,7 +69,7 @@ class SharedSettings:
             self.values = {name.decode("latin-1"): text for name, _, text in pairs}
             apply(self.values, defaults)
 
-        self._record = SharedRecord(self._store, _SETTINGS_KEY, changed)
+        self._record = SharedRecord(self._store, SETTINGS_KEY, changed)
 
     def write(self, changes: Mapping[str, bytes]) -> None:
         """Change parameters. Only the leader may call this, within a command. Values must not contain newlines."""
