@@ -3,7 +3,7 @@
 This includes the log, the state and the snapshots on disk, the messages between nodes, and the stored keys and values
 of all APIs. The configuration of a cluster contains the version that all its nodes write, `View.format_version`. It
 only rises when an operator finalizes an upgrade, so until then every node can go back to the release before.
-docs/upgrades.md explains how to add a version.
+docs/recipes.md explains how to add a version.
 """
 
 from __future__ import annotations

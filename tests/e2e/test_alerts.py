@@ -1,7 +1,6 @@
 """Real faults raise the alerts of monitoring/alerts.yml in a real Prometheus, and the alerts end after the repair.
 
-Minutes are shortened to seconds. This shows how long each alert takes with the real rules (an hour; the table is in
-docs/monitoring.md):
+Minutes are shortened to seconds. This shows how long each alert takes with the real rules (an hour):
 
     ELASTICKV_REAL_MINUTES=1 pytest -m e2e -n 3 --dist worksteal --timeout 5000 -rP tests/e2e/test_alerts.py
 """

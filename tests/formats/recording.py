@@ -1,6 +1,6 @@
 """What this release writes in one format version: every kind of record, and the stored data of all APIs.
 
-`python -m tests.formats.recording` writes it to version-N.txt, one record in each line. docs/upgrades.md says when.
+`python -m tests.formats.recording` writes it to version-N.txt, one record in each line. docs/recipes.md says when.
 """
 
 from __future__ import annotations

@@ -26,7 +26,7 @@ def test_a_format_changes_only_with_the_format_version(version: int) -> None:
             f"  {first}\n  before: {recorded.get(first)!r}\n  now:    {now.get(first)!r}\n"
             "During an upgrade, nodes of the release before could not read them. So write the new format only when "
             "`view.format_version` allows it, and add a version to elastickv/formats.py if no release has needed one "
-            "since the last. Then run `python -m tests.formats.recording`. docs/upgrades.md explains this.",
+            "since the last. Then run `python -m tests.formats.recording`. docs/recipes.md explains this.",
             pytrace=False,
         )
 
@@ -53,7 +53,7 @@ def test_each_version_says_what_it_means() -> None:
 def test_the_program_does_not_have_the_number_of_a_release_that_lacks_its_format() -> None:
     """Messages about a format that is too new name the release that an operator needs."""
     own, needed = ([*map(int, number.split("."))] for number in (__version__, FORMATS[SUPPORTED.newest].release))
-    assert own >= needed, "run release/version.py (docs/upgrades.md)"
+    assert own >= needed, "run release/version.py (docs/recipes.md)"
 
 
 def test_a_new_command_belongs_to_the_next_format_version() -> None:
