@@ -92,3 +92,11 @@ def test_a_job_can_pause_between_the_shapes_of_a_document():
     db.view.pause_with(lambda: pauses.append(True))
     assert content.part(definition.by_name[b"g"])
     assert pauses
+
+
+def test_the_coordinate_system_may_follow_the_keyword_that_node_redis_sends():
+    client = SearchClient.alone()
+    assert "COORD_SYSTEM must be one of" in client.refusal("FT.CREATE index SCHEMA g GEOSHAPE COORD_SYSTEM ROUND")
+    client.do("FT.CREATE index SCHEMA flat GEOSHAPE COORD_SYSTEM FLAT round GEOSHAPE coord_system TAG")
+    client.do("HSET a round 'POINT(500 0)'", "HSET b flat 'POINT(500 0)' coord_system x")
+    assert client.info("Index Errors")[b"last indexing error key"] == b"a"

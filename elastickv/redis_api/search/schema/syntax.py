@@ -203,6 +203,8 @@ def _read_field_option(field: Field, arguments: Arguments) -> bool:
         field.phonetic = arguments.choice(b"PHONETIC", _PHONETIC_MATCHERS).lower()
     elif field.type == GEOSHAPE and arguments.peek() in (FLAT, SPHERICAL):
         field.coordinate_system = arguments.keyword()
+    elif field.type == GEOSHAPE and arguments.accept(b"COORD_SYSTEM"):  # node-redis sends this word
+        field.coordinate_system = arguments.choice(b"COORD_SYSTEM", (FLAT, SPHERICAL))
     elif field.type == TAG and arguments.accept(b"SEPARATOR"):
         field.separator = arguments.value(b"SEPARATOR")
         if len(field.separator) != 1 or not field.separator.isascii():
