@@ -115,6 +115,12 @@ def test_node_redis(cluster, follower, protocol):
     run_node(cluster, follower, "node_redis.mjs", str(protocol))
 
 
+@pytest.mark.slow
+@both_protocols
+def test_a_search_box_with_node_redis(cluster, follower, protocol):
+    run_node(cluster, follower, "search_box.mjs", str(protocol))
+
+
 @pytest.mark.parametrize("structure", ["HASH", "JSON"])
 def test_redis_om_for_node(cluster, follower, structure):
     run_node(cluster, follower, "redis_om.mjs", structure)

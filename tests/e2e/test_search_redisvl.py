@@ -202,6 +202,36 @@ def test_an_index_is_used_during_a_failover_and_opened_at_another_node(
         assert (opened.exists(), opened.client.dbsize()) == (False, 0)
 
 
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:.*experimental")
+@both_storages
+def test_hybrid_queries_during_a_failover(cluster, index, storage):
+    from redisvl.query import HybridQuery
+    from redisvl.query.filter import Num
+
+    def hybrid(text, meaning, **options):
+        query = HybridQuery(text, "text", embed(meaning), "vector", return_fields=["name"], stopwords=None, **options)
+        return index.query(query)
+
+    scores = {"yield_text_score_as": "words", "yield_vsim_score_as": "near", "yield_combined_score_as": "both"}
+    for alpha, first in ((0.9, "hat"), (0.01, "socks")):
+        found = hybrid("hat", "blue socks", combination_method="LINEAR", linear_alpha=alpha, **scores)
+        assert (len(found), found[0]["name"]) == (4, first)
+        words, near, both = (float(found[names(found).index("hat")][name]) for name in scores.values())
+        assert near == pytest.approx(1 - cosine_distance("blue socks", "green hat") / 2, abs=1e-5)
+        assert both == pytest.approx(alpha * words + (1 - alpha) * near)
+    assert names(
+        hybrid("red", "red shoes", vector_search_method="KNN", num_results=2, filter_expression=Num("price") > 60)
+    ) == ["boots"]
+    assert names(hybrid("hat", "green hat", vector_search_method="RANGE", range_radius=0.1))[0] == "hat"
+
+    for step in steps_around_a_failover(cluster):
+        index.load(records({f"note{step}": {"text": f"w{step} x{step}"}}, storage), id_field="name")
+        for each in (0, step):
+            best = hybrid(f"w{each}", f"w{each} x{each}", combination_method="RRF", **scores)[0]
+            assert (best["name"], float(best["both"])) == (f"note{each}", pytest.approx(2 / 61))
+
+
 async def test_the_asynchronous_index(url):
     from redisvl.index import AsyncSearchIndex
 

@@ -80,9 +80,10 @@ def test_java(cluster, words):
     built = BUILT / "java" / name
     shutil.rmtree(built, ignore_errors=True)  # Maven would leave the jars of other versions
     path = "-cp", f"{built}:{built}/lib/*"
+    sources = [source.name for source in (PROGRAMS / "java" / name).glob("*.java")]
     for tool, *options in (
         ("mvn", "-B", "-q", tools.COPY_DEPENDENCIES, f"-DoutputDirectory={built}/lib"),
-        ("javac", *path, "-proc:none", "-parameters", "-d", str(built), "Program.java", "../Steps.java"),
+        ("javac", *path, "-proc:none", "-parameters", "-d", str(built), *sources, "../Steps.java"),
     ):
         tools.build([tools.program(tool), *options], PROGRAMS / "java" / name, JAVA_TOOL_OPTIONS=tools.QUICK_JAVA)
     run(cluster, [tools.program("java"), *tools.QUICK_JAVA.split(), *path, "libraries.Program"], arguments)

@@ -77,6 +77,7 @@ public class Program {
 
         client.ftDropIndexDD("sales");
         equal(List.of(client.ftList().size(), client.dbSize()), List.of(0, 0L));
+        new SearchBox(client).check();
         client.close();
     }
 }

@@ -3,8 +3,11 @@ package libraries;
 import static libraries.Steps.equal;
 
 import com.redis.om.spring.annotations.*;
+import com.redis.om.spring.autocomplete.Suggestion;
 import com.redis.om.spring.metamodel.MetamodelField;
+import com.redis.om.spring.ops.RedisModulesOperations;
 import com.redis.om.spring.repository.RedisDocumentRepository;
+import com.redis.om.spring.repository.query.autocomplete.AutoCompleteOptions;
 import com.redis.om.spring.search.stream.EntityStream;
 import java.net.URI;
 import java.util.List;
@@ -16,7 +19,7 @@ import org.springframework.data.annotation.Id;
 import org.springframework.data.domain.*;
 import org.springframework.data.domain.Sort.Direction;
 
-/** Uses a repository of Redis OM Spring: Program URL */
+/** Uses repositories of Redis OM Spring: Program URL */
 @SpringBootApplication
 @EnableRedisDocumentRepositories(basePackages = "libraries", considerNestedRepositories = true)
 public class Program {
@@ -51,6 +54,55 @@ public class Program {
         Page<Map<String, String>> busiestShops(Pageable page);
     }
 
+    @Document
+    public static class Customer {
+        @Id String id;
+        @Searchable @AutoComplete String name;
+        @Bloom(name = "emails", capacity = 1000, errorRate = 0.001) String email;
+        @Indexed @AutoCompletePayload("name") String city;
+        @DocumentScore double score;
+
+        static Customer of(String name, String email, double score) {
+            var customer = new Customer();
+            customer.name = name;
+            customer.email = email;
+            customer.city = "bern";
+            customer.score = score;
+            return customer;
+        }
+
+        public String getId() { return id; }
+        public void setId(String id) { this.id = id; }
+        public String getName() { return name; }
+        public void setName(String name) { this.name = name; }
+        public String getEmail() { return email; }
+        public void setEmail(String email) { this.email = email; }
+        public String getCity() { return city; }
+        public void setCity(String city) { this.city = city; }
+    }
+
+    public interface Customers extends RedisDocumentRepository<Customer, String> {
+        boolean existsByEmail(String email);
+
+        List<Suggestion> autoCompleteName(String prefix, AutoCompleteOptions options);
+
+        List<Customer> findByName(String words);
+
+        Iterable<String> getAllCity();
+    }
+
+    /** Each customer has a higher score than the one before. With equal scores, the oldest would come first. */
+    static void addCustomer(Customers customers, int step) {
+        String name = "Anna " + step, email = "anna" + step + "@example.com";
+        equal(customers.existsByEmail(email), false);
+        customers.save(Customer.of(name, email, (step + 1) / 1000.0));
+        equal(List.of(customers.existsByEmail(email), customers.existsByEmail("anna0@example.com")), List.of(true, true));
+        equal(customers.findByName("anna").get(0).name, name);
+        var suggestions = customers.autoCompleteName("an", AutoCompleteOptions.get().withPayload().limit(1000));
+        equal(suggestions.stream().map(Suggestion::getValue).toList(), Steps.upTo(step, "Anna "));
+        equal(suggestions.get(step).getPayload(), Map.of("city", "bern"));
+    }
+
     static List<String> items(List<Sale> sales) {
         return sales.stream().map(sale -> sale.item).toList();
     }
@@ -81,10 +133,17 @@ public class Program {
             var keys = context.getBean(EntityStream.class).of(Sale.class).filter("@item:pie").map(key);
             equal(keys.collect(Collectors.toList()), List.of(Sale.class.getName() + ":" + apples.getContent().get(1).id));
 
+            var customers = context.getBean(Customers.class);
             int steps = Steps.take(step -> {
+                addCustomer(customers, step);
                 sales.save(Sale.of("step " + step, "steps", step));
                 equal(items(sales.findByShopAndPriceBetweenOrderByPriceAsc("steps", 0, 1000)), Steps.upTo(step, "step "));
             });
+
+            equal(String.join(",", customers.getAllCity()), "bern");
+            RedisModulesOperations<String> modules = context.getBean(RedisModulesOperations.class);
+            var filter = modules.opsForBloom().info("emails");
+            equal(List.of(filter.get("Capacity"), filter.get("Number of items inserted")), List.of(1000L, (long) steps));
 
             sales.deleteAll(apples.getContent());
             equal(sales.count(), items.length + steps - 2L);
