@@ -216,7 +216,8 @@ class _OfJson(Content):
             raise _unreadable(field, error) from None
         if len(values) > 1:
             raise _unfit(field, b"cannot have several values")
-        return self._packed(field, values[0]) if values and values[0] is not None else None
+        shape = values[0] if values else None
+        return None if shape is None else self._packed(field, shape)
 
     def _joined(self, field: Field, query: Query) -> bytes | None:
         """The values of all matches, and the elements of those that are arrays."""
