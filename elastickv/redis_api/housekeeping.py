@@ -16,7 +16,7 @@ from elastickv.redis_api.values import field_expiry
 from elastickv.thresholds import THRESHOLDS
 
 _EVICTION_RETRY_SECONDS: Final = 1.0
-"""Each failed attempt makes clients lose their watched keys."""
+"""A failed eviction drops its writes, which aborts the WATCH of every client. So retries are rare."""
 _MAX_COUNTED_DROPS: Final = 10_000
 
 
@@ -73,7 +73,7 @@ class Housekeeping:
 
     def _expire_all(self, after_commit: list[Callable[[], None]]) -> bool:
         state = self._state
-        if state.pause.active or state.databases.in_job:  # a job would go on with the time at which it has begun
+        if state.pause.active or state.databases.in_job:  # a suspended transaction still uses its earlier time
             return False
         after_commit.append(partial(state.pubsub.publish_all, self._cycle(THRESHOLDS.cleared_records)[1]))
         return not state.databases.clearing.overdue

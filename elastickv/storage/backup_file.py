@@ -54,7 +54,7 @@ class Header:
 
     @property
     def steady_ms(self) -> int:
-        """When the backup began, in the time of the timestamps."""
+        """When the backup began, in steady time, which corrections of the cluster time do not move."""
         at, to = self.time_corrections[-1] if self.time_corrections else (0, 0)
         return self.unix_ms + at - to
 

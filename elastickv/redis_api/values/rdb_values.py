@@ -12,6 +12,7 @@ from elastickv.redis_api.values.rdb_forms import Pause
 from elastickv.redis_api.values.records import RecordType
 
 FIRST_OF_DIALECTS: Final = 22
+"""From this RDB type on, Redis and Valkey give the numbers different meanings."""
 
 
 def dump(type: RecordType, encoding: bytes, value: Any, pause: Pause = lambda: None) -> bytes:

@@ -31,7 +31,7 @@ MAX_BYTES: Final = 64 << 10
 MAX_FIELDS: Final = 1024
 MAX_PREFIXES: Final = 128
 MAX_PREFIX_BYTES: Final = 256
-"""Less than the part of a long key that its physical key has (`collections.folded`)."""
+"""A prefix is compared with physical keys, which keep only the beginning of a long key (`collections.folded`)."""
 MAX_DIMENSIONS: Final = 32_768
 MAX_WEIGHT: Final = 1e9
 MAX_FILTER_BYTES: Final = 4096
@@ -185,7 +185,8 @@ def _begins_field(field: Field, arguments: Arguments) -> bool:
     rest, keywords = Arguments(arguments.words, arguments.at + 1), (*_FLAGS, b"AS")
     if field.type != GEOSHAPE or rest.peek() == b"AS":
         return rest.peek() in keywords
-    types = 0  # a field that has the name of a type adds two
+    # Fields named like types come in pairs, as `tag TAG` does. In an odd run, the first type belongs to the next word.
+    types = 0
     while rest.peek() in _FLAGS:
         types, rest.at = types + 1, rest.at + 1
     return (types + (rest.peek() == b"AS")) % 2 == 1
