@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import re
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 import shapely
@@ -20,7 +20,7 @@ from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import SPHERICAL
 
 Shape = Any
-Points = NDArray[np.float64]
+Points: TypeAlias = NDArray[np.float64]
 
 MAX_WKT_BYTES: Final = 128 << 10
 MAX_POINTS: Final = 4096
