@@ -157,7 +157,7 @@ class Subject:
 
 
 @contextmanager
-def running(build: Build, address: str, *, counts_instructions: bool) -> Iterator[Subject]:
+def running(build: Build, address: str, *extra_flags: str, counts_instructions: bool) -> Iterator[Subject]:
     executable, environment = nodes_of(build.source)
     with tempfile.TemporaryDirectory() as root:
         if counts_instructions:
@@ -171,7 +171,7 @@ def running(build: Build, address: str, *, counts_instructions: bool) -> Iterato
             executable = [program("valgrind"), *options, executable[0], "-P", "-c", _STEADY_NODE]
             environment["COUNTING_FILE"] = f"{root}/{_COUNTING_FILE}"
         environment["PYTHONHASHSEED"] = "1"
-        flags = [*_FLAGS, "--storageMapBytes=4gb"]  # valgrind has no address space for the default
+        flags = [*_FLAGS, *extra_flags, "--storageMapBytes=4gb"]  # valgrind has no address space for the default
         cluster = LocalCluster(
             Path(root), nodes=1, base=address, extra_flags=flags, executable=executable, environment=environment
         )
