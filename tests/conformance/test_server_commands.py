@@ -65,7 +65,15 @@ OF_THE_MACHINE = {"bind", "dir", "port", "maxmemory-clients"}
 SET_BY_THE_TESTS = {"save": "3600 1 300 100 60 10000", "enable-debug-command": "no"}
 """Valkey's defaults, which `running_redis_server` changes."""
 ONLY_HERE = {"json-and-search", "raft-max-entry-bytes", "rdb-dialect"}
-OF_REDIS = {"dynamic-hz", "io-threads-do-reads", "stream-idmp-duration", "stream-idmp-maxsize", "aof-disable-auto-gc"}
+OF_REDIS = {
+    "search-default-dialect",
+    "search-timeout",
+    "dynamic-hz",
+    "io-threads-do-reads",
+    "stream-idmp-duration",
+    "stream-idmp-maxsize",
+    "aof-disable-auto-gc",
+}
 
 VALUES = ("x", "-1", "0", "1000", "2mb", "2M", "1.5", "+1", "01", "YES", "10%", "5 50", "2147483648", str(2**63 - 1))
 OTHER_RANGES = re.compile(r"maxclients|maxmemory-samples|.*log.*-max-len")
