@@ -104,7 +104,8 @@ def test_members_are_changed_by_the_program(parameters: dict[str, str], words: s
 def test_access_keys_are_changed_by_the_program(parameters: dict[str, Any], words: str, secret: str | None) -> None:
     done = json.dumps({"changed": True, "before": None, "after": {"id": "shop"}, "secret": ""})
     command, ansible = run("elastickv_access_key", done, id="shop", **parameters)
-    assert command.endswith(f"docker exec elastickv /app access-key {words} --address a:1,b:1 --json")
+    shell = 'sh -c "$@"; code=$?; cat >/dev/null; exit $code sh ' if secret else ""
+    assert command == f"{shell}docker exec elastickv /app access-key {words} --address a:1,b:1 --json"
     assert "s3cret" not in command
     assert ansible.run_command.call_args.kwargs.get("data") == secret
     assert ansible.exit_json.call_args.kwargs["diff"] == {"before": {}, "after": {"id": "shop"}}
