@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 VARIABLE = "elastickv_cluster_name"
-MAX_CHARACTERS = 30
+MAX_CHARACTERS = MOST_CHARACTERS = 30  # the second name is that of 0.4.0
 """The name of the endpoint's service contains the name of the cluster, and may have 50 characters."""
 RESERVED = ("archive", "elastickv", "endpoint", "proof", "undo")
 """The roles add these words themselves. The node of a cluster `archive` would be the archiver of the unnamed one."""
