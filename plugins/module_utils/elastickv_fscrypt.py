@@ -62,6 +62,7 @@ class Fscrypt:
         code, output, error = run_with_input(self._module, list(words), "\n".join(lines))
         if code:
             error = " ".join(error.split())
+            # Only the text of fscrypt's error tells a wrong key from other failures.
             kind = WrongKeyError if "incorrect key" in error else EncryptionError
             raise kind(f"`{' '.join(words)}` has failed: {error}")
         return str(output)

@@ -21,7 +21,7 @@ from elastickv.redis_api.values.database import Database, Databases
 DICTIONARIES_KEY: Final = META + b"redis-dictionaries"
 MAX_DICTIONARIES: Final = 256
 MAX_TERM_BYTES: Final = 256
-"""Also the limit for the name of a dictionary."""
+"""The size of a term, and of the name of a dictionary."""
 
 
 class Dictionary(NamedTuple):

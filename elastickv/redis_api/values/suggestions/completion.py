@@ -30,7 +30,7 @@ class Completion:
         self._dictionary = dictionary
         self._prefix = prefix.casefold()
         self._heap: list[tuple[float, str, int, int, Node, str, _Remaining]] = []
-        """Of each opened node, only the best entry that is left. See `_push_next`."""
+        """The heap has the best remaining entry of each opened node (`_push_next`)."""
         self._sequence = count()
 
     def best(self, *, fuzzy: bool) -> Iterator[tuple[str, float]]:
