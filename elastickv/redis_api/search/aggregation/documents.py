@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from elastickv.redis_api.search.aggregation.syntax import Load
 from elastickv.redis_api.search.expressions.effort import Effort
 from elastickv.redis_api.search.expressions.values import Row, Value, stored_number
+from elastickv.redis_api.search.query.options import SCORE
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.rows.properties import KEY, read_property
 from elastickv.redis_api.search.rows.sort_values import sort_text, sort_value
@@ -15,8 +16,6 @@ from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Def
 
 if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.searcher import Hit, Searcher
-
-SCORE: Final = b"__score"
 
 
 class _DocumentRow(Row):

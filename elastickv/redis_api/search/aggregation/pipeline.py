@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation import steps
-from elastickv.redis_api.search.aggregation.documents import SCORE, loaded, ordered_field, rows_of, with_all_values
+from elastickv.redis_api.search.aggregation.documents import loaded, ordered_field, rows_of, with_all_values
 from elastickv.redis_api.search.aggregation.reducers import Tools
 from elastickv.redis_api.search.aggregation.syntax import Apply, Filter, Group, Limit, Load, Request, Sort, Step
 from elastickv.redis_api.search.expressions.effort import Effort
 from elastickv.redis_api.search.expressions.parser import Evaluate, Expression
 from elastickv.redis_api.search.expressions.values import Row
-from elastickv.redis_api.search.query.options import MAX_RESULTS
+from elastickv.redis_api.search.query.options import MAX_RESULTS, SCORE
 from elastickv.redis_api.search.rows.properties import KEY
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Field

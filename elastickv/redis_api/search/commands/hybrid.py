@@ -20,9 +20,9 @@ from elastickv.redis_api.search.commands.access import (
 )
 from elastickv.redis_api.search.commands.aggregates import will_hold
 from elastickv.redis_api.search.expressions.effort import Effort
-from elastickv.redis_api.search.query.hybrid import SCORE, Hybrid, read_hybrid
+from elastickv.redis_api.search.query.hybrid import Hybrid, read_hybrid
 from elastickv.redis_api.search.query.nodes import Near, Query, nodes_in
-from elastickv.redis_api.search.query.options import QueryOptions
+from elastickv.redis_api.search.query.options import SCORE, QueryOptions
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.properties import KEY
 from elastickv.redis_api.search.schema.arguments import Arguments, shown

@@ -9,12 +9,11 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.query.conditions import near_vector, set_vector_option
 from elastickv.redis_api.search.query.nodes import Near
-from elastickv.redis_api.search.query.options import SCORERS, QueryOptions
+from elastickv.redis_api.search.query.options import SCORE, SCORERS, QueryOptions
 from elastickv.redis_api.search.schema.arguments import Arguments, shown
 from elastickv.redis_api.search.schema.definition import VECTOR, Definition
 from elastickv.redis_api.search.schema.syntax import MAX_WEIGHT
 
-SCORE: Final = b"__score"
 MAX_WINDOW: Final = 10_000
 _YIELD: Final = b"YIELD_SCORE_AS"
 _MAX_CLAUSE_WORDS: Final = 16

@@ -12,6 +12,8 @@ from elastickv.redis_api.search.schema.syntax import language_named
 MAX_RESULTS: Final = 1_000_000
 """For the offset and the count of LIMIT together, and for KNN."""
 MAX_PARAMETERS: Final = 4096
+SCORE: Final = b"__score"
+"""The name of the score in the rows of FT.AGGREGATE and FT.HYBRID."""
 SCORERS: Final = (
     b"BM25STD",
     b"BM25",
