@@ -22,10 +22,10 @@ MINUTES_OF_SOAK ?= 30
 # How often `make failover` kills the leader, and how often it transfers the leadership.
 KILLS ?= 30
 TRANSFERS ?= 20
-# How many rounds `make bench` measures. SHORT=1 measures one short round, to see whether everything works.
+# How many rounds `make bench` measures. SHORT=1 makes it and `make bench-page` brief, to see whether everything works.
 ROUNDS ?= 5
 SHORT ?=
-# Words that choose the commands of `make bench-page`, or the parts of `make release-check`. If empty, all run.
+# Words that choose the parts of `make bench-page` or of `make release-check`. If empty, all run.
 ONLY ?=
 # Modules in tests/bench that `make bench-details` runs.
 BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dynamodb_server
@@ -267,12 +267,12 @@ soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES
 	@ELASTICKV_ARCHIVE_SEEDS=10 pytest -q -m slow tests/backups
 
 .PHONY: bench
-bench: $(READY) ## compare clusters with Valkey, dynalite and etcd for docs/performance.md; ROUNDS=5, SHORT=1
+bench: $(READY) ## compare clusters with Valkey, dynalite and etcd under many loads; ROUNDS=5, SHORT=1
 	@$(PYTHON) -m tests.bench.comparison --rounds $(ROUNDS) $(if $(SHORT),--short)
 
 .PHONY: bench-page
-bench-page: $(READY) ## run all commands of docs/performance.md with compiled nodes, which takes hours; ONLY=bench_memory
-	@$(PYTHON) -m tests.bench.page $(ONLY)
+bench-page: $(READY) ## measure and write the figures of docs/performance.md and the README; ONLY=search, SHORT=1
+	@$(PYTHON) -m tests.bench.page $(if $(SHORT),--short) $(ONLY)
 
 .PHONY: bench-releases
 bench-releases: $(READY) ## compare the instructions of typical requests with their baselines, and print their CPU time

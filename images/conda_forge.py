@@ -20,7 +20,7 @@ from pathlib import Path
 CHANNEL = "conda-forge"
 PACKAGES = {
     "actionlint": "actionlint=1.7",
-    "go": "go-nocgo=1.26",  # only `make bench` and `make libraries` install it
+    "go": "go-nocgo=1.26",  # only the benchmarks and `make libraries` install it
     "grpcurl": "grpcurl=1.9.3",  # the version of the guide
     "kvrocks": "kvrocks=2.14",  # only the benchmark of JSON installs it
     "minio": "minio-server=2025.01.20.14.49.07",  # only for x86-64

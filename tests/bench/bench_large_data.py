@@ -3,7 +3,7 @@
     python -m tests.bench.bench_large_data [--keys 1000000] [--members 0] [--items 0] [--value-megabytes 0]
 
 One node loads the data. Two others join and receive it as a snapshot. Then the leader is killed. It fails only if data
-is missing. docs/performance.md has the results.
+is missing.
 """
 
 from __future__ import annotations
@@ -122,18 +122,19 @@ def large_value(node: Node, size: int) -> None:
     )
 
 
-def first_answer(nodes: list[Node], what: str) -> None:
-    """Show how long it takes until a write succeeds through one of the nodes."""
+def first_answer(nodes: list[Node], what: str) -> float:
+    """Show and return how many seconds it takes until a write succeeds through one of the nodes."""
     began = time.monotonic()
-    while True:
+    while time.monotonic() < began + 600:
         for node in nodes:
             try:
                 with node.redis(socket_timeout=1) as client:
                     client.set("probe", "1")
                 show(what, f"{time.monotonic() - began:.2f} s")
-                return
+                return time.monotonic() - began
             except redis.RedisError:
                 time.sleep(0.01)
+    raise TimeoutError(f"waited in vain: {what}")
 
 
 def join(cluster: LocalCluster, leader: Node, node: Node) -> None:

@@ -60,11 +60,13 @@ def lose_power(network: RoutedNetwork, groups: CountingGroups, victim: Node, sur
             return 0
 
 
-def silence(network: RoutedNetwork, groups: CountingGroups, options: argparse.Namespace) -> bool:
+def cause_faults(
+    network: RoutedNetwork, groups: CountingGroups, kinds: list[str]
+) -> tuple[dict[str, list[float]], int]:
+    """Cause the faults in a random order. Return the pauses by kind of fault, and the number of lost jobs."""
     cluster = network.cluster
     places = cluster.followers()
     groups.start(places)
-    kinds = [LEADER] * options.leaders + [FOLLOWER] * options.followers + [FIREWALL] * options.firewalls
     pauses: dict[str, list[float]] = {kind: [] for kind in kinds}
     random.shuffle(kinds)
     lost = 0
@@ -85,6 +87,12 @@ def silence(network: RoutedNetwork, groups: CountingGroups, options: argparse.Na
         cluster.wait_until_ready()
         failures = len(groups.errors) + len(groups.closed) + lost
         print(f"{number} of {len(kinds)}, {kind}: {pauses[kind][-1]:.2f} s, {failures} failures", file=sys.stderr)
+    return pauses, lost
+
+
+def silence(network: RoutedNetwork, groups: CountingGroups, options: argparse.Namespace) -> bool:
+    kinds = [LEADER] * options.leaders + [FOLLOWER] * options.followers + [FIREWALL] * options.firewalls
+    pauses, lost = cause_faults(network, groups, kinds)
     for kind, times in pauses.items():
         print(f"{len(times)} {kind}: the median pause is {median(times):.2f} s, the worst {max(times):.2f} s")
     print(f"{lost} of {JOBS * (options.leaders + options.followers)} jobs are lost")

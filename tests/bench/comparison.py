@@ -1,9 +1,9 @@
-"""Compares clusters with Valkey, dynalite and etcd, and writes the results into docs/performance.md and README.md.
+"""Compares clusters with Valkey, dynalite and etcd under many loads, and prints the results.
 
     python -m tests.bench.comparison [--rounds 3] [--short] [--only "SET, lasting" "100 ms"] [--build DIRECTORY]
 
-`make bench` runs this. Rows with a distance between the nodes need root. The pages do not change with --short, --only,
---seconds or --keep-pages, after a failure, and on a busy machine. The exit code is 1 if a measurement has failed.
+`make bench` runs this. Rows with a distance between the nodes need root.
+The exit code is 1 if a measurement has failed.
 """
 
 from __future__ import annotations
@@ -30,7 +30,6 @@ from tests.bench.comparing.servers import (
     running_valkey,
 )
 from tests.bench.compiled_nodes import BUILD, compile_nodes, nodes_of
-from tests.kit.clusters.local_cluster import REPOSITORY
 
 PLAIN, SECURED = "the cluster", "the secured cluster"
 Start = Callable[[str, Stage, Path], AbstractContextManager[Server]]
@@ -121,15 +120,6 @@ def measure(rows: Sequence[Row], start: Start, results: Results, file: Path) -> 
     print(f"\nThe run took {taken:.0f} s. Its samples are in {file}.")
 
 
-def publish(results: Results) -> int:
-    if results.failures or results.others_percent is None or any(row.name not in results.samples for row in ROWS):
-        print("The pages have not changed, because this run is not complete.")
-        return 1
-    report.write_pages(results, REPOSITORY)
-    print(f"The results are in {report.PAGE}, {report.CHART} and {report.README}.")
-    return 0
-
-
 def parse_arguments() -> argparse.Namespace:
     names = "\n".join(f"  {row.name}" for row in ROWS)
     parser = argparse.ArgumentParser(
@@ -141,8 +131,6 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--only", nargs="+", default=[], metavar="ROW", help="names of rows, or some of their parts")
     parser.add_argument("--build", type=Path, help="take the package elastickv from this directory; compile nothing")
     parser.add_argument("--results", type=Path, default=BUILD / "results.json", help="where the samples are saved")
-    parser.add_argument("--keep-pages", action="store_true", help="only print the results")
-    parser.add_argument("--publish", type=Path, metavar="RESULTS", help="measure nothing; write the pages from a file")
     arguments = parser.parse_args()
     for choice in arguments.only:
         if not any(row.matches(choice) for row in ROWS):
@@ -156,8 +144,6 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    if arguments.publish:
-        return publish(Results.load(arguments.publish))
     executable, environment = nodes_of(arguments.build) if arguments.build else compile_nodes()
     version = subprocess.run(
         [*executable, "version"], env={**os.environ, **environment}, capture_output=True, text=True, check=True
@@ -180,9 +166,7 @@ def main() -> int:
         print("These measurements failed:", *(failure.partition("\n")[0] for failure in results.failures), sep="\n  ")
         return 1
     if (results.others_percent or 0) > report.BUSY_PERCENT:
-        print("The machine was busy, so these results mislead. --publish writes them into the pages all the same.")
-    elif not (seconds or arguments.only or arguments.keep_pages):
-        return publish(results)
+        print("The machine was busy, so these results mislead.")
     return 0
 
 

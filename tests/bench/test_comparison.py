@@ -1,23 +1,21 @@
-"""How `make bench` measures, and what it writes into the pages."""
+"""How `make bench` measures, and what it prints."""
 
-import shutil
 import time
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
-from xml.etree import ElementTree
 
 import pytest
 
 from tests.bench import comparison
 from tests.bench.comparing import distance, loads, measuring, report
+from tests.bench.comparing.connections import send_batches
 from tests.bench.comparing.loads import Endpoint, Latency, Load
 from tests.bench.comparing.measuring import Cost, Meter, Sample
 from tests.bench.comparing.results import Results, rate
-from tests.bench.comparing.rows import DISTANT_ROWS, ROWS, VALKEY, Row
-from tests.bench.comparing.servers import Server, Target, running_valkey
-from tests.kit.clusters.local_cluster import REPOSITORY
+from tests.bench.comparing.rows import DISTANT_ROWS, ROWS, Row
+from tests.bench.comparing.servers import Server, Target, running_replicated_valkey, running_valkey
 
 VERSION = "elastickv 1.2.3 (Python 3.11.2, compiled)"
 OURS, THEIRS = Sample(12_345, 2.04, 9.0, (40.0, 9.0), 0.3), Sample(49_380, 0.5, 3.0, (10.0,), 0.5)
@@ -97,24 +95,7 @@ def test_the_sentence_above_the_table_names_what_makes_the_figures_worse():
     )
 
 
-def test_a_run_replaces_the_tables_and_the_chart_and_nothing_else(tmp_path):
-    (tmp_path / report.CHART).parent.mkdir(parents=True)
-    for name in (report.PAGE, report.README):
-        shutil.copy(REPOSITORY / name, tmp_path / name)
-    report.write_pages(complete(), tmp_path)
-    for name, line in (
-        (report.PAGE, "| SET `-P 16` | 50 | 3 | 20 | 12,300 | 2.0 | 9.0 | 40 | 0.25 | 3.0 | 4.0 | |"),
-        (report.README, "| Jobs of BullMQ | 5 | 12,000 | 49,000 | 0.25 | 4.0 |"),
-    ):
-        old, new = ((project / name).read_text(encoding="utf-8") for project in (REPOSITORY, tmp_path))
-        assert new.split(report.BEGIN)[0] == old.split(report.BEGIN)[0]
-        assert new.split(report.END)[1] == old.split(report.END)[1]
-        assert line in new.splitlines()
-    bars = ElementTree.parse(tmp_path / report.CHART).findall("{*}rect")
-    assert len(bars) == sum(row.reference == VALKEY for row in ROWS)
-
-
-def test_a_failing_row_loses_no_other_one_and_keeps_the_run_from_the_pages(tmp_path, monkeypatch):
+def test_a_failing_row_loses_no_other_one(tmp_path, monkeypatch):
     def refuse(_requests):
         raise RuntimeError("refused")
 
@@ -134,7 +115,6 @@ def test_a_failing_row_loses_no_other_one_and_keeps_the_run_from_the_pages(tmp_p
     }
     assert results.failures[0] == "broken, 1 client, 5 nodes, leader: RuntimeError: refused"
     assert report.figures(results, [broken])[1][4] == "failed"
-    assert comparison.publish(results) == 1
 
 
 @pytest.fixture(scope="module")
@@ -157,6 +137,18 @@ def test_the_clients_of_distant_nodes_check_each_reply(valkey):
         distance.reads(1).client(endpoint)(10)
     for load in (distance.writes(1), distance.reads(1), distance.transactions(1)):
         assert Meter(valkey, load, 0.01).sample().p99_ms > 0
+
+
+def test_three_valkeys_get_one_waitaof_for_each_batch_of_writes(tmp_path):
+    with running_replicated_valkey(tmp_path) as server:
+        endpoint = server.target(loads.SET, False).endpoint
+        with endpoint.redis() as client:
+            client.config_resetstat()
+            for writes in (True, False):
+                assert len(send_batches(endpoint, 2, [[b"a", b"b"]] * 5, writes=writes)) == 5
+            info = client.info("everything")
+    assert [info[f"cmdstat_{name}"]["calls"] for name in ("set", "waitaof", "get")] == [10, 5, 10]
+    assert info["connected_slaves"] == 2
 
 
 def test_the_secured_clients_are_a_restricted_user(valkey):

@@ -10,6 +10,7 @@ import subprocess
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from enum import Enum, auto
 from functools import lru_cache, partial
 from itertools import cycle, islice
 from pathlib import Path
@@ -27,6 +28,15 @@ USER, PASSWORD = "shop", "the-password-of-the-benchmark"
 RULES = ("~key:*", "+@read", "+@write", "+@connection", "-@dangerous")
 
 
+class Protocol(Enum):
+    """How the clients of `connections` write and read keys."""
+
+    REDIS = auto()
+    REDIS_WITH_WAITAOF = auto()
+    RAW_KV = auto()
+    ETCD = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class Endpoint:
     """Where clients connect."""
@@ -34,7 +44,7 @@ class Endpoint:
     address: tuple[str, int]
     authority: Path | None = None
     """With the certificate of an authority, the clients use TLS and credentials."""
-    etcd: bool = False
+    protocol: Protocol = Protocol.REDIS
 
     def redis(self) -> redis.Redis:
         tls = {"ssl": True, "ssl_ca_certs": str(self.authority)} if self.authority else {}
@@ -67,6 +77,7 @@ class Load:
     """Writes the data that the load needs. It is called once for each server, also if several loads have it."""
     secured: bool = False
     dynamodb: bool = False
+    grpc: bool = False
     round_trip_ms: int = 0
     """Between the nodes."""
     etcd: bool = False

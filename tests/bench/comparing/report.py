@@ -1,31 +1,23 @@
-"""The tables of `make bench`, for the terminal, docs/performance.md and README.md."""
+"""The tables of `make bench`."""
 
 from __future__ import annotations
 
 import math
 import re
 from collections.abc import Sequence
-from pathlib import Path
 from statistics import median
 
 from tests.bench.comparing import loads
-from tests.bench.comparing.chart import chart
 from tests.bench.comparing.results import Results, cpu, latency, p99, rate
 from tests.bench.comparing.rows import (
-    DISTANT_ROWS,
     ETCD,
     LASTING_BULLMQ,
     LASTING_PIPELINED_SET,
     LASTING_SET,
-    NEAR_ROWS,
     VALKEY,
     Row,
 )
 
-PAGE, README, CHART = "docs/performance.md", "README.md", "docs/images/performance.svg"
-BEGIN, END = "<!-- results: begin, written by `make bench` -->\n", "<!-- results: end -->\n"
-ALL_ROWS = "All loads, with their latencies:"
-APART = "With a distance between three nodes:"
 BUSY_PERCENT = 10
 """If other programs use more of the CPU, the results mislead."""
 BUSY_CLIENT_CORES = 0.85
@@ -53,14 +45,6 @@ GOALS = (
     ),
 )
 """The figures by which changes of the speed are judged: a text, and the ratio of a figure in two series."""
-
-HEADLINES = (
-    ("SET, 50 clients", LASTING_SET),
-    ("The same with -P 16", LASTING_PIPELINED_SET),
-    ("Jobs of BullMQ", LASTING_BULLMQ),
-    ("SET, one client", Row(loads.SINGLE_SET)),
-    ("GET, 50 clients", Row(loads.GET)),
-)
 
 
 def number(value: float | None, digits: int = 2) -> str:
@@ -124,12 +108,6 @@ def round_trips(results: Results, rows: Sequence[Row]) -> Table:
     return table
 
 
-def without_reference(table: Table) -> Table:
-    """Leave out the reference's own figures, for which the page has only the ratios."""
-    first = table[0].index("reference: per second")
-    return [line[:first] + line[first + len(_DIGITS) :] for line in table]
-
-
 def with_range(values: Sequence[float], digits: int = 2) -> str:
     """Return the median of the rounds, with the least and the greatest value."""
     if not values:
@@ -143,49 +121,7 @@ def goals(results: Results) -> Table:
     return [["", "ratio"], *(line for line in found if line[1])]
 
 
-def headlines(results: Results) -> Table:
-    table = [
-        [
-            *("medians of the rounds, with their ranges", "nodes", "per second"),
-            *(f"one {VALKEY} that syncs each write", "ratio of rates", "ratio of CPU time, leader to Valkey"),
-        ]
-    ]
-    for text, row in HEADLINES:
-        rates = [with_range(results.values(rate, series)) for series in (row.name, row.reference_series)]
-        ratios = [with_range(results.ratios(figure, row.name, row.reference_series)) for figure in (rate, cpu)]
-        note = "; the client is the limit" if limit(results, row) else ""
-        table.append([text, str(row.nodes), *rates, ratios[0] + note, ratios[1]])
-    return table
-
-
 def aligned(table: Table) -> str:
     widths = [max(map(len, column)) for column in zip(*table, strict=True)]
     lines = ([line[0].ljust(widths[0]), *map(str.rjust, line[1:], widths[1:])] for line in table)
     return "\n".join("  ".join(line).rstrip() for line in lines)
-
-
-def markdown(table: Table) -> str:
-    lines = [f"| {' | '.join(line)} |".replace("-P 16", "`-P 16`").replace("  ", " ") for line in table]
-    return "\n".join([lines[0], "|---" * len(table[0]) + "|", *lines[1:]])
-
-
-def write_pages(results: Results, project: Path) -> None:
-    """Write the tables, the chart and the figures of the README."""
-    bars = [
-        (row.name.replace(", leader", ""), ratio, bool(limit(results, row)))
-        for row in NEAR_ROWS
-        if row.reference == VALKEY and (ratio := results.ratio(rate, row.name, row.reference_series))
-    ]
-    (project / CHART).write_text(chart(f"Rate beside {VALKEY} with appendfsync always", bars), encoding="utf-8")
-    summary = markdown(headlines(results))
-    tables = without_reference(figures(results, NEAR_ROWS)), round_trips(results, DISTANT_ROWS)
-    for name, text in (
-        (
-            PAGE,
-            "\n\n".join([describe_run(results), summary, ALL_ROWS, markdown(tables[0]), APART, markdown(tables[1])]),
-        ),
-        (README, summary),
-    ):
-        page = (project / name).read_text(encoding="utf-8")
-        changed = f"{page[: page.index(BEGIN)]}{BEGIN}\n{text}\n\n{page[page.index(END) :]}"
-        (project / name).write_text(changed, encoding="utf-8")

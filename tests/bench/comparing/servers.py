@@ -16,17 +16,20 @@ from urllib.parse import urlsplit
 
 from images import conda_forge
 from tests.bench import dynamodb_load
-from tests.bench.comparing.loads import Endpoint, Load
+from tests.bench.comparing.loads import Endpoint, Load, Protocol
 from tests.kit.certificates import Authority
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node, Ports
 from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
-from tests.kit.ports import free_port
+from tests.kit.eventually import wait_until
+from tests.kit.ports import free_port, fresh_network
 from tests.kit.references import redis_server
 from tests.kit.references.dynalite_server import running_dynalite
 
 FLUSH_SECONDS = 1.5
 """For short measurements, nodes write their changes to the state after this time instead of five seconds. Each
 measurement waits for that, so that it is charged with the CPU time, and the next one is not disturbed."""
+_SYNC_EACH_WRITE = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
+"""Valkey does not rewrite its log, which would disturb other measurements."""
 
 
 def cpu_seconds(pid: int) -> float:
@@ -56,6 +59,8 @@ class Server:
     target: Callable[[Load, bool], Target]
     """The second argument says whether clients connect to a follower."""
     prepared: set[object] = field(default_factory=set)
+    cluster: LocalCluster | None = None
+    """Only Elastickv has it."""
 
     def prepare(self, load: Load) -> None:
         if load.prepare and load.prepare not in self.prepared:
@@ -121,11 +126,12 @@ def running_cluster(
             if roles[-1] != "leader":
                 raise RuntimeError(f"the leader has changed during the measurement\n{leader.log_tail(5)}")
 
-        address = nodes[at_follower].ip, cluster.ports.dynamo if load.dynamodb else cluster.ports.redis
-        return Target(Endpoint(address, authority), [node.pid for node in nodes], settle)
+        port = cluster.ports.dynamo if load.dynamodb else cluster.ports.grpc if load.grpc else cluster.ports.redis
+        endpoint = Endpoint((nodes[at_follower].ip, port), authority, Protocol.RAW_KV if load.grpc else Protocol.REDIS)
+        return Target(endpoint, [node.pid for node in nodes], settle)
 
     with _running(cluster, round_trip_ms):
-        yield Server(target)
+        yield Server(target, cluster=cluster)
 
 
 class EtcdMember(Node):
@@ -158,13 +164,16 @@ def built_etcd() -> Path:
 def running_etcd(directory: Path, nodes: int, round_trip_ms: int) -> Iterator[Server]:
     """With its default settings, with which it syncs each write."""
     ports, executable = Ports(grpc=2380, metrics=2379), [str(built_etcd())]
-    cluster = LocalCluster(directory, nodes=nodes, base=routed_base(), ports=ports, executable=executable)
+    base = routed_base() if round_trip_ms else f"{fresh_network()}11"
+    cluster = LocalCluster(directory, nodes=nodes, base=base, ports=ports, executable=executable)
     cluster.nodes = [EtcdMember(cluster, number, node.ip) for number, node in enumerate(cluster.nodes, 1)]
 
     def target(_load: Load, at_follower: bool) -> Target:
         cluster.wait_until(lambda: any(node.leads() for node in cluster.nodes), "a leader of etcd")
         members = sorted(cluster.nodes, key=lambda node: not node.leads())
-        return Target(Endpoint((members[at_follower].ip, ports.metrics), etcd=True), [node.pid for node in members])
+        return Target(
+            Endpoint((members[at_follower].ip, ports.metrics), protocol=Protocol.ETCD), [node.pid for node in members]
+        )
 
     with _running(cluster, round_trip_ms):
         yield Server(target)
@@ -172,12 +181,12 @@ def running_etcd(directory: Path, nodes: int, round_trip_ms: int) -> Iterator[Se
 
 @contextmanager
 def running_valkey(directory: Path) -> Iterator[Server]:
-    """A server that syncs each write. It does not rewrite its log, which would disturb other measurements."""
+    """A server that syncs each write."""
     authority = Authority(directory)
     certificate, key = authority.issue("reference", "127.0.0.1")
     tls_port = free_port()
     options = [
-        *("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"),
+        *_SYNC_EACH_WRITE,
         *("--dir", str(directory), "--tls-port", str(tls_port), "--tls-auth-clients", "no"),
         *("--tls-cert-file", str(certificate), "--tls-key-file", str(key)),
     ]
@@ -187,6 +196,33 @@ def running_valkey(directory: Path) -> Iterator[Server]:
         with plain.redis() as client:
             pid = client.info("server")["process_id"]
         yield Server(lambda load, _: Target(secured if load.secured else plain, [pid]))
+
+
+@contextmanager
+def running_replicated_valkey(directory: Path) -> Iterator[Server]:
+    """A primary and two replicas that sync each write. Clients wait for the disks of the primary and of one replica."""
+    with ExitStack() as stack:
+
+        def start(name: str, *options: str) -> Endpoint:
+            (directory / name).mkdir()
+            options = (*_SYNC_EACH_WRITE, "--dir", str(directory / name), *options)
+            reference = stack.enter_context(redis_server.running_redis_server(*options))
+            return Endpoint((reference.host, reference.port), protocol=Protocol.REDIS_WITH_WAITAOF)
+
+        primary = start("primary", "--repl-diskless-sync-delay", "0")
+        replicas = [start(name, "--replicaof", *map(str, primary.address)) for name in ("replica1", "replica2")]
+        clients = [stack.enter_context(endpoint.redis()) for endpoint in (primary, *replicas)]
+
+        def replicas_have_synced() -> bool:
+            clients[0].set("settled", 1)
+            return clients[0].execute_command("WAITAOF", 1, 2, 100) == [1, 2]
+
+        def settle() -> None:
+            wait_until(replicas_have_synced, "both replicas of Valkey have synced all writes")
+
+        settle()
+        target = Target(primary, [client.info("server")["process_id"] for client in clients], settle)
+        yield Server(lambda *_: target)
 
 
 def _children() -> set[int]:

@@ -8,7 +8,7 @@ noise. Callgrind would need a day for these cases, so a baseline of a time is a 
 piece of Python, which runs before and after each measurement. A case with a loss runs up to three times, and at the end
 as often on new nodes; its least costs count. The baselines are for Python source. Compiled modules must meet them too.
 
-The goals are only printed, and docs/performance.md lists them: the costs grow as the documented complexity says, pauses
+The goals are only printed, and docs/optimizing.md lists them: the costs grow as the documented complexity says, pauses
 are short, and the CPU time is near that of Valkey or Redis. If the cost grows too much, 5 n and 50 n are shown too,
 because a value changes its layout at 8 KB, and a command its way of running at 4,096 elements.
 

@@ -1,0 +1,198 @@
+"""Writes and reads keys of Elastickv, Valkey and etcd over plain sockets, and checks each reply.
+
+Client libraries would distort a comparison: grpcio, for example, adds a part of a millisecond to each reply.
+"""
+
+from __future__ import annotations
+
+import select
+import socket
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Sequence
+from contextlib import ExitStack, closing
+
+from tests.bench.comparing.loads import VALUE_BYTES, Endpoint, Protocol
+
+VALUE = b"x" * VALUE_BYTES
+TIMEOUT_SECONDS = 60
+DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
+END_STREAM, ACK, END_HEADERS = 1, 1, 4
+_BULK_VALUE = b"$%d\r\n%b\r\n" % (len(VALUE), VALUE)
+_GRPC_METHODS = {
+    Protocol.RAW_KV: (b"/RawKV/RawPut", b"/RawKV/RawGet"),
+    Protocol.ETCD: (b"/etcdserverpb.KV/Put", b"/etcdserverpb.KV/Range"),  # Range is linearizable by default
+}
+_NEWEST_HEADER = 62
+"""The first index of HPACK's dynamic table."""
+
+
+class Connection(ABC):
+    """Has one batch of requests in flight at a time."""
+
+    def __init__(self, endpoint: Endpoint) -> None:
+        self.socket = socket.create_connection(endpoint.address)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+    def close(self) -> None:
+        self.socket.close()
+
+    @abstractmethod
+    def write(self, keys: Sequence[bytes]) -> None:
+        """Send requests that set the keys to VALUE."""
+
+    @abstractmethod
+    def read(self, keys: Sequence[bytes]) -> None:
+        """Send requests for keys that must have VALUE."""
+
+    @abstractmethod
+    def _parse(self, data: bytes) -> bool: ...
+
+    def receive(self) -> bool:
+        """Read from the socket once, and return whether all replies have arrived. A wrong reply raises RuntimeError."""
+        if not (data := self.socket.recv(16384)):
+            raise RuntimeError("the server has closed the connection")
+        return self._parse(data)
+
+    def wait(self) -> None:
+        self.socket.settimeout(TIMEOUT_SECONDS)
+        while not self.receive():
+            pass
+
+
+class RedisConnection(Connection):
+    def __init__(self, endpoint: Endpoint) -> None:
+        super().__init__(endpoint)
+        self._waits_for_replica = endpoint.protocol is Protocol.REDIS_WITH_WAITAOF
+        self._received, self._accepted = b"", (b"",)
+
+    def send(self, commands: bytes, *accepted: bytes) -> None:
+        """Send commands whose replies together must equal one of `accepted`."""
+        self._received, self._accepted = b"", accepted
+        self.socket.sendall(commands)
+
+    def write(self, keys: Sequence[bytes]) -> None:
+        commands = b"".join([b"*3\r\n$3\r\nSET\r\n$%d\r\n%b\r\n%b" % (len(key), key, _BULK_VALUE) for key in keys])
+        replies = b"+OK\r\n" * len(keys)
+        if self._waits_for_replica:
+            # WAITAOF covers all earlier writes of the connection, so it needs no round trip of its own.
+            commands += b"*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n"
+            self.send(commands, replies + b"*2\r\n:1\r\n:1\r\n", replies + b"*2\r\n:1\r\n:2\r\n")
+        else:
+            self.send(commands, replies)
+
+    def read(self, keys: Sequence[bytes]) -> None:
+        commands = b"".join([b"*2\r\n$3\r\nGET\r\n$%d\r\n%b\r\n" % (len(key), key) for key in keys])
+        self.send(commands, _BULK_VALUE * len(keys))
+
+    def _parse(self, data: bytes) -> bool:
+        self._received += data
+        if self._received in self._accepted:
+            return True
+        if not any(replies.startswith(self._received) for replies in self._accepted):
+            raise RuntimeError(f"the server answered {self._received!r} instead of {self._accepted[0]!r}")
+        return False
+
+
+def _frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
+    return len(payload).to_bytes(3) + bytes([kind, flags]) + stream.to_bytes(4) + payload
+
+
+def _short(text: bytes) -> bytes:
+    """Encode a string of up to 126 bytes, which HPACK and Protocol Buffers do alike."""
+    assert len(text) < 127
+    return bytes([len(text)]) + text
+
+
+class GrpcConnection(Connection):
+    """The requests of a batch are concurrent calls. In RawKV and in etcd, the key is field 1 and the value field 2."""
+
+    def __init__(self, endpoint: Endpoint) -> None:
+        super().__init__(endpoint)
+        self._put, self._get = _GRPC_METHODS[endpoint.protocol]
+        self._stream = -1
+        self._method = self._indexed_headers = self._unparsed = b""
+        self._replies: dict[int, bytes] = {}
+        window = _frame(WINDOW_UPDATE, 0, 0, (1 << 30).to_bytes(4))
+        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + _frame(SETTINGS, 0, 0) + window)
+
+    def write(self, keys: Sequence[bytes]) -> None:
+        self._call(self._put, [b"\x0a" + _short(key) + b"\x12" + _short(VALUE) for key in keys])
+
+    def read(self, keys: Sequence[bytes]) -> None:
+        self._call(self._get, [b"\x0a" + _short(key) for key in keys])
+
+    def _headers(self, method: bytes) -> bytes:
+        """Return the headers of a call. Repeated headers are sent as indexes, as gRPC's libraries send them."""
+        if method == self._method:
+            return self._indexed_headers
+        headers = {
+            b":method": b"POST",
+            b":scheme": b"http",
+            b":path": method,
+            b":authority": b"localhost",
+            b"content-type": b"application/grpc",
+            b"te": b"trailers",
+        }
+        self._method = method
+        self._indexed_headers = bytes(0x80 | (_NEWEST_HEADER + age) for age in reversed(range(len(headers))))
+        return b"".join(b"\x40" + _short(name) + _short(value) for name, value in headers.items())
+
+    def _call(self, method: bytes, requests: Sequence[bytes]) -> None:
+        frames = []
+        for request in requests:
+            self._stream += 2
+            self._replies[self._stream] = b""
+            frames.append(_frame(HEADERS, END_HEADERS, self._stream, self._headers(method)))
+            frames.append(_frame(DATA, END_STREAM, self._stream, len(request).to_bytes(5) + request))
+        self.socket.sendall(b"".join(frames))
+
+    def _parse(self, data: bytes) -> bool:
+        data = self._unparsed + data
+        while len(data) >= (end := 9 + int.from_bytes(data[:3])):
+            kind, flags, stream, payload = data[3], data[4], int.from_bytes(data[5:9]), data[9:end]
+            data = data[end:]
+            if kind == DATA:
+                self._replies[stream] += payload
+            elif kind == HEADERS and flags & END_STREAM:
+                reply = self._replies.pop(stream)  # a failed call has no message
+                if not reply or (self._method == self._get and VALUE not in reply):
+                    raise RuntimeError(f"{self._method.decode()} answered {reply!r}")
+            elif kind in (SETTINGS, PING) and not flags & ACK:
+                self.socket.sendall(_frame(kind, ACK, 0, payload if kind == PING else b""))
+            elif kind == GOAWAY or (kind == RST_STREAM and stream in self._replies):
+                raise RuntimeError(f"the server has cancelled {self._method.decode()}: {payload!r}")
+        self._unparsed = data
+        return not self._replies
+
+
+def connect(endpoint: Endpoint) -> Connection:
+    return GrpcConnection(endpoint) if endpoint.protocol in _GRPC_METHODS else RedisConnection(endpoint)
+
+
+def send_batches(endpoint: Endpoint, clients: int, batches: Iterable[Sequence[bytes]], *, writes: bool) -> list[float]:
+    """Write or read batches of keys, and return the seconds of each. A client sends its next batch without a pause."""
+    unsent, latencies = iter(batches), []
+    in_flight: dict[int, tuple[Connection, float]] = {}
+    with ExitStack() as stack, select.epoll() as poller:
+
+        def send_next(connection: Connection) -> None:
+            if keys := next(unsent, None):
+                in_flight[connection.socket.fileno()] = connection, time.perf_counter()
+                (connection.write if writes else connection.read)(keys)
+            else:
+                in_flight.pop(connection.socket.fileno(), None)
+                poller.unregister(connection.socket)
+
+        for connection in [stack.enter_context(closing(connect(endpoint))) for _ in range(clients)]:
+            poller.register(connection.socket, select.EPOLLIN)
+            send_next(connection)
+        while in_flight:
+            if not (events := poller.poll(TIMEOUT_SECONDS, clients)):
+                raise TimeoutError(f"no reply within {TIMEOUT_SECONDS} s")
+            for descriptor, _ in events:
+                connection, sent_at = in_flight[descriptor]
+                if connection.receive():
+                    latencies.append(time.perf_counter() - sent_at)
+                    send_next(connection)
+    return latencies
