@@ -10,7 +10,7 @@ import pytest
 
 from tests.bench import comparison
 from tests.bench.comparing import distance, loads, measuring, report
-from tests.bench.comparing.connections import send_batches
+from tests.bench.comparing.connections import connect_all, send_batches
 from tests.bench.comparing.loads import Endpoint, Latency, Load
 from tests.bench.comparing.measuring import Cost, Meter, Sample
 from tests.bench.comparing.results import Results, rate
@@ -145,9 +145,9 @@ def test_three_valkeys_get_one_waitaof_for_each_batch_of_writes(tmp_path):
         with endpoint.redis() as client:
             client.config_resetstat()
             for writes in (True, False):
-                assert len(send_batches(endpoint, 2, [[b"a", b"b"]] * 5, writes=writes)) == 5
+                assert len(send_batches(connect_all(endpoint, 2), [[b"a", b"b"]] * 5, writes=writes)) == 5
             info = client.info("everything")
-    assert [info[f"cmdstat_{name}"]["calls"] for name in ("set", "waitaof", "get")] == [10, 5, 10]
+    assert [info[f"cmdstat_{name}"]["calls"] for name in ("set", "wait", "waitaof", "get")] == [10, 5, 5, 10]
     assert info["connected_slaves"] == 2
 
 

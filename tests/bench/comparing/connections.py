@@ -10,8 +10,9 @@ import socket
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 
+from elastickv.redis_api.codecs.resp import encode_command
 from tests.bench.comparing.loads import VALUE_BYTES, Endpoint, Protocol
 
 VALUE = b"x" * VALUE_BYTES
@@ -19,6 +20,9 @@ TIMEOUT_SECONDS = 60
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 _BULK_VALUE = b"$%d\r\n%b\r\n" % (len(VALUE), VALUE)
+_WAITS = encode_command(b"WAIT 1 0".split()) + encode_command(b"WAITAOF 1 1 0".split())
+"""They cover all earlier writes of the connection. Without WAIT, the WAITAOF of a lone client takes up to a second."""
+_REPLIES_TO_WAITS = [b":%d\r\n*2\r\n:1\r\n:%d\r\n" % (received, synced) for received in (1, 2) for synced in (1, 2)]
 _GRPC_METHODS = {
     Protocol.RAW_KV: (b"/RawKV/RawPut", b"/RawKV/RawGet"),
     Protocol.ETCD: (b"/etcdserverpb.KV/Put", b"/etcdserverpb.KV/Range"),  # Range is linearizable by default
@@ -58,6 +62,7 @@ class Connection(ABC):
         self.socket.settimeout(TIMEOUT_SECONDS)
         while not self.receive():
             pass
+        self.socket.settimeout(None)  # a timeout adds a system call to each send and receive
 
 
 class RedisConnection(Connection):
@@ -75,9 +80,7 @@ class RedisConnection(Connection):
         commands = b"".join([b"*3\r\n$3\r\nSET\r\n$%d\r\n%b\r\n%b" % (len(key), key, _BULK_VALUE) for key in keys])
         replies = b"+OK\r\n" * len(keys)
         if self._waits_for_replica:
-            # WAITAOF covers all earlier writes of the connection, so it needs no round trip of its own.
-            commands += b"*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n"
-            self.send(commands, replies + b"*2\r\n:1\r\n:1\r\n", replies + b"*2\r\n:1\r\n:2\r\n")
+            self.send(commands + _WAITS, *[replies + counts for counts in _REPLIES_TO_WAITS])
         else:
             self.send(commands, replies)
 
@@ -115,6 +118,7 @@ class GrpcConnection(Connection):
         self._replies: dict[int, bytes] = {}
         window = _frame(WINDOW_UPDATE, 0, 0, (1 << 30).to_bytes(4))
         self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + _frame(SETTINGS, 0, 0) + window)
+        self.wait()  # for the server's settings, so that no call includes the handshake
 
     def write(self, keys: Sequence[bytes]) -> None:
         self._call(self._put, [b"\x0a" + _short(key) + b"\x12" + _short(VALUE) for key in keys])
@@ -170,8 +174,12 @@ def connect(endpoint: Endpoint) -> Connection:
     return GrpcConnection(endpoint) if endpoint.protocol in _GRPC_METHODS else RedisConnection(endpoint)
 
 
-def send_batches(endpoint: Endpoint, clients: int, batches: Iterable[Sequence[bytes]], *, writes: bool) -> list[float]:
-    """Write or read batches of keys, and return the seconds of each. A client sends its next batch without a pause."""
+def connect_all(endpoint: Endpoint, clients: int) -> list[Connection]:
+    return [connect(endpoint) for _ in range(clients)]
+
+
+def send_batches(connections: Sequence[Connection], batches: Iterable[Sequence[bytes]], *, writes: bool) -> list[float]:
+    """Write or read batches of keys without a pause, close the connections, and return the seconds of each batch."""
     unsent, latencies = iter(batches), []
     in_flight: dict[int, tuple[Connection, float]] = {}
     with ExitStack() as stack, select.epoll() as poller:
@@ -184,11 +192,12 @@ def send_batches(endpoint: Endpoint, clients: int, batches: Iterable[Sequence[by
                 in_flight.pop(connection.socket.fileno(), None)
                 poller.unregister(connection.socket)
 
-        for connection in [stack.enter_context(closing(connect(endpoint))) for _ in range(clients)]:
+        for connection in connections:
+            stack.callback(connection.close)
             poller.register(connection.socket, select.EPOLLIN)
             send_next(connection)
         while in_flight:
-            if not (events := poller.poll(TIMEOUT_SECONDS, clients)):
+            if not (events := poller.poll(TIMEOUT_SECONDS, len(connections))):
                 raise TimeoutError(f"no reply within {TIMEOUT_SECONDS} s")
             for descriptor, _ in events:
                 connection, sent_at = in_flight[descriptor]

@@ -10,7 +10,7 @@ from statistics import mean, median
 
 from tests.bench import bench_json
 from tests.bench.comparing import loads
-from tests.bench.comparing.connections import send_batches
+from tests.bench.comparing.connections import Connection, connect_all, send_batches
 from tests.bench.comparing.loads import CLIENTS, Endpoint, Latency, Load
 from tests.bench.comparing.measuring import Meter
 from tests.bench.comparing.report import Table, number, with_range
@@ -25,14 +25,21 @@ _RAW_BATCHES = [[b"key:%012d" % index] for index in range(5000)]
 
 
 def _write_raw_keys(endpoint: Endpoint) -> None:
-    send_batches(endpoint, CLIENTS, _RAW_BATCHES, writes=True)
+    send_batches(connect_all(endpoint, CLIENTS), _RAW_BATCHES, writes=True)
 
 
 def _raw_kv(name: str, *, writes: bool) -> Load:
-    def send(endpoint: Endpoint, requests: int) -> Latency:
-        return Latency.of(send_batches(endpoint, CLIENTS, random.choices(_RAW_BATCHES, k=requests), writes=writes))
+    def send(connections: list[Connection], requests: int) -> Latency:
+        return Latency.of(send_batches(connections, random.choices(_RAW_BATCHES, k=requests), writes=writes))
 
-    return Load(name, CLIENTS, CLIENTS, lambda endpoint: partial(send, endpoint), _write_raw_keys, grpc=True)
+    return Load(
+        name,
+        CLIENTS,
+        CLIENTS,
+        lambda endpoint: partial(send, connect_all(endpoint, CLIENTS)),
+        _write_raw_keys,
+        grpc=True,
+    )
 
 
 LOADS = {

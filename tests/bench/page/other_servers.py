@@ -11,7 +11,7 @@ from statistics import median
 from typing import NamedTuple
 
 from tests.bench.comparing import distance, loads
-from tests.bench.comparing.connections import send_batches
+from tests.bench.comparing.connections import connect_all, send_batches
 from tests.bench.comparing.loads import CLIENTS, KEYS, Latency
 from tests.bench.comparing.measuring import Meter, Sample
 from tests.bench.comparing.report import number
@@ -49,6 +49,7 @@ def _batches(keys: list[bytes], size: int) -> list[list[bytes]]:
 
 def _sample(target: Target, case: Case, keys: list[bytes], seconds: float) -> Sample:
     batches = cycle(_batches(random.choices(keys, k=4 * len(keys)), case.batch))
+    connections = connect_all(target.endpoint, case.clients)
     server_before, client_before, began = cpu_seconds(target.pids[0]), time.process_time(), time.perf_counter()
 
     def until_the_end() -> Iterator[list[bytes]]:
@@ -56,7 +57,7 @@ def _sample(target: Target, case: Case, keys: list[bytes], seconds: float) -> Sa
         while time.perf_counter() < began + seconds:
             yield next(batches)
 
-    latencies = send_batches(target.endpoint, case.clients, until_the_end(), writes=case.writes)
+    latencies = send_batches(connections, until_the_end(), writes=case.writes)
     taken, requests = time.perf_counter() - began, len(latencies) * case.batch
     client_cores = (time.process_time() - client_before) / taken
     cpu_us = (cpu_seconds(target.pids[0]) - server_before) / requests * 1e6
@@ -73,7 +74,9 @@ def rates(run: Run) -> Tables:
             ETCD: stack.enter_context(running_etcd(run.new_directory(), 3, 0)),
         }
         for server in servers.values():
-            send_batches(server.target(loads.SET, False).endpoint, CLIENTS, _batches(keys, 16), writes=True)
+            send_batches(
+                connect_all(server.target(loads.SET, False).endpoint, CLIENTS), _batches(keys, 16), writes=True
+            )
         samples = {case: {name: [] for name in servers} for case in CASES}
         for _ in run.rounds:
             for name, server in servers.items():
