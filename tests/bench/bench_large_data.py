@@ -128,7 +128,7 @@ def first_answer(nodes: list[Node], what: str) -> float:
     while time.monotonic() < began + 600:
         for node in nodes:
             try:
-                with node.redis(socket_timeout=1) as client:
+                with node.redis(socket_timeout=1, retry=None) as client:
                     client.set("probe", "1")
                 show(what, f"{time.monotonic() - began:.2f} s")
                 return time.monotonic() - began

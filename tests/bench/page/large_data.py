@@ -75,6 +75,8 @@ def operations(run: Run) -> Tables:
         cluster.wait_until_ready()
         seconds, _ = stopwatch(load, first, "keys", keys, _write_keys)
         table.append(["Loading with MSET, in the order of the keys", f"{number(keys / seconds)} keys per second"])
+        with first.redis(socket_timeout=600) as client:
+            client.save()  # a node that stops may leave a part of its write buffer to the log
         first.restart()
         table.append(["Start, until the first write", f"{number(first_answer([first], 'a start'))} s"])
         table.append(["Memory after the start", f"{own_memory_mb(first.pid)} MiB"])
