@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.values.suggestions import dictionary
 from elastickv.redis_api.values.suggestions.dictionary import Dictionary
 from elastickv.redis_api.values.suggestions.kind import KIND, packed
 from tests.kit.bloom_and_suggestions import draw_for_dictionary, execute_on_dictionary
@@ -24,7 +25,9 @@ def test_ranks_depend_on_the_score_and_on_what_is_left_to_type(redis):
     assert ranks == [2147483648, 5, 3.464101552963257, 0.7071067690849304, 0.25]
 
 
-@pytest.mark.parametrize(("entries", "pairs", "letters"), [(3, 1, "abA"), (4, 12, "asßÄä中😀"), (32, 2, "abc")])
+@pytest.mark.parametrize(
+    ("entries", "pairs", "letters"), [(3, 1, "abA"), (4, 12, "asßÄä中😀"), (32, 2, "abc"), (3, 2, 'ad"\\\1')]
+)
 def test_random_commands_agree_with_the_model(redis, entries, pairs, letters):
     set_thresholds(suggestion_entries=entries, frontier_pairs=pairs)
     rng, model = Random(entries), {}
@@ -51,6 +54,15 @@ def test_a_prefix_of_all_suggestions_reads_few_nodes(redis, monkeypatch, highest
     monkeypatch.setattr(Dictionary, "node", lambda self, id: read.append(id) or node(self, id))
     assert len(redis.run("FT.SUGGET", "s", "a")) == 5
     assert 3 <= len(read) <= 11
+
+
+def test_a_fuzzy_search_decodes_few_leaves(redis, monkeypatch):
+    rng, decoded, decode = Random(0), [], dictionary.decode
+    texts = sorted({bytes(rng.choices(range(ord("a"), ord("z") + 1), k=8)) for _ in range(10_000)})
+    redis.run("RESTORE", "s", 0, payload_of([packed(text, 1, b"") for text in texts]))
+    monkeypatch.setattr(dictionary, "decode", lambda raw: decoded.append(decode(raw)) or decoded[-1])
+    assert redis.run("FT.SUGGET", "s", b"q" + texts[5000][1:], "FUZZY") == [texts[5000]]
+    assert 1 <= sum(node.is_leaf for node in decoded) <= 10
 
 
 def test_long_suggestions_and_their_payloads(redis):

@@ -38,8 +38,8 @@ class Completion:
         dictionary, heap, prefix = self._dictionary, self._heap, self._prefix
         self._open(dictionary.root, prefix)
         for variant in self._variants() if fuzzy else ():
-            if dictionary.first_from(variant).startswith(variant):  # most variants match nothing
-                self._open(dictionary.root, variant)
+            if (subtree := dictionary.subtree_with(variant)) is not None:  # most variants match nothing
+                self._open(subtree, variant)
         while heap:
             negated_rank, key, _, position, node, variant, remaining = heappop(heap)
             if not node.is_leaf:
@@ -76,21 +76,15 @@ class Completion:
         variants = {prefix[:-1]}  # this covers every edit of the last character
         for position in range(len(prefix) - 1):
             head, tail = prefix[:position], prefix[position + 1 :]
-            for key in self._branches(head):
-                branch = key[: position + 1]
-                # The typed text has a surplus character, has a wrong character, or lacks a character.
-                for variant in (head + tail, branch + tail, branch + prefix[position:]):
-                    if variant.startswith(branch) and key < variant + AFTER_ALL:
-                        variants.add(variant)
+            characters = self._dictionary.characters_after(head)
+            self._dictionary.view.step(len(characters))
+            # The typed text has a surplus character, has a wrong character, or lacks a character.
+            variants.add(head + tail)
+            variants.update([head + other + rest for rest in (tail, prefix[position:]) for other in characters])
+            if prefix[position] not in characters:  # no later edit can lead to a suggestion
+                break
         previous = AFTER_ALL
         for variant in sorted(variants):
             if not variant.startswith((previous, prefix)):
                 previous = variant
                 yield variant
-
-    def _branches(self, head: str) -> Iterator[str]:
-        """For each character that follows `head` in the dictionary, yield the first sort key."""
-        key = self._dictionary.first_from(head + FIRST_CHARACTER)
-        while key < head + AFTER_ALL:
-            yield key
-            key = self._dictionary.first_from(key[: len(head) + 1] + AFTER_ALL)

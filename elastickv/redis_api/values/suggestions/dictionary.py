@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
+from itertools import pairwise
 from struct import Struct
 from typing import Final
 
@@ -20,14 +21,16 @@ from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.suggestions.entries import AFTER_ALL, rounded, text_of
-from elastickv.redis_api.values.suggestions.nodes import Node, decode
+from elastickv.redis_api.values.suggestions.entries import AFTER_ALL, FIRST_CHARACTER, rounded, text_of
+from elastickv.redis_api.values.suggestions.nodes import Node, decode, is_leaf_without
 from elastickv.thresholds import THRESHOLDS
 
 _HEADER: Final = Struct(f">{SPLIT_FIELDS}QQQ")
 _NO_NODE: Final = 0
 _STEPS_PER_NODE: Final = 8
 _MAX_RECENT: Final = 256
+_MAX_GUESSED: Final = 3
+"""Trying so many characters is cheaper than reading a subtree to learn which of them occur."""
 _RANKING_BYTES: Final = 16
 """What the cache of decoded records counts for the rankings of one entry."""
 
@@ -57,20 +60,21 @@ class Dictionary:
     def node(self, id: int) -> Node:
         node = self._recent.get(id)
         if node is None:
-            if len(self._recent) == _MAX_RECENT:
-                self._recent.clear()
-            node = self._recent[id] = self._read_node(id)
+            physical = self._node_prefix + u64(id)
+            node = self._decoded(id, physical, self.view.get(physical))
         return node
 
-    def _read_node(self, id: int) -> Node:
-        physical, cache = self._node_prefix + u64(id), self._db.databases.decoded
-        raw = self.view.get(physical)
+    def _decoded(self, id: int, physical: bytes, raw: bytes | None) -> Node:
         assert raw is not None, "every node that the tree refers to is stored"
+        cache = self._db.databases.decoded
         node: Node | None = cache.known(physical, raw)
         if node is None:
             node = decode(raw)
             cache.put(physical, raw, node, _RANKING_BYTES * len(node.keys))
             self.view.step(_STEPS_PER_NODE)
+        if len(self._recent) == _MAX_RECENT:
+            self._recent.clear()
+        self._recent[id] = node
         return node
 
     def payload(self, text: bytes) -> bytes | None:
@@ -85,17 +89,49 @@ class Dictionary:
             for child, _ in node.values:
                 yield from self.entries(child)
 
-    def first_from(self, key: str) -> str:
-        """Return the first sort key that is not less than `key`, or AFTER_ALL."""
+    def subtree_with(self, prefix: str) -> int | None:
+        """Return the ID of a low node whose subtree has all sort keys with this prefix, or None if there are none."""
         self.view.step(1)
-        found, node = AFTER_ALL, self.node(self.root)
+        id, node = self.root, self.node(self.root)
         while True:
-            position = bisect_left(node.keys, key)
-            if position < len(node.keys):
-                found = node.keys[position]
+            keys = node.keys
+            position = bisect_left(keys, prefix)
+            if position < len(keys) and keys[position].startswith(prefix):
+                return id
             if node.is_leaf or not position:
-                return found
-            node = self.node(node.values[position - 1][0])
+                return None
+            id = node.values[position - 1][0]
+            child = self._recent.get(id)
+            if child is None:
+                physical = self._node_prefix + u64(id)
+                raw = self.view.get(physical)
+                if raw is not None and is_leaf_without(raw, prefix):
+                    return None
+                child = self._decoded(id, physical, raw)
+            node = child
+
+    def characters_after(self, head: str) -> set[str]:
+        """Return each character that follows `head` in a suggestion, and perhaps a few others.
+
+        A child between the first keys "ab…" and "ad…" can only add "c" for the head "a", so the child is not read."""
+        found: set[int] = set()
+        length, unread = len(head), [(self.root, ord(AFTER_ALL))]  # each ID with the highest code point below it
+        while unread:
+            id, highest = unread.pop()
+            node = self.node(id)
+            self.view.step(1)
+            start, end = bisect_left(node.keys, head + FIRST_CHARACTER), bisect_left(node.keys, head + AFTER_ALL)
+            codes = [ord(key[length]) for key in node.keys[start:end]]
+            found.update(codes)
+            if node.is_leaf:
+                continue
+            for position, (low, high) in enumerate(pairwise([0, *codes, highest]), start - 1):
+                if high - low > 1 and position >= 0:
+                    if high - low - 1 <= _MAX_GUESSED:
+                        found.update(range(low + 1, high))
+                    else:
+                        unread.append((node.values[position][0], high))
+        return set(map(chr, found))
 
     def _path(self, key: str) -> Path:
         """Return the path to the place where the key is, or would be inserted."""

@@ -95,3 +95,8 @@ class Node:
 
 def decode(raw: bytes) -> Node:
     return Node(*orjson.loads(raw))
+
+
+def is_leaf_without(raw: bytes, prefix: str) -> bool:
+    """Whether a stored node is a leaf in which certainly no key has the prefix. This is much cheaper than `decode`."""
+    return raw.startswith(b"[true") and raw.find(orjson.dumps(prefix)[:-1]) < 0
