@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from elastickv.formats import Since
+from elastickv.redis_api.search.commands import access
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.event_loop import pass_time
@@ -112,6 +113,34 @@ async def test_a_temporary_index_lives_while_it_is_used_and_takes_its_documents_
         client.do(use)
     await idle(client, 1)
     assert (client.do("FT._LIST"), client.do("KEYS *"), client.state.indexes.all) == ([], [b"other"], [])
+
+
+@pytest.mark.parametrize(
+    ("command", "left"),
+    [("FT.SEARCH index *", [b"index"]), ("ft.aggregate alias *", [b"index"]), ("FT.EXPLAIN index *", [])],
+)
+async def test_a_temporary_index_lives_while_a_search_is_suspended_in_the_parser(node, monkeypatch, command, left):
+    client, reader = SearchClient(node), SearchClient(node)
+    client.do("FT.CREATE index TEMPORARY 1 SCHEMA t TEXT", "FT.CREATE other TEMPORARY 1 SCHEMA t TEXT")
+    client.do("FT.ALIASADD alias index")
+    await client.upkeep()
+    released, parse_query = asyncio.Event(), access.parse_query
+
+    def parse_slowly(text, definition, options, step, synonyms):
+        while not released.is_set():
+            step(THRESHOLDS.many_elements)
+        return parse_query(text, definition, options, step, synonyms)
+
+    monkeypatch.setattr(access, "parse_query", parse_slowly)
+    THRESHOLDS.slice_ns = 0
+    reader.send(command)
+    await idle(client, 1)
+    released.set()
+    await client.upkeep()
+    assert reader.wire.take().startswith((b"*", b"$"))
+    assert client.do("FT._LIST") == left
+    await idle(client, 1)
+    assert client.do("FT._LIST") == []
 
 
 async def test_a_new_leader_begins_the_idle_time_again(node):

@@ -12,6 +12,7 @@ from elastickv.kv.keyspace import REDIS
 from elastickv.kv.scheduler import WHEN_WOKEN, Chore
 from elastickv.kv.view import View
 from elastickv.marks import reached
+from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.search.rows.catalog import Index
@@ -19,6 +20,8 @@ from elastickv.redis_api.search.rows.layout import read_manifest
 from elastickv.redis_api.search.upkeep.dropping import delete_for_a_slice
 
 _POLL_SECONDS: Final = 0.25
+_SEARCHES: Final = {b"ft.search", b"ft.aggregate", b"ft.hybrid", b"ft.profile", b"ft.spellcheck", b"ft.tagvals"}
+"""The commands that count as a use of the index in their first argument."""
 
 
 class TemporaryIndexes:
@@ -56,9 +59,19 @@ class TemporaryIndexes:
         indexes.used.clear()
         for index in temporary:
             is_idle = now - self._used_at[index.prefix] >= index.definition.max_idle_seconds
-            if (is_idle or index.has_expired) and index.listing.generation in generations:
+            is_due = index.has_expired or (is_idle and not self._is_being_searched(index))
+            if is_due and index.listing.generation in generations:
                 return index
         return None
+
+    def _is_being_searched(self, index: Index) -> bool:
+        """A search reports its use only when its query is parsed, and its job may be suspended before that."""
+        listing = index.listing
+        return any(
+            call.argv[0].lower() in _SEARCHES and call.argv[1] in (listing.name, *listing.aliases)
+            for call in [job.call for job in self._state.jobs.running if isinstance(job, RequestJob)]
+            if len(call.argv) > 1 and call.db.generation == listing.generation
+        )
 
     async def _step(self) -> float:
         state = self._state
