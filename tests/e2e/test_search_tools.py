@@ -4,10 +4,14 @@ import json
 import re
 import shlex
 import subprocess
+from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
 
+from elastickv.tools.migration.cluster_indexes import _indexes_of
 from elastickv.tools.migration.index_definitions import command_line
+from elastickv.tools.migration.source_indexes import SourceIndexes
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Running, elastickv
 from tests.kit.references.json_servers import REDIS_8, REDIS_STACK, document, running_primary, string
@@ -242,7 +246,8 @@ def test_an_import_names_the_indexes_that_it_cannot_create(client, node, run):
             assert "PAYLOAD_FIELD in FT.CREATE is not supported" in said
             assert 'index "titles" of database 0 exists in the cluster with another definition' in said
         assert client.dbsize() == 0
-        assert "ft_index0 has search indexes" in run("import", primary.url, "--dryRun", "--indexes=false")
+        said = run("import", primary.url, "--dryRun", "--indexes=false")
+        assert "ft_index0 has search indexes or spelling dictionaries" in said
 
         client.execute_command("FT.CREATE", "adults", "SCHEMA", "age", "NUMERIC")
         with Running("import", primary.url, "--replace", "--redisAddress", node.redis_address) as importing:
@@ -282,6 +287,17 @@ def test_the_way_out_has_the_commands_of_the_indexes(client, node, run, tmp_path
 
     client.config_set("json-and-search", "no")
     assert "2 search indexes are left out" in run("export", tmp_path / "out.rdb")
+
+
+def test_spelling_dictionaries_are_mentioned_even_without_an_index(client, node):
+    client.execute_command("FT.DICTADD names philip")
+    imported, exported = [], []
+    SourceIndexes(client, [SimpleNamespace(asking=lambda _: nullcontext(client))], imported.append, replace=False)
+    client.execute_command("ACL SETUSER without-info on >secret ~* +@all -info")
+    with node.redis(protocol=2, username="without-info", password="secret") as restricted:
+        _indexes_of(restricted, exported.append)
+    client.acl_deluser("without-info")
+    assert ["spelling dictionaries" in "".join(said) for said in (imported, exported)] == [True, True]
 
 
 def test_compare_creates_the_indexes_that_the_target_lacks(client, run):

@@ -31,7 +31,7 @@ def _indexes_of(cluster: redis.Redis, show: Show) -> list[SearchIndex]:
             show(f"warning: {count} search indexes are left out; their definitions are hidden while search is off")
     except redis.exceptions.NoPermissionError as error:
         show(f"warning: search indexes are left out, if the cluster has any, because it does not show them: {error}")
-    if indexes and not info:
+    if not info and has_search(cluster):
         show("warning: spelling dictionaries are left out, if the cluster has any; counting them needs INFO")
     for index in indexes:
         for omission in index.omissions():

@@ -170,8 +170,8 @@ class RdbReader:
             for name in self._modules - _SEARCH_MODULES
         ]
         lines += [
-            f"the module {name} has search indexes, whose definitions cannot be read from an RDB file and are not "
-            "copied; create them with FT.CREATE"
+            f"the module {name} has search indexes or spelling dictionaries, which cannot be read from an RDB file "
+            "and are not copied; create them with FT.CREATE and FT.DICTADD"
             for name in self._modules & _SEARCH_MODULES
             if not has_indexes
         ]

@@ -45,6 +45,8 @@ class SourceIndexes:
         found: Indexes = {}
         for server in self._servers:
             with server.asking("FT._LIST or FT.INFO") as client:
+                if has_search(client):
+                    self._warn("spelling dictionaries are not copied, if the source has any; no command lists them")
                 try:
                     found |= read_indexes(client)
                 except redis.exceptions.NoPermissionError as error:
@@ -53,7 +55,6 @@ class SourceIndexes:
                     return {}
         if found:
             self._warn("FT.INFO shows no aliases, PHONETIC or TEMPORARY, so the copies of the search indexes lack them")
-            self._warn("no command lists spelling dictionaries, so they are not copied")
         for index in found.values():
             for omission in index.omissions():
                 self._warn(omission)
