@@ -25,9 +25,9 @@ class _DocumentRow(Row):
 
 
 def rows_of(searcher: Searcher, hits: Iterable[Hit], with_scores: bool) -> Iterator[Row]:
-    """A row begins with the distances that the query returns, and with the score."""
+    """A row begins with the distances or named scores that the query yields, and with the score of ADDSCORES."""
     for hit in hits:
-        row = _DocumentRow(searcher.distances(hit))
+        row = _DocumentRow(searcher.yielded(hit))
         row.hit = hit
         if with_scores:
             row[SCORE] = hit.score
@@ -36,11 +36,11 @@ def rows_of(searcher: Searcher, hits: Iterable[Hit], with_scores: bool) -> Itera
 
 def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) -> Iterator[Row]:
     """Add the properties of a LOAD step to rows that come from `rows_of`."""
-    distances = searcher.query.distances
+    yielded = searcher.yielded_names
     readers = {
         name: _reader(source, searcher.context.definition, name in load.implied)
         for name, source in effort.paced(load.sources.items())
-        if source != KEY and source not in distances
+        if source != KEY and source not in yielded
     }
     for row in rows:
         assert isinstance(row, _DocumentRow)

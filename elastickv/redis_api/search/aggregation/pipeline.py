@@ -42,7 +42,7 @@ class Pipeline:
         self._tools = Tools(effort, random, partial(paced_sorted, searcher.context.view))
         self._hits = partial(searcher.each, request.adds_scores)
         self._stages: list[Load | Callable[[Iterable[Row]], Iterator[Row]]] = []
-        self._names: dict[bytes, Field | None] = dict.fromkeys(searcher.query.distances)
+        self._names: dict[bytes, Field | None] = dict.fromkeys(searcher.yielded_names)
         """The properties after the steps so far, each with its field if it has that field's unchanged value."""
         if request.adds_scores:
             self._names[SCORE] = None
@@ -158,11 +158,11 @@ class Pipeline:
     def _index_can_sort(self, field: Field) -> bool:
         """Whether the searcher can sort, so that only the first documents are read.
 
-        It cannot after a KNN, because equal rows must stay in the order of their distances."""
+        It cannot after a KNN or a fusion, because equal rows must stay in the order of their ranks."""
         has_column = field.type == NUMERIC or (field.type in (TEXT, TAG) and b"SORTABLE" in field.flags)
         is_first = all(isinstance(stage, Load) for stage in self._stages)
-        query = self._searcher.query
-        return has_column and is_first and query.nearest is None and field.name not in query.distances
+        searcher = self._searcher
+        return has_column and is_first and not searcher.is_ranked and field.name not in searcher.yielded_names
 
 
 def _with_limits(request: Request) -> list[Step]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -18,7 +18,7 @@ _DISTANCE: Final = b"distance"
 
 
 class HybridSearcher(Searcher):
-    """For an aggregation, the fused results look like those of a KNN query whose distances are the named scores."""
+    """Gives an aggregation the fused results and their named scores."""
 
     def __init__(
         self, context: SearchContext, manifest: Manifest, hybrid: Hybrid, text: Query, vector_filter: Query, near: Near
@@ -31,7 +31,6 @@ class HybridSearcher(Searcher):
         self._add(self.page(0, hybrid.window, None, False, needs_scores), hybrid.alpha, hybrid.text_score_name)
         self._add(self._most_similar(manifest, vector_filter, near), hybrid.beta, hybrid.vectors.score_name)
         self.total = len(self._fused)
-        self.query = replace(text, nearest=near, distances=dict.fromkeys(hybrid.score_names, near))
 
     def _most_similar(self, manifest: Manifest, vector_filter: Query, near: Near) -> Iterator[Hit]:
         """The score of each hit is its similarity, which is 1 for the distance 0."""
@@ -61,5 +60,13 @@ class HybridSearcher(Searcher):
             sorted(self._fused.values(), key=lambda hit: (-hit.score, numbers[hit.address[0]], hit.address[1]))
         )
 
-    def distances(self, hit: Hit) -> dict[bytes, float]:
+    @property
+    def is_ranked(self) -> bool:
+        return True
+
+    @property
+    def yielded_names(self) -> Collection[bytes]:
+        return self._hybrid.score_names
+
+    def yielded(self, hit: Hit) -> dict[bytes, float]:
         return self._named_scores.get(hit.address, {}) | {self._hybrid.score_name: hit.score}

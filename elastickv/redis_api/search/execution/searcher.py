@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice
 
@@ -157,6 +157,19 @@ class Searcher:
         content = self.context.content(hit.key)
         assert content is not None, "an index has only documents that exist"
         return content
+
+    @property
+    def is_ranked(self) -> bool:
+        """Whether `each` yields the best hits first, and not in the order of their rows."""
+        return self.query.nearest is not None
+
+    @property
+    def yielded_names(self) -> Collection[bytes]:
+        return self.query.distances
+
+    def yielded(self, hit: Hit) -> dict[bytes, float]:
+        """Return the numbers that the query adds to a row of an aggregation, as YIELD_DISTANCE_AS does."""
+        return self.distances(hit)
 
     def distances(self, hit: Hit) -> dict[bytes, float]:
         """Return the named distances of a hit. A VECTOR_RANGE gives no distance for a document outside its radius."""
