@@ -59,10 +59,12 @@ class Fscrypt:
 
     def run(self, *words: str, lines: Sequence[str] = ()) -> str:
         """Keys are passed in `lines`, because every user can see a command line."""
-        code, output, error = run_with_input(self._module, list(words), "\n".join(lines))
+        # Only the text of fscrypt's error tells a wrong key from other failures, so the text must not be translated.
+        # Other programs keep their locale: in the locale C, findmnt may escape the letters of a path.
+        in_english = ["env", "LC_ALL=C", "LANGUAGE=C"] if words[0] == "fscrypt" else []
+        code, output, error = run_with_input(self._module, [*in_english, *words], "\n".join(lines))
         if code:
             error = " ".join(error.split())
-            # Only the text of fscrypt's error tells a wrong key from other failures.
             kind = WrongKeyError if "incorrect key" in error else EncryptionError
             raise kind(f"`{' '.join(words)}` has failed: {error}")
         return str(output)

@@ -87,6 +87,21 @@ def test_a_locked_node_says_so_and_only_its_key_unlocks_it(node):
     assert os.listdir(node.data) == []
 
 
+def test_a_wrong_key_is_recognised_in_any_locale(node, tmp_path, monkeypatch):
+    """Debian's fscrypt has no translations, so a script imitates a version that has them."""
+    node.run("prepare")
+    lock(node)
+    (script := tmp_path / "fscrypt").write_text(
+        f'#!/bin/sh\n[ "$LC_ALL" = C ] && exec {program("fscrypt")} "$@"\n'
+        f'{program("fscrypt")} "$@" 2>/dev/null || {{ echo falsches Passwort >&2; exit 1; }}\n'
+    )
+    script.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.setenv("LC_ALL", "C.UTF-8")
+    monkeypatch.setenv("LANGUAGE", "de")
+    assert node.run("unlock", key=NEW_KEY, previous_key=KEY)["changed"]
+
+
 def test_rotation(node):
     node.run("prepare")
     assert "does not open" in node.attempt("rotate", key=NEW_KEY)["msg"]
