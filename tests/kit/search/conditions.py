@@ -12,6 +12,8 @@ from tests.kit.search.texts import edits, escaped, fits, stem, words_of
 
 METRES = {"m": 1, "km": 1000, "mi": 1609.34, "ft": 0.3048}
 EARTH_RADIUS = 6372797.560856
+BETWEEN_VALUES = 100
+"""The positions between two strings of one JSON field."""
 
 
 class Refusal(Exception):
@@ -57,9 +59,6 @@ class Context:
         if field not in self.schema.fields and self.dialect == 2:
             raise Refusal(f"the index has no field {field.name}")
         return self.documents if field in self.schema.fields else []
-
-    def texts(self, document):
-        return [(field, words) for field in self.fields for words in document.words.get(field, ())]
 
     def score(self, frequency, document, having):
         """Return what a term adds that so many documents have. A filter is a term for which `having` is None."""
@@ -200,7 +199,7 @@ class Fuzzy(Term):
 
 @dataclass
 class Near(Node):
-    """Words in one text, with at most `slop` others between them."""
+    """Words with at most `slop` others between them."""
 
     words: list[Word]
     slop: int
@@ -219,13 +218,26 @@ class Near(Node):
         return found and {one: score for one, score in found.items() if self._are_near(words, one, context)}
 
     def _are_near(self, wanted, document, context):
-        for of_field, words in context.texts(document):
-            places = [[at for at, word in enumerate(words) if one.accepts(word, of_field, context)] for one in wanted]
-            for chosen in product(*places):
-                is_ordered = not self.in_order or list(chosen) == sorted(chosen)
-                if is_ordered and len(set(chosen)) == len(chosen) >= max(chosen) - min(chosen) + 1 - self.slop:
-                    return True
+        words = [
+            (at, of_field, word) for at, of_field, word in _numbered(document, context) if of_field in context.fields
+        ]
+        places = [[at for at, of_field, word in words if one.accepts(word, of_field, context)] for one in wanted]
+        for chosen in product(*places):
+            is_ordered = not self.in_order or list(chosen) == sorted(chosen)
+            if is_ordered and len(set(chosen)) == len(chosen) >= max(chosen) - min(chosen) + 1 - self.slop:
+                return True
         return False
+
+
+def _numbered(document, context):
+    """Yield each word with its position and field. A field begins after the last word of the fields before it."""
+    last = -1
+    for of_field in context.schema.fields:
+        start = last + 1
+        for words in document.words.get(of_field, ()):
+            for last, word in enumerate(words, start):
+                yield last, of_field, word
+            start += len(words) + BETWEEN_VALUES
 
 
 @dataclass

@@ -33,7 +33,7 @@ def client():
         ('"red shoes"', ""),
         ('"town of århus"', "a"),
         ("'shoes red'", "b"),
-        ('"shoes made"', ""),
+        ('"shoes made"', "a"),
         ("the", ""),
         ("the red", "a b"),
         ("", ""),

@@ -86,7 +86,7 @@ class Phrase(_Text):
         return {
             document: score
             for document, score in _intersection([context.exact(self.fields, word) for word in words]).items()
-            if any(f" {' '.join(words)} " in f" {' '.join(document.words[name])} " for name in self.fields)
+            if f" {' '.join(words)} " in f" {' '.join(word for name in self.fields for word in document.words[name])} "
         }
 
 
