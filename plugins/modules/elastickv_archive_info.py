@@ -41,13 +41,17 @@ deleted:
   description: When the key of the archive was deleted from a bucket with versioning, in Unix seconds; otherwise 0.
   type: float
   returned: always
-error: {description: Why the archive cannot be read; empty if it can., type: str, returned: always}
+error:
+  description: Why the archive cannot be read, or why it is unknown whether the archive was deleted; otherwise empty.
+  type: str
+  returned: always
 """
 
 import os
 import re
 from collections.abc import Iterator
 from glob import escape, glob
+from http import HTTPStatus
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -119,17 +123,24 @@ class Bucket:
         entries = self.listed(f"{timeline}entries/", StartAfter=f"{timeline}entries/{merged}")
         return float(max(one["LastModified"].timestamp() for one in (*backups, *entries)))
 
-    def deleted(self) -> float:
+    def deletion(self) -> dict[str, Any]:
+        """Return the result `deleted`, or the result `error` if the bucket does not tell."""
         from botocore.exceptions import ClientError
 
+        key = f"{self.prefix}key.age"
         try:
-            versions = self.client.list_object_versions(Bucket=self.name, Prefix=f"{self.prefix}key.age")
+            versions = self.client.list_object_versions(Bucket=self.name, Prefix=key)
         except ClientError as error:
-            if error.response["ResponseMetadata"]["HTTPStatusCode"] not in (403, 501):
+            status = error.response["ResponseMetadata"]["HTTPStatusCode"]
+            if status not in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_IMPLEMENTED):
                 raise
-            return 0  # the server has no versions, or the keys may not ask, of which `archive --check` warns
+            if status == HTTPStatus.NOT_IMPLEMENTED or any(one["Key"] == key for one in self.listed(key)):
+                return {"deleted": 0}  # the server keeps no versions, or the key is still there
+            return {
+                "error": f"the access key needs s3:ListBucketVersions to tell an empty from a deleted archive: {error}"
+            }
         markers = [one["LastModified"].timestamp() for one in versions.get("DeleteMarkers", ()) if one["IsLatest"]]
-        return float(max(markers, default=0))
+        return {"deleted": float(max(markers, default=0))}
 
 
 def in_bucket(location: str, variables: dict[str, str]) -> dict[str, Any]:
@@ -139,7 +150,7 @@ def in_bucket(location: str, variables: dict[str, str]) -> dict[str, Any]:
         return {"error": "the host lacks the package python3-botocore"}
     try:
         bucket = Bucket(location, variables)
-        return {"clusters": bucket.clusters(), "deleted": bucket.deleted()}
+        return {"clusters": bucket.clusters(), **bucket.deletion()}
     except ClientError as error:
         # restic creates a bucket that it shares with the archive.
         return {} if error.response.get("Error", {}).get("Code") == "NoSuchBucket" else {"error": str(error)}

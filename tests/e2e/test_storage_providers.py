@@ -301,6 +301,19 @@ def test_a_busy_moment_does_not_weaken_the_key_silently(factors, chosen, warns, 
     assert ("with only 128 MB" in caplog.text) == warns
 
 
+def test_the_playbooks_do_not_take_a_refused_listing_of_versions_for_no_deletion(place):
+    def survey(location, *answer):
+        place.proxy.provider = lambda _, path, __: answer if "?versions" in path else None
+        return run_module("elastickv_archive_info", location=location)
+
+    without_key = f"{place.location}/other"
+    assert "s3:ListBucketVersions" in survey(without_key, 403, "AccessDenied")["error"]
+    assert survey(without_key, 501, "NotImplemented")["error"] == ""
+    append(place.begun(), 11)
+    found = survey(place.location, 403, "AccessDenied")
+    assert (list(found["clusters"]), found["error"]) == ([CLUSTER], ""), "the key exists, so it is not deleted"
+
+
 def test_the_playbooks_see_the_clusters_and_a_deletion_without_the_password(versioned):
     def survey():
         return run_module("elastickv_archive_info", location=versioned.location)
