@@ -125,7 +125,7 @@ def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskLog, "persist", persist)
 
 
-@inject(9)
+@inject(7)
 def the_log_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     class WithoutSync:
         def __getattr__(self, name: str) -> object:
@@ -165,7 +165,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(5, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(1, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -189,7 +189,7 @@ def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(Peers, "_reason_to_refuse", reason_to_refuse)
 
 
-@inject(10, "lease_expiry", "pace", **LEASES)
+@inject(12, "lease_expiry", "pace", **LEASES)
 def clock_speeds_differ_more_than_the_lease_allows(monkeypatch: pytest.MonkeyPatch) -> None:
     original = NodeClock.set_pace
     monkeypatch.setattr(NodeClock, "set_pace", lambda clock, pace: original(clock, 1.0 + 15 * (pace - 1.0)))
@@ -206,7 +206,7 @@ def the_time_is_set_back_before_expired_keys_are_deleted(monkeypatch: pytest.Mon
     monkeypatch.setattr(Housekeeping, "_expire_all", lambda *_: True)
 
 
-@inject(2, "wall_clock", redis=True)
+@inject(1, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -228,12 +228,12 @@ def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Reserve, "_set_problem", set_problem)
 
 
-@inject(3, "crash", reads=0.3)
+@inject(5, "crash", reads=0.3)
 def an_entry_may_have_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "check_size", lambda view, size=-1: None)
 
 
-@inject(0, "crash", redis=True)
+@inject(1, "crash", redis=True)
 def info_on_a_new_node_invents_the_hash_seed(monkeypatch: pytest.MonkeyPatch) -> None:
     def counted(call: Call) -> list[Database]:
         databases = Databases(call.view, 16, random.Random(0))
@@ -354,13 +354,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(75, "isolate_leader", "crash", **WRITES)
+@inject(3, "isolate_leader", "crash", **WRITES)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(7, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(11, "isolate_leader", "repeated_leader_loss", **WRITES)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -384,7 +384,7 @@ def the_leader_counts_itself_before_its_write_is_durable(monkeypatch: pytest.Mon
     monkeypatch.setattr(Core, "append", append)
 
 
-@inject(1, "lease_expiry", **LEASES)
+@inject(42, "lease_expiry", **LEASES)
 def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
@@ -395,7 +395,7 @@ def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(21, "lease_expiry", **LEASES)
+@inject(23, "lease_expiry", **LEASES)
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -431,7 +431,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(0, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
+@inject(2, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:
@@ -472,7 +472,7 @@ def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader, "propose_config", propose_config)
 
 
-@inject(1, "member", "partition")
+@inject(6, "member", "partition")
 def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.3."""
     monkeypatch.setattr(

@@ -91,7 +91,7 @@ def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     monkeypatch.setattr("elastickv.relay.server.View", ViewWithoutBarrier)
 
 
-@inject(34, "take_job", faults=("pause_follower",))
+@inject(51, "take_job", faults=("pause_follower",))
 def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 

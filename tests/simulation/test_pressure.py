@@ -71,6 +71,14 @@ def writes_of_grpc_never_wait(monkeypatch):
     monkeypatch.setattr(Scheduler, "writes_wait", False)
 
 
+FIRST_SEEDS = {
+    rows_of_evicted_keys_stay_until_their_block_is_full: 35,
+    permitted_writes_take_what_they_want_of_the_reserve: 12,
+    scripts_may_add_data_until_the_disk_has_nothing_left: 12,
+}
+"""These seeds have found the faults and are tried first, which saves time."""
+
+
 @needs_source
 @pytest.mark.parametrize(
     ("inject", "load", "finding"),
@@ -87,7 +95,8 @@ def writes_of_grpc_never_wait(monkeypatch):
 )
 def test_the_simulation_finds_the_fault(monkeypatch, inject, load, finding):
     inject(monkeypatch)
-    clusters = (build(seed, "pressure") for seed in range(200))
+    seeds = sorted(range(200), key=lambda seed: seed != FIRST_SEEDS.get(inject))
+    clusters = (build(seed, "pressure") for seed in seeds)
     found = first_violation(cluster for cluster in clusters if isinstance(cluster.load, load))
     assert found is not None
     assert any(words in found[1] for words in finding.split("|")), found
