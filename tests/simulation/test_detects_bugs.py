@@ -149,7 +149,7 @@ def writes_are_reported_before_they_are_durable(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(LogWriter, "append", append)
 
 
-@inject(0, "paused_voters", **LEASES)
+@inject(4, "paused_voters", **LEASES)
 def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a pause, a voter first answers the heartbeats in its buffers. Then the missed ticks make it believe that it
     has not heard from the leader for a long time."""
@@ -178,7 +178,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(4, "lose_disk", "partition", "crash")
+@inject(0, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -250,7 +250,7 @@ def a_follower_decides_that_a_key_has_expired(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(View, "confirm_expiry", View.depend_on_all)
 
 
-@inject(0, "copy")
+@inject(1, "copy")
 def a_copy_of_a_member_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(addresses, "same_address", lambda one, other: True)
 
@@ -271,7 +271,7 @@ def a_leader_whose_syncs_hang_stays_the_leader(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(DiskFaults, "_yield_leadership", lambda faults, now: None)
 
 
-@inject(2, "hanging_sync", reads=0.5)
+@inject(0, "hanging_sync", reads=0.5)
 def a_follower_syncs_on_its_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     def append_and_wait(writer: LogWriter, number: int, hard_state: HardState | None, entries: Sequence[Entry]) -> bool:
         if writer._unfinished:
@@ -300,7 +300,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(75)
+@inject(0)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end
@@ -340,7 +340,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(0, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(1, "isolate_leader", "repeated_leader_loss", **WRITES)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -389,7 +389,7 @@ def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
 
-@inject(95, "lease_expiry", **LEASES)
+@inject(0, "lease_expiry", **LEASES)
 def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.2.3 and 6.4.1."""
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
@@ -443,7 +443,7 @@ def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPa
 
 
 @inject(
-    5,
+    1,
     "crash",
     voters=3,
     fault_seconds=1.0,
@@ -533,13 +533,13 @@ def an_upgrade_is_finalized_while_members_run_the_old_release(monkeypatch: pytes
     monkeypatch.setattr(status, "next_upgrade", lambda *facts: replace(next_upgrade(*facts), obstacle=""))
 
 
-@inject(1, upgrades=True)
+@inject(0, upgrades=True)
 def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.MonkeyPatch) -> None:
     original = past_state._changes
     monkeypatch.setattr(past_state, "_changes", lambda log, first, *rest: original(log, first + 1, *rest))
 
 
-@inject(5, upgrades=True)
+@inject(1, upgrades=True)
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     original = copies.digest_at
 

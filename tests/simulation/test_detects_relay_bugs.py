@@ -96,7 +96,7 @@ def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 
 
-@inject(15, "watch")
+@inject(4, "watch")
 def watches_that_were_lost_are_not_noticed(monkeypatch):
     original = RemoteClient.begin
 

@@ -119,7 +119,7 @@ def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
     monkeypatch.setattr(indexes, "index_key", index_key)
 
 
-@inject(3)
+@inject(12)
 def a_merge_forgets_what_was_deleted_meanwhile(monkeypatch):
     original = writer.MergingWriter._switch
 
