@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import os
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -17,6 +19,8 @@ from hypothesis.internal.conjecture import providers
 
 from tests.kit.event_loop import EventLoop
 from tests.kit.thresholds import thresholds
+
+os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as in a node; further threads of numpy would only spin
 
 settings.register_profile(
     "soak", settings.get_profile("default"), deadline=None, suppress_health_check=[HealthCheck.too_slow]
@@ -29,18 +33,37 @@ def pytest_configure() -> None:
     gc.set_threshold(50_000, 20, 50)  # as in a node
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems() -> Iterator[None]:
+    """Here Hypothesis parses all imported modules for their constants, which the seeded tests do not use."""
+    with without_local_constants():
+        return (yield)
+
+
+def pytest_collection_finish() -> None:
+    """Modules and tests live until the end, so the garbage collector need not visit them again and again."""
+    gc.collect()
+    gc.freeze()
+
+
 def pytest_sessionfinish() -> None:
     """xdist kills a worker that needs long to exit, and `make coverage` would lose what it has measured."""
     if "coverage" in sys.modules and (measuring := sys.modules["coverage"].Coverage.current()):
         measuring.save()
 
 
-@pytest.fixture(autouse=True, scope="session")
-def same_examples_in_any_order() -> Iterator[None]:
+@contextmanager
+def without_local_constants() -> Iterator[None]:
     """Hypothesis also draws constants from the modules that earlier tests have imported. No setting turns this off."""
     with pytest.MonkeyPatch.context() as patch:
         if settings().derandomize:
             patch.setattr(providers, "_get_local_constants", providers.Constants)
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
+def same_examples_in_any_order() -> Iterator[None]:
+    with without_local_constants():
         yield
 
 

@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
+import hiredis
 import pytest
 
 from elastickv.redis_api.acl.permissions import keys_with_access
@@ -137,16 +138,14 @@ class InProcess:
 
 
 async def _replies(client: DirectClient, commands: Sequence[Words]) -> list[object]:
-    wire = client.receive(b"".join(map(encode_command, commands)))
-    while True:
-        try:
-            replies = decode(b"*%d\r\n%b" % (len(commands), wire))
-        except (ValueError, IndexError):  # some replies are still missing
-            await eventually(lambda: bool(client.wire.written), pause=0.001)
-            wire += client.wire.take()
-        else:
-            assert isinstance(replies, list)
-            return replies
+    wire = b"*%d\r\n" % len(commands) + client.receive(b"".join(map(encode_command, commands)))
+    reader = hiredis.Reader()  # finds the end of the replies without reading their beginning again and again
+    reader.feed(wire)
+    while reader.gets() is False:
+        await eventually(lambda: bool(client.wire.written), pause=0.001)
+        reader.feed(client.wire.written)
+        wire += client.wire.take()
+    return decode(wire)
 
 
 class Real:

@@ -9,22 +9,32 @@ from elastickv.kv.layers import Layer
 
 
 class DictEngine:
-    """An engine with the flushed data. Every scan sorts all keys, which is fast enough for tests."""
+    """An engine with the flushed data. Tests may change, share and replace `data`."""
 
     def __init__(self) -> None:
         self.data: dict[bytes, bytes] = {}
+        self._keys: tuple[list[bytes], list[bytes]] = [], []
+        """The keys at the last scan: in the order of `data`, and sorted."""
 
     def get(self, key: bytes) -> bytes | None:
         return self.data.get(key)
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        keys = sorted(self.data)
+        keys = self._sorted_keys()
         low = bisect_left(keys, start)
         high = bisect_left(keys, end) if end else len(keys)
         chosen = keys[low:high]
         for key in reversed(chosen) if reverse else chosen:
             if key in self.data:
                 yield key, self.data[key]
+
+    def _sorted_keys(self) -> list[bytes]:
+        """Comparing the keys with those of the last scan is much cheaper than sorting them again."""
+        keys, (last, in_order) = list(self.data), self._keys
+        if keys != last:
+            in_order = sorted(keys)
+            self._keys = keys, in_order
+        return in_order
 
     def close(self) -> None:
         """There is nothing to release."""
