@@ -2,7 +2,7 @@
 
 A search that has seen uncommitted documents may only answer after their commit. That takes several turns of the event
 loop, and in each of them the loader and each chore would use a whole slice. So writers and chores wait until the search
-is served.
+is served. Most short searches need no precedence, because they read only committed documents.
 """
 
 from __future__ import annotations

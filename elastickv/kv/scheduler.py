@@ -8,6 +8,8 @@ Each kind of work, such as expiry or sealing, is a *chore* that proceeds in shor
 - **Debt.** A chore whose backlog may jump, as when a million keys expire in the same second, must not stop all writers.
   Once it has been busy for a while, writers may add one record for every two that it removes.
 - **Precedence.** Writers and chores wait briefly for a search that a bulk load would delay (`kv.precedence`).
+- **Short slices.** A new request waits for the slices of the present turn. So while searches arrive during a bulk load,
+  pipelines and the steps that write segments get shorter slices.
 
 A chore that fails holds up no writer, so that writers get their own errors.
 
@@ -44,6 +46,8 @@ WHEN_WOKEN: Final = inf
 SAMPLE_SECONDS: Final = 10.0
 """How often the backlogs are measured, to find those that keep growing."""
 _DEBT_PER_RECORD: Final = 2
+_SHORT_SLICE_DIVISOR: Final = 4
+_SHORT_SLICES_SECONDS: Final = 1.0
 _SAMPLES: Final = 12
 _NEW_PEAKS: Final = 9
 """A backlog keeps growing if this many of its last `_SAMPLES` samples were the highest since it was last empty."""
@@ -136,6 +140,9 @@ class Scheduler:
         self._lagging: dict[Chore, None] = {}
         """The chores for which writers run up a debt."""
         self._precedence = Precedence(self._load_changed)
+        self.slice_divisor = 1
+        """Pipelines and the steps that write segments get this fraction of `THRESHOLDS.slice_ns`."""
+        self._slices_timer: asyncio.TimerHandle | None = None
         jobs.on_writer_ended = self._give_turns
         store.hooks.on_overload.append(self._load_changed)
 
@@ -151,6 +158,7 @@ class Scheduler:
 
     async def stop(self) -> None:
         tasks, self._tasks = self._tasks, []
+        self._restore_slices()
         await cancel(*tasks)
         self._update_writes_wait()
 
@@ -241,6 +249,20 @@ class Scheduler:
             self._precedence.request(
                 lambda: not (batch is view.forming or batch in view.inflight or self._jobs.has_searches)
             )
+
+    def expect_searches(self) -> None:
+        """A search has arrived. During a bulk load, shorten the slices for the searches that will follow."""
+        view = self._store.view
+        if sum([len(batch.puts) for batch in (view.forming, *view.inflight)]) >= THRESHOLDS.bulk_writes:
+            reached("searches shorten the slices of a bulk load")
+            self._restore_slices()
+            self.slice_divisor = _SHORT_SLICE_DIVISOR
+            self._slices_timer = asyncio.get_running_loop().call_later(_SHORT_SLICES_SECONDS, self._restore_slices)
+
+    def _restore_slices(self) -> None:
+        if self._slices_timer is not None:
+            self._slices_timer.cancel()
+        self.slice_divisor, self._slices_timer = 1, None
 
     def _note_progress(self, chore: Chore, *, is_busy: bool) -> None:
         if not is_busy:

@@ -207,7 +207,9 @@ class Connection(asyncio.Protocol):
                 self._fast_path = False
                 return
         commands = self.input.parse(data)
-        if fast and commands:
+        if fast and commands and self._hot_loop.is_search(commands[0]) and not self.input.unfinished:
+            self._begin_with_search(data, commands)
+        elif fast and commands:
             # The usual case: the hot loop runs all commands now.
             done = self._hot_loop.run(commands, 0, self.input.unfinished + size)
             if done != len(commands):
@@ -215,7 +217,7 @@ class Connection(asyncio.Protocol):
                 session.arrived_at = session.last_active_at
                 self.backlog.extend(islice(commands, done, None))
                 self._fast_path = False
-                if done and self._state.stopwatch_ns() - session.last_active_at > THRESHOLDS.slice_ns:
+                if done and self._state.stopwatch_ns() - session.last_active_at > self._slice_ns():
                     self.wake()
                     self.input.adjust_reading()
                 else:
@@ -231,6 +233,12 @@ class Connection(asyncio.Protocol):
         else:
             self._receive(data, commands)
         self._state.budget.note(MAX_GROWTH * size)
+
+    def _begin_with_search(self, data: bytes, commands: list[Words]) -> None:
+        """Run the first command by itself, so that it may overtake other clients' writes, and then the others."""
+        done = int(self._hot_loop.run_single(commands[0]))
+        self._receive(data, commands[done:])
+        self.output.send_unsent()
 
     def _receive(self, data: bytes, commands: list[Words]) -> None:
         """Handle the commands that were parsed from `data` and that the hot loop has not run."""
@@ -276,7 +284,7 @@ class Connection(asyncio.Protocol):
             # The first command is always taken: the relay counts a lost request only if it is repeated at once.
             if isinstance(entry, list):
                 now = self._state.stopwatch_ns()
-                turn_end = turn_end or now + THRESHOLDS.slice_ns
+                turn_end = turn_end or now + self._slice_ns()
                 if now > turn_end:
                     self.wake()
                     break
@@ -292,6 +300,10 @@ class Connection(asyncio.Protocol):
         idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
         self._fast_path = idle and self.session.plain and self.forwarder.leave()
         self.input.adjust_reading()
+
+    def _slice_ns(self) -> int:
+        state = self._state
+        return THRESHOLDS.slice_ns // (state.scheduler.slice_divisor if state.databases.indexing.prefixes else 1)
 
     def _rest(self) -> None:
         """When all commands are answered, close a half-closed connection, and free the last request, which may be

@@ -26,6 +26,7 @@ from elastickv.redis_api.execution.blocking import Recipient
 from elastickv.redis_api.execution.dispatch import attempt, check_indexed, failure, is_large, note_interruption
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.monitor import feed
+from elastickv.redis_api.execution.overtaking import attempt_overtaking
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.thresholds import THRESHOLDS
@@ -58,7 +59,7 @@ class HotLoop(Recipient):
         """The arguments of `_conclude`."""
 
     def run_single(self, argv: Words) -> bool:
-        """Run a single command; return False when the hot loop cannot run it.
+        """Run a single command that has just arrived at the leader; return False when the hot loop cannot run it.
 
         This repeats parts of `run` without its loop, because it is half of the work for an unpipelined GET
         (docs/decisions/0041).
@@ -77,7 +78,10 @@ class HotLoop(Recipient):
         call.view.now_ms = state.clock.wall_ms()
         self._session.last_active_at = before = state.stopwatch_ns()
         try:
-            reply = 1 if route.pushes and self._hand_over() else attempt(call, route)
+            if route.searches and not self._output.outbox:
+                reply = attempt_overtaking(call, route)
+            else:
+                reply = 1 if route.pushes and self._hand_over() else attempt(call, route)
             if type(reply) is bytes:
                 part = b"$%d\r\n%b\r\n" % (len(reply), reply)
             else:
@@ -94,7 +98,13 @@ class HotLoop(Recipient):
         if state.on_executed is not None:
             state.on_executed(self._session, argv)
         self._conclude([part], [argv], before, before + spent, route.write)
+        if route.searches:
+            self._output.send_unsent()  # the turn may end only after the slices of a load and of background work
         return True
+
+    def is_search(self, argv: Words) -> bool:
+        route = self._plain.get(argv[0])
+        return route is not None and route.searches
 
     def run(self, commands: list[Words], arrived_at: int = 0, input_bytes: int = 0) -> int:  # noqa: C901
         """Run commands from the start of the list, and return how many were run. `arrived_at` is given when they had to
@@ -150,6 +160,8 @@ class HotLoop(Recipient):
                 name = argv[0]
                 is_simple = are_small and length <= THRESHOLDS.many_arguments and not found.pushes
                 edits_indexed = found.edits_documents and bool(databases.indexing.prefixes)
+                if edits_indexed:
+                    turn_end = self._session.last_active_at + THRESHOLDS.slice_ns // state.scheduler.slice_divisor
             call.argv = argv
             try:
                 if is_simple:

@@ -25,6 +25,14 @@ def stems_of(language: bytes, words: list[bytes]) -> list[bytes]:
     return [stem(word) if len(word) <= _LONGEST_WORD and _is_text(word) else word for word in words]
 
 
+def common_prefix(language: bytes, stem: bytes) -> bytes:
+    """Return how all words with this stem begin, unless they have an apostrophe; b"" if that is not known.
+
+    The English stemmer removes endings, and adds only four letters: hoping becomes hope, happy happi, skies sky, and
+    possibility possibl."""
+    return stem.rstrip(b"eiyl") if language == b"english" else b""
+
+
 def _is_text(word: bytes) -> bool:
     """The stemmers expect valid UTF-8."""
     return word.isascii() or word.decode(errors="ignore").encode() == word

@@ -36,6 +36,11 @@ def words_of(text: bytes) -> list[bytes]:
     return _split(lowered(text))
 
 
+def spaced(text: bytes) -> bytes:
+    """Replace each separator by a space. The text must have no escapes."""
+    return text.translate(_TO_SPACES)
+
+
 def _split(text: bytes) -> list[bytes]:
     if b"\\" in text:
         return list(map(unescaped, _find_words(text)))

@@ -24,7 +24,7 @@ from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.parser import parse_query
 from elastickv.redis_api.search.rows.backfill import backfilled_share
 from elastickv.redis_api.search.rows.catalog import Index, Listing, open_index, read_catalog
-from elastickv.redis_api.search.rows.layout import Manifest, prefix_of, read_head, read_manifest
+from elastickv.redis_api.search.rows.layout import HEAD, Manifest, prefix_of, read_manifest
 from elastickv.redis_api.search.rows.synonyms import synonyms_of
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.table import modules
@@ -134,13 +134,17 @@ def begin_search(call: Call, index: Index, options: QueryOptions) -> tuple[Searc
             b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
             % (shown(index.listing.name), 100 * backfilled_share(manifest))
         )
-    if view.attempt and view.writable:
-        read_head(view, index.prefix)  # the search depends on the batch that has written the last row
-        state.scheduler.prefer_search()
+    if view.writable and (view.attempt or isinstance(state.jobs.current, Searching)):
+        state.view.peek(partial(_go_before_load, call, index))
     loading.load()
     from elastickv.redis_api.search.execution.context import SearchContext
 
     return SearchContext(call.db, state.search_cache, index, options, state.stopwatch_ns, ends_at), manifest
+
+
+def _go_before_load(call: Call, index: Index, view: View) -> None:
+    view.get(index.prefix + HEAD)  # the search depends on the batch that has written the last row
+    call.state.scheduler.prefer_search()
 
 
 def _end_of_timeout(call: Call, timeout_ms: int) -> int:

@@ -102,12 +102,12 @@ class Matcher:
         self._context.work(4 + (segment.size >> 11 if within is None else len(within) >> 7))
         if isinstance(node, And):
             return self._all(node, segment, within)
+        if isinstance(node, Word):
+            return _common(within, self.terms.matching(segment, node.fields, [node.pattern]), segment.size)
         if isinstance(node, Tags):
             return _common(within, self.terms.matching(segment, [node.field], node.patterns), segment.size)
         if isinstance(node, Range | Circle):
             return self._by_values(node, segment, within)
-        if isinstance(node, Word):
-            return _common(within, self.terms.matching(segment, node.fields, [node.pattern]), segment.size)
         if isinstance(node, Or):
             return self._any(node, segment, within)
         self._context.work(segment.size >> 9)

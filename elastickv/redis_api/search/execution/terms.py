@@ -50,18 +50,21 @@ class TermLookup:
     def __init__(self, context: SearchContext) -> None:
         self._context = context
         self._stems: dict[tuple[bytes, bytes], bytes] = {}
+        self._expansions: dict[tuple[int, Field, bytes, bool], list[tuple[Component, bytes]]] = {}
         self._of_terms: dict[tuple[Segment, Field, Component, bytes], tuple[Page, slice] | None] = {}
         self._of_patterns: dict[tuple[Segment, Field, Pattern], TermFreqs] = {}
 
     def matching(self, segment: Segment, fields: list[Field], patterns: list[Pattern]) -> Array:
         """Return the IDs of the documents that have a term of one of the patterns in one of the fields."""
-        found = [
-            doc_ids
-            for field in fields
-            for pattern in patterns
-            for doc_ids in self._doc_ids(segment, field, pattern)
-            if len(doc_ids)
-        ]
+        found: list[Array] = []
+        for field in fields:
+            for pattern in patterns:
+                if pattern.form in _SINGLE:
+                    for component, term in self._terms_of(segment, field, pattern):
+                        if postings := self._find(segment, field, component, term):
+                            found.append(postings[0].doc_ids[postings[1]])
+                elif len(doc_ids := self._in_field(segment, field, pattern).doc_ids):
+                    found.append(doc_ids)
         if len(found) < 2:
             return found[0].astype(np.intp, copy=False) if found else NOTHING
         mask = np.zeros(segment.size, bool)
@@ -70,11 +73,6 @@ class TermLookup:
             self._context.work(steps_for(doc_ids))
         self._context.work(steps_for(mask))
         return mask.nonzero()[0]
-
-    def _doc_ids(self, segment: Segment, field: Field, pattern: Pattern) -> list[Array]:
-        if pattern.form in _SINGLE:
-            return [page.doc_ids[postings] for page, postings in self.postings(segment, field, pattern)]
-        return [self._in_field(segment, field, pattern).doc_ids]
 
     def term_freqs(self, segment: Segment, fields: list[Field], pattern: Pattern) -> TermFreqs:
         """Return how often each document has terms of the pattern, times the fields' weights. A tag counts once."""
@@ -139,27 +137,34 @@ class TermLookup:
 
     def postings(self, segment: Segment, field: Field, pattern: Pattern) -> Iterator[Postings]:
         """Yield the postings of the terms that a query's pattern selects. Its form is never INFLECTED or BARE_STEM."""
-        text = _in_segment(segment, field, pattern.text)
-        if pattern.form is Form.PHONETIC:
-            yield from self._sounding_like(segment, field, text)
-            return
         if pattern.form in _SINGLE:
-            terms = [(Component.TERMS, text)] if pattern.form is Form.EXACT else self._relatives(field, text)
+            terms = self._terms_of(segment, field, pattern)
             yield from filter(None, [self._find(segment, field, *term) for term in terms])
             return
         self._context.work(_STEPS_PER_LOOKUP)
-        dictionary = segment.dictionary(Component.TERMS, field)
+        text, dictionary = _in_segment(segment, field, pattern.text), segment.dictionary(Component.TERMS, field)
         if pattern.form is Form.PREFIX:
             yield from self._with_prefix(dictionary, text)
         else:
             yield from self._walk(dictionary, selector(replace(pattern, text=text)))
 
-    def _sounding_like(self, segment: Segment, field: Field, word: bytes) -> Iterator[Postings]:
+    def _terms_of(self, segment: Segment, field: Field, pattern: Pattern) -> list[tuple[Component, bytes]]:
+        """Return what to look up for a single word or tag. That is the same in all segments of one version."""
+        if pattern.form is Form.EXACT:
+            return [(Component.TERMS, _in_segment(segment, field, pattern.text))]
+        is_stem = pattern.form is Form.STEM
+        key = (segment.version, field, pattern.text, is_stem)
+        terms = self._expansions.get(key)
+        if terms is None:
+            expand = self._relatives if is_stem else self._sounding_like
+            terms = self._expansions[key] = expand(field, _in_segment(segment, field, pattern.text))
+        return terms
+
+    def _sounding_like(self, field: Field, word: bytes) -> list[tuple[Component, bytes]]:
         from elastickv.redis_api.search.analysis.phonetics import phonetic_codes
 
         code = phonetic_codes([word])[0] if field.phonetic else b""
-        if code and (found := self._find(segment, field, Component.SOUNDS, code)):
-            yield found
+        return [(Component.SOUNDS, code)] if code else []
 
     def _relatives(self, field: Field, word: bytes) -> list[tuple[Component, bytes]]:
         """Return the terms that hold the word, its stem as a word, and the inflected forms of this stem."""
@@ -172,7 +177,7 @@ class TermLookup:
         key = (segment, field, component, term)
         if key not in self._of_terms:
             self._context.work(_STEPS_PER_LOOKUP)
-            found = segment.dictionary(component, field).find(term)
+            found = segment.find(component, field, term)
             if found is None:
                 self._of_terms[key] = None
             else:

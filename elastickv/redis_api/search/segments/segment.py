@@ -13,7 +13,7 @@ import numpy as np
 
 from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of
-from elastickv.redis_api.search.segments.postings import TermDictionary
+from elastickv.redis_api.search.segments.postings import Page, TermDictionary
 from elastickv.redis_api.search.segments.vectors import Codes, Signs
 
 ORDER_WORDS: Final = 3
@@ -127,6 +127,10 @@ class Segment(ABC):
     @abstractmethod
     def derived(self, name: str, compute: Callable[[], Array]) -> Array:
         """Return an array that is computed from the segment, and cached with it."""
+
+    def find(self, component: Component, field: Field, term: bytes) -> tuple[Page, int] | None:
+        """Return a page with the postings of a term, and the index of the term there."""
+        return self.dictionary(component, field).find(term)
 
     def signs(self, field: Field) -> Signs | None:
         return None

@@ -23,7 +23,8 @@ from elastickv.redis_api.search.rows.sort_values import sort_head
 from elastickv.redis_api.search.schema.definition import CHINESE, GEO, GEOSHAPE, TAG, VECTOR, Definition, Field
 from elastickv.redis_api.search.schema.letters import folded
 from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, mask_of, runs, steps_for
-from elastickv.redis_api.search.segments.postings import TermDictionary, inverted
+from elastickv.redis_api.search.segments.postings import Page, TermDictionary, inverted
+from elastickv.redis_api.search.segments.scanning import TextScanner
 from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, ORDER_WORDS, Column, Component, Segment, column_of
 from elastickv.redis_api.search.segments.vectors import (
     CENTRE,
@@ -233,6 +234,14 @@ class UnsealedSegment(Segment):
 
     def dictionary(self, component: Component, field: Field) -> TermDictionary:
         return self._once(component, field, lambda: self._invert(component, field))
+
+    def find(self, component: Component, field: Field, term: bytes) -> tuple[Page, int] | None:
+        if field.type != TAG and component is not Component.SOUNDS and (component, field.number) not in self._made:
+            scanner = self._once("scanner", field, lambda: TextScanner(self._definition, *self._parts(field)))
+            page = scanner.page_of(self._view, term, component is Component.STEMS)
+            if page is not None:
+                return (page, 0) if page.terms else None
+        return super().find(component, field, term)
 
     def _invert(self, component: Component, field: Field) -> TermDictionary:
         found = self._tags(field) if field.type == TAG else self._occurrences(field)

@@ -35,6 +35,8 @@ _SPARE_SHARE: Final = 8
 
 class SegmentWriter(ABC):
     seals = False
+    slice_divisor = 1
+    """See `Scheduler.slice_divisor`."""
 
     def __init__(self, databases: Databases, cache: Cache, index: Index, stopwatch_ns: Callable[[], int]) -> None:
         self._databases = databases
@@ -67,7 +69,7 @@ class SegmentWriter(ABC):
             manifest = read_manifest(view, prefix)
             manifest.store(view, prefix, building=(*manifest.building, self.incarnation))
             self._begin(manifest)
-        self._step_end_ns = self._stopwatch_ns() + THRESHOLDS.slice_ns
+        self._step_end_ns = self._stopwatch_ns() + THRESHOLDS.slice_ns // self.slice_divisor
         step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // SHARED, view.spare_bytes // _SPARE_SHARE)
         self._step_end_bytes = self.written_bytes + step_bytes
         self._worker.parent = getcurrent()

@@ -222,6 +222,7 @@ class Compaction:
                 prepare(view)
             if writer.seals:
                 self.report_unsealed()
+            writer.slice_divisor = state.scheduler.slice_divisor
             done = writer.step(view)
             state.indexes.note_change(index.prefix)
             state.indexes.building_bytes = sum([other.written_bytes for other in self._writers if other is not writer])
