@@ -93,9 +93,14 @@ def all_commands(commands: Mapping[str, Command] = COMMANDS) -> Iterator[Command
 
 
 @cache
+def _commands_with_categories() -> list[tuple[Command, list[str]]]:
+    """Cached, because this takes milliseconds and a node needs it for each category when it starts."""
+    return [(command, categories(command)) for command in all_commands()]
+
+
 def members(category: str) -> tuple[Command, ...]:
-    """Return the commands of a category. Cached, because this takes milliseconds and many ACL rules need it."""
-    return tuple(command for command in all_commands() if category in categories(command))
+    """Return the commands of a category."""
+    return tuple(command for command, names in _commands_with_categories() if category in names)
 
 
 @cache
