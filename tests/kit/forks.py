@@ -1,8 +1,8 @@
 """Starts `elastickv` as a fork of a process that has already imported it, which saves most of the time of a start.
 
 The fork is a process like any other, but its command line in /proc is not its own, and it has missed whatever an
-environment does to the start of Python. Tests of these things start `python -m elastickv` themselves. Only the
-WRONG_CLOCK of `faulty_machine` works in a fork.
+environment does to the start of Python. Nor does Python free the modules when the fork ends. Tests of these things
+start `python -m elastickv` themselves. Only the WRONG_CLOCK of `faulty_machine` works in a fork.
 
     done = elastickv("status", "--address", node.address)
     assert done.returncode == 0, done.stderr
@@ -19,6 +19,7 @@ import sys
 import tempfile
 import threading
 import time
+from importlib import import_module
 from pathlib import Path
 
 from elastickv.cli import SUBCOMMANDS, main
@@ -32,10 +33,11 @@ class Fork:
     """Has the methods of `Popen` that do not need pipes. The streams are paths; output is appended to them.
 
     Forks with the same `family` have the same hashes of strings, so the nodes of a cluster should differ in it.
+    Each family costs one import of the program, so subcommands share the family of a node.
     `namespaces` has the files of those that the fork enters.
     """
 
-    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family="", namespaces=()):
+    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family="n3", namespaces=()):
         self.args = [str(word) for word in words]
         self.returncode = None
         self._family = family
@@ -148,6 +150,7 @@ def _serve():
             ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
             signal.signal(signal.SIGINT, signal.default_int_handler)
             signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the tests may run under nohup
+            signal.pthread_sigmask(signal.SIG_SETMASK, ())  # a test that has called `serve` leaves SIGHUP blocked
             for number, path in enumerate(streams):
                 opened = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND if number else os.O_RDONLY, 0o644)
                 os.dup2(opened, number)
@@ -155,18 +158,33 @@ def _serve():
             os.environ.clear()
             os.environ.update(environment)
             if "WRONG_CLOCK" in environment:
-                __import__("tests.kit.fakes.faulty_machine.sitecustomize")
+                import_module("tests.kit.fakes.faulty_machine.sitecustomize")
             os.chdir(directory)
             return words
         print(json.dumps(answer), flush=True)
     sys.exit()
 
 
-if __name__ == "__main__":
+def _prepare():
+    """Do once what most forks would do."""
     gc.disable()
-    __import__("elastickv.app")
+    import_module("elastickv.app")
+    import_module("elastickv.redis_api.acl.categories").bits_by_name()
     for subcommand in SUBCOMMANDS.values():
         subcommand.load()
     gc.freeze()  # otherwise the collector of each fork copies all pages
     gc.enable()
-    sys.exit(main(_serve()))
+
+
+def _exit_without_freeing(code):
+    """End as Python does, except that the modules stay. To free them, a fork would copy nearly all of its pages."""
+    threading._shutdown()
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(code)
+
+
+if __name__ == "__main__":
+    _prepare()
+    _exit_without_freeing(main(_serve()))
