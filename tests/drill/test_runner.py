@@ -28,8 +28,8 @@ def local_cluster(root, nodes, *flags):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     with local_cluster(tmp_path_factory.mktemp("drill"), 3) as made:
+        made.wait_until_ready()  # first, because asking for it costs much less
         made.wait_for_leader()
-        made.wait_until_ready()
         yield made
 
 

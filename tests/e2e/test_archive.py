@@ -31,7 +31,9 @@ def archiving(cluster, path):
     """Run the archiver. At the end of the block, it has everything."""
     with Running("archive", path, *member(cluster)):
         wait_for(cluster, path)
-        cluster.wait_until(lambda: all(node.status()["archive_restorable"] for node in cluster.nodes), "all know it")
+        cluster.wait_until(
+            lambda: all(node.status()["archive_restorable"] for node in cluster.nodes), "all know it", pause=0.3
+        )
         yield
         wait_for(cluster, path)
 

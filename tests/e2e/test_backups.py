@@ -55,7 +55,7 @@ def start_with_others(cluster: LocalCluster) -> None:
         node.start()
         run("member", "add", node.id, node.address, "--address", first.address)
     cluster.wait_until_ready()
-    compared = run("status", "--digest", "--wait", "60s", "--address", first.address).decode()
+    compared = run("status", "--digest", "--wait=60s", "--stable=0s", "--address", first.address).decode()
     assert f"{', '.join(node.id for node in cluster.nodes)} have the same" in compared
 
 

@@ -60,7 +60,7 @@ def read_until_repaired(cluster: LocalCluster, node: Node, key: str, value: byte
         return last_repair(node) != before
 
     cluster.wait_until(repaired, f"{node.id} is repaired")
-    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the same data")
+    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the same data", pause=0.3)
     assert say(node, "GET", key) == value
 
 
@@ -74,7 +74,7 @@ def test_a_flipped_bit_does_not_become_the_value_of_the_cluster(cluster: LocalCl
     cluster.wait_until_ready()
     cluster.wait_until(lambda: offer_leadership(cluster, node), f"{node.id} leads")
     assert say(node, "INCR", "balance") == 1000735020
-    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the same data")
+    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the same data", pause=0.3)
     assert last_repair(node) != before
     assert [say(one, "GET", "balance") for one in cluster.nodes] == [b"1000735020"] * 3
 
@@ -202,5 +202,5 @@ def test_a_single_node_keeps_its_file_until_an_operator_discards_the_damage(make
     assert "damaged records that were discarded: 1" in done.stdout, done.stderr
     assert [file.read_bytes() for file in node.data_dir.glob("state/aside-*")] == [content]
     node.start()
-    cluster.wait_until(lambda: is_sound(cluster), "the new cluster works")
+    cluster.wait_until(lambda: is_sound(cluster), "the new cluster works", pause=0.3)
     assert say(node, "MGET", "balance", "sound", "only in the log", password=None) == [None, b"kept", b"kept"]

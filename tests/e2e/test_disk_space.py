@@ -37,6 +37,7 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
     n1, n2, n3 = cluster.nodes
     with mounted(n3.data_dir / "state", 32) as disk:
         cluster.start()
+        cluster.wait_until_ready()  # costs much less than `status --wait` during the election
         assert run(capsys, n1, "status", "--wait=90s")[0] == 0
         cluster.wait_until(lambda: run(capsys, n1, "leader", "--to=n1")[0] == 0, "n1 leads")
         with n1.redis() as client, n3.redis() as of_n3:
@@ -88,9 +89,13 @@ def test_defrag_returns_space_while_clients_write(
     secret = f"--raftDataDir={leader.data_dir}"
     with leader.redis() as client:
         client.mset({f"k{number}": VALUE for number in range(24)})
-        cluster.wait_until(lambda: all(node.status()["state_bytes"] > 6 * MIB for node in cluster.nodes), "flushes")
+        cluster.wait_until(
+            lambda: all(node.status()["state_bytes"] > 6 * MIB for node in cluster.nodes), "flushes", pause=0.3
+        )
         client.delete(*(f"k{number}" for number in range(4, 24)))
-    cluster.wait_until(lambda: leader.metric("elastickv_storage_reclaimable_bytes") > 4 * MIB, "the pages are free")
+    cluster.wait_until(
+        lambda: leader.metric("elastickv_storage_reclaimable_bytes") > 4 * MIB, "the pages are free", pause=0.3
+    )
 
     def sizes() -> list[int]:
         return [(node.data_dir / "state" / "data.mdb").stat().st_size // MIB for node in cluster.nodes]

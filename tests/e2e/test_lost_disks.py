@@ -109,7 +109,7 @@ def test_a_node_that_lost_its_disk_neither_votes_nor_creates_a_cluster(cluster: 
     others[1].kill()
     for words in (("SET", "lonely", "1"), ("GET", "before")):
         assert is_refusal(say(others[0], *words))
-    cluster.wait_until(lambda: cluster.leader() is None, "no node leads")
+    cluster.wait_until(lambda: cluster.leader() is None, "no node leads", pause=0.3)
     start(others[1])
     assert served(others[0], "GET", "during") == lost
 

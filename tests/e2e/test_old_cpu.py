@@ -23,4 +23,6 @@ def test_status_and_ft_create_name_the_missing_feature(tmp_path):
             with pytest.raises(redis.ResponseError, match=CAUSE):
                 client.execute_command("FT.CREATE", "index", "SCHEMA", "title", "TEXT")
             assert client.execute_command("JSON.SET", "key", "$", "1")
-        cluster.wait_until(lambda: CAUSE in elastickv("status", "--address", node.address).stdout, "the warning")
+        cluster.wait_until(
+            lambda: CAUSE in elastickv("status", "--address", node.address).stdout, "the warning", pause=0.3
+        )

@@ -76,7 +76,9 @@ def test_three_nodes_that_fill_together_recover_after_deletes(make_cluster):
             assert transaction.delete(keys[0]).delete(keys[1]).execute() == [1, 1]
         assert list(errors_of(client, (("DEL", key, f"{key}+") for key in keys[: len(keys) * 3 // 4]))) == []
         cluster.wait_until(lambda: accepts_writes(client), "writes are accepted again")
-        cluster.wait_until(lambda: not any(one.status()["problem"] for one in cluster.nodes), "no node is full")
+        cluster.wait_until(
+            lambda: not any(one.status()["problem"] for one in cluster.nodes), "no node is full", pause=0.3
+        )
 
 
 @pytest.mark.slow

@@ -39,6 +39,7 @@ def start(cluster, data):
     for node in nodes:
         shutil.copytree(data / node.id, node.data_dir, dirs_exist_ok=True)
         node.start()
+    cluster.wait_until_ready()  # costs much less than `status --wait` during the election
     return nodes
 
 
@@ -47,6 +48,10 @@ def run(capsys, node, *words):
     written = capsys.readouterr()
     assert code == 0, written.out + written.err
     return written.out
+
+
+def healthy_status(capsys, node):
+    return run(capsys, node, "status", "--wait=90s", "--stable=0s")
 
 
 def restore(capsys, node, source, answers, moment):
@@ -58,7 +63,7 @@ def check_after_finalize(capsys, cluster, version, answers):
     """Each node then writes all its records again, with checksums. The first node is asked for them."""
     nodes = cluster.running
     assert f"changed from {max(version, 1)} to {SUPPORTED.newest}" in run(capsys, nodes[0], "finalize")
-    cluster.wait_until(lambda: not any(node.status()["lacks_checksums"] for node in nodes), "checksums")
+    cluster.wait_until(lambda: not any(node.status()["lacks_checksums"] for node in nodes), "checksums", pause=0.2)
     assert contents.read(nodes[0], version) == answers
 
 
@@ -66,7 +71,7 @@ def check_after_finalize(capsys, cluster, version, answers):
 @pytest.mark.parametrize("version", released.COMMITS)
 def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, cluster, tmp_path, capsys):
     n1, n2, n3 = start(cluster, tmp_path / ended)
-    status = run(capsys, n1, "status", "--wait=90s")
+    status = healthy_status(capsys, n1)
     assert "3 of 3 nodes answer" in status
     assert (format_0.PUBLIC_SECRET in status) == (version == 0)
     for node in (n2, n3):
@@ -89,7 +94,7 @@ def test_a_release_that_no_longer_writes_a_format_opens_it(version, unpacked, cl
     for node in cluster.nodes:
         node.release = later
     n1, _, n3 = start(cluster, tmp_path / "killed")
-    run(capsys, n1, "status", "--wait=90s")
+    healthy_status(capsys, n1)
     assert contents.read(n3, version) == unpacked["end"]
     assert json.loads((n3.data_dir / "identity.json").read_text())["format"] == 8
 
@@ -102,7 +107,7 @@ def test_a_migrated_cluster_gets_a_secret_and_a_new_member(version, unpacked, cl
     n1, _, _ = start(cluster, tmp_path / "killed")
     n4 = cluster["n4"]
     n4.start()
-    assert "warning: the cluster secret" not in run(capsys, n1, "status", "--wait=90s")
+    assert "warning: the cluster secret" not in healthy_status(capsys, n1)
     run(capsys, n1, "member", "add", "n4", n4.address)
     run(capsys, n1, "leader", "--to=n4")
     assert contents.read(n4, version) == unpacked["end"]
@@ -116,7 +121,7 @@ def test_backups_and_archives_are_restored(version, source, moment, unpacked, cl
     node = cluster["n2"]
     restore(capsys, node, tmp_path / source, unpacked, moment)
     node.start()
-    run(capsys, node, "status", "--wait=90s")
+    healthy_status(capsys, node)
     assert contents.read(node, version) == unpacked[moment]
     if moment == "end":
         check_after_finalize(capsys, cluster, version, unpacked["end"])
@@ -138,5 +143,5 @@ def test_an_archive_in_object_storage_is_restored(version, unpacked, cluster, tm
             restore(capsys, node, location, unpacked, moment)
     for moment, node in nodes.items():
         node.start()
-        run(capsys, node, "status", "--wait=90s")
+        healthy_status(capsys, node)
         assert contents.read(node, version) == unpacked[released.end_of_bucket(version) if moment == "end" else moment]

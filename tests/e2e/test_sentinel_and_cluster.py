@@ -58,9 +58,9 @@ def programs(tmp_path_factory: pytest.TempPathFactory, java: list[str]) -> dict[
     """The command of the program for some libraries."""
     built = tmp_path_factory.mktemp("programs")
     tools.npm_ci(PROGRAMS / "node")
-    tools.build(
-        [tools.program("go"), "build", "-ldflags=-s -w", "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0"
-    )
+    # Go also compiles its standard library. This needs less time without optimisation and with fewer collections.
+    go_build = [tools.program("go"), "build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"]
+    tools.build([*go_build, "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0", GOGC="400")
     return {
         ("redis-py",): [sys.executable, str(PROGRAMS / "python" / "clients.py")],
         ("ioredis",): [tools.node(), str(PROGRAMS / "node" / "clients.mjs")],
@@ -129,7 +129,7 @@ def test_clients_follow_the_leader(make_cluster, programs, authority, tmp_path, 
         for node in cluster.nodes:
             node.own_flags = [*authority.flags(node.id, node.ip), "--redisRequirePass", password]
             node.authority = authority.certificate
-    cluster.start()
+    cluster.start_steady()
     cluster.wait_until_ready()
     environment = {"NODES": ",".join(node.redis_address for node in cluster.nodes), "PASSWORD": password}
     environment |= {"AUTHORITY": trusted, "SSL_CERT_FILE": os.devnull}  # redis-py reads that for each connection

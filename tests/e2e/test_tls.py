@@ -166,7 +166,7 @@ def test_status_names_a_certificate_that_other_nodes_refuse(make_cluster: Cluste
     cluster = make_cluster(3, started=False)
     for node in cluster.nodes:
         node.own_flags = authority.flags(node.id, node.ip, "prefer")
-    cluster.start()
+    cluster.start_steady()
     cluster.wait_until_ready()
     node = cluster.followers()[0]
     node.own_flags = [*other.flags(node.id, node.ip, "prefer"), "--tlsCaFile", str(both)]

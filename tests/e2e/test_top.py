@@ -35,7 +35,7 @@ def test_a_dead_node_is_found(make_cluster: ClusterFactory) -> None:
     assert "problem: " not in healthy.stdout
     assert "was not examined" not in healthy.stdout
     last.kill()
-    cluster.wait_until(lambda: doctor(first).returncode == 1, "the dead node is a problem")
+    cluster.wait_until(lambda: doctor(first).returncode == 1, "the dead node is a problem", pause=0.3)
     assert f"problem: {last.id} at {last.address} does not answer: not reachable" in doctor(first).stdout
 
 

@@ -338,7 +338,7 @@ class LocalCluster:
             leader = self.leader()
             return leader is not None and leader is not unlike
 
-        self.wait_until(found, "a leader", timeout)
+        self.wait_until(found, "a leader", timeout, pause=0.2)  # with the usual pause, this takes half a core
         assert leader is not None
         return leader
 
