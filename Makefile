@@ -14,6 +14,8 @@ READY := $(VENV)/.complete
 export PATH := $(CURDIR)/$(VENV)/bin:$(PATH)
 # With compiled modules, a node starts in half the time.
 unexport PYTHONDONTWRITEBYTECODE
+# With this variable, which many CI images set, Python reads each piped module of Ansible byte by byte.
+unexport PYTHONUNBUFFERED
 
 # Number of seeds for the simulation in `make simulate` and `make compiled-all`.
 SEEDS ?= 600
