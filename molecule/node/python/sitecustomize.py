@@ -5,17 +5,21 @@ compiled code, and collect garbage less often. The machines and the controller o
 do the playbooks of tests/ansible.
 """
 
+import atexit
 import gc
 import marshal
 import os
+import sys
 import zipimport
 from contextlib import suppress
+from functools import cache
 from hashlib import sha256
 from importlib.util import MAGIC_NUMBER
 from pathlib import Path
 from types import CodeType
 
 
+@cache  # zipimport asks twice for each module
 def compile_once(path: str, source: bytes) -> CodeType:
     # The directory of the archive is different for each task.
     name = path.rpartition(".zip/")[2]
@@ -32,6 +36,15 @@ def compile_once(path: str, source: bytes) -> CodeType:
     return code
 
 
+def before_fork() -> None:
+    if "ansible.executor.playbook_executor" in sys.modules:
+        import packed_modules  # only the controller has this file
+
+        packed_modules.share()
+
+
+os.register_at_fork(before=before_fork)
 gc.set_threshold(200_000)
+atexit.register(gc.freeze)
 # This function is not public. If another version of Python does not call it, the modules are only slower.
 vars(zipimport)["_compile_source"] = compile_once
