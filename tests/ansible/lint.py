@@ -5,18 +5,30 @@
 If this check fails, ansible-lint repeats it for each file, and reports the mistake as usual.
 """
 
-import gc
 import json
 import runpy
 import subprocess
+import sys
 import tempfile
+from functools import cache
 from pathlib import Path
 
 from ansible_compat.runtime import Runtime
 from ansiblelint.runner import Runner
+from wcmatch import _wcparse
 
 check_each, check_import = Runner._map_syntax_check_workers, Runtime.has_playbook
 passed = set()
+
+COPY_LESS = """
+import gc
+import ansible._internal
+from ansible.module_utils._internal import _datatag
+gc.set_threshold(200_000)
+for immutable in (_datatag._AnsibleTaggedStr, _datatag.AnsibleDatatagBase):
+    immutable.__deepcopy__ = lambda self, memo: self
+"""
+"""Without this code, both programs spend a third of their time on deep copies of strings and their tags."""
 
 
 def check_together(runner, worker, files):
@@ -25,7 +37,8 @@ def check_together(runner, worker, files):
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as plays:
         json.dump([{"hosts": "localhost", "tasks": roles}], plays)
         plays.flush()
-        command = ["ansible-playbook", "--syntax-check", plays.name, *playbooks]
+        program = f"from ansible.cli.playbook import main\n{COPY_LESS}\nmain()"
+        command = [sys.executable, "-c", program, "--syntax-check", plays.name, *playbooks]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, env=runner.app.runtime.environ)
     if done.returncode:
         return check_each(runner, worker, files)
@@ -38,6 +51,11 @@ def has_playbook(runtime, playbook, *, basedir=None):
 
 
 if __name__ == "__main__":
-    gc.set_threshold(200_000)
+    exec(COPY_LESS)
+    # The same patterns decide the kind of each file.
+    compile_patterns = cache(_wcparse.compile)
+    _wcparse.compile = lambda patterns, *more, **options: compile_patterns(
+        tuple(patterns) if isinstance(patterns, list) else patterns, *more, **options
+    )
     Runner._map_syntax_check_workers, Runtime.has_playbook = check_together, has_playbook
     runpy.run_module("ansiblelint", run_name="__main__")
