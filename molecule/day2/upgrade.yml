@@ -1,6 +1,6 @@
 ---
 # The cluster runs the release before this one. Upgrades two of five nodes, goes back, tries a release that does not start,
-# upgrades all nodes, and finalizes the upgrade. Then indexes hashes of the release before.
+# upgrades all nodes, and finalizes the upgrade. Meanwhile, clients search the indexes of the release before. Then adds an index.
 - name: Upgrade the cluster
   hosts: elastickv
   gather_facts: false
@@ -8,13 +8,17 @@
   vars:
     molecule_site: "{{ molecule_project }}/site.yml"
     molecule_app: [docker, exec, "{{ elastickv_container_name }}", /app]
+    molecule_searchers: >-
+      {{ ['env', '--chdir', molecule_project] + molecule_environment.items() | map('join', '=') | list + molecule_catalogue
+      + ['during', groups['elastickv'] | map('extract', hostvars, 'ansible_host') | join(','), 'env']
+      + molecule_environment | map('regex_replace', '^', '--unset=') | list }}
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
     - name: Write values of every type
       ansible.builtin.include_tasks: ../shared/tasks/write_data.yml
 
-    - name: Write the hashes that the new release will index
+    - name: Write and index documents with the release before
       ansible.builtin.command:
         argv: "{{ molecule_catalogue + ['write', hostvars[molecule_witness].ansible_host] }}"
         chdir: "{{ molecule_project }}"

@@ -5,6 +5,7 @@
 #   molecule_change     description of the change
 #   molecule_arguments  arguments for ansible-playbook
 #   molecule_absent     IDs of members that do not run afterwards
+#   molecule_searchers  if set: a command of tests/kit/clients/catalogue.py that searches while it runs the playbook
 #   molecule_survivors  see record_report.yml
 #   molecule_failure    if the playbook must fail: texts that its output must contain. Afterwards, molecule_down contains the node
 #                       whose change has failed
@@ -18,13 +19,14 @@
       elastickv_proof: true
       _elastickv_proof_report: "{{ molecule_build }}/drills/{{ molecule_drill }}"
   ansible.builtin.command:
-    argv: "{{ molecule_run + ['-e', molecule_proof | to_json] + molecule_arguments }}"
+    argv: "{{ molecule_searchers | default([]) + molecule_run + ['-e', molecule_proof | to_json] + molecule_arguments }}"
   environment: {ANSIBLE_NOCOLOR: "1", ANSIBLE_FORCE_COLOR: "0"}
   register: molecule_playbook_run
   changed_when: true
   failed_when: >-
     (molecule_playbook_run.rc != 0) != (molecule_failure is defined)
     or molecule_failure | default([]) | reject('in', molecule_output) | length > 0
+    or (molecule_searchers is defined and 'All searches were right' not in molecule_output)
   delegate_to: localhost
   become: false
   run_once: true

@@ -5,7 +5,7 @@ molecule_net: 10.213.67
 molecule_base: five_nodes
 # The changes stop or replace each of the other nodes at least once. In the upgrade, one node gets a release that does not start.
 molecule_witness: "{{ ['n3', 'n2'] | difference(molecule_down | default([])) | first }}"
-# Writes hashes with the release before, and searches them with the new one.
+# Writes and indexes documents with the release before, and searches them during and after the upgrade.
 molecule_catalogue: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.catalogue]
 # When a step runs alone, molecule/run.py first runs these earlier steps.
 molecule_needs:
