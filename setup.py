@@ -99,7 +99,9 @@ class BuildOnAllCores(build_ext):
     def build_extensions(self) -> None:
         self.parallel = len(os.sched_getaffinity(0))
         if shutil.which("ccache"):
-            self.compiler.compiler_so = ["ccache", *self.compiler.compiler_so]
+            # In this mode, ccache learns the headers of a file from -MD, and need not run the preprocessor.
+            os.environ.setdefault("CCACHE_DEPEND", "1")
+            self.compiler.compiler_so = ["ccache", *self.compiler.compiler_so, "-MD"]
         compile_in_order = self.compiler.compile
         with ThreadPoolExecutor(self.parallel) as pool:
 
@@ -138,6 +140,8 @@ def extensions() -> list[Extension]:
         extension.extra_compile_args.append("-ffp-contract=off")
         # -O2 takes much longer than -O1 and saves few instructions. These parts of it cost almost no time.
         extension.extra_compile_args += ["-foptimize-sibling-calls", "-fpeephole2", "-freorder-blocks-algorithm=stc"]
+        # Python's -Wall takes a tenth of the time. The default warnings still find a missing declaration.
+        extension.extra_compile_args += ["-Wno-all", "-Wimplicit"]
         extension.extra_link_args = ["-Wl,-Bsymbolic"]
     return found
 
