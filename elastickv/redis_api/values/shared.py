@@ -12,6 +12,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import META
 from elastickv.kv.ports import Store
+from elastickv.kv.view import View
 from elastickv.redis_api.table import modules
 
 SETTINGS_KEY: Final = META + b"redis-settings"
@@ -55,6 +56,16 @@ Apply = Callable[[Mapping[str, bytes], Mapping[str, bytes]], None]
 """Called with the values that were set, and with the defaults."""
 
 
+def read_settings(view: View) -> dict[str, bytes]:
+    """Return the parameters that are set in this view. The snapshot of a job may be older than `SharedSettings`."""
+    return _decode_settings(view.get_often(SETTINGS_KEY) or b"")
+
+
+def _decode_settings(raw: bytes) -> dict[str, bytes]:
+    pairs = (line.partition(b" ") for line in raw.split(b"\n") if line)
+    return {name.decode("latin-1"): text for name, _, text in pairs}
+
+
 class SharedSettings:
     """The CONFIG parameters of the whole cluster, stored as "name value" lines in one record."""
 
@@ -65,8 +76,7 @@ class SharedSettings:
 
     def start(self, apply: Apply, defaults: Mapping[str, bytes]) -> None:
         def changed(raw: bytes) -> None:
-            pairs = (line.partition(b" ") for line in raw.split(b"\n") if line)
-            self.values = {name.decode("latin-1"): text for name, _, text in pairs}
+            self.values = _decode_settings(raw)
             apply(self.values, defaults)
 
         self._record = SharedRecord(self._store, SETTINGS_KEY, changed)

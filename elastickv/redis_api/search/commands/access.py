@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -29,7 +28,7 @@ from elastickv.redis_api.search.rows.synonyms import synonyms_of
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag
-from elastickv.redis_api.values.shared import SETTINGS_KEY
+from elastickv.redis_api.values.shared import read_settings
 
 if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.context import SearchContext
@@ -45,7 +44,6 @@ RunQuery = Callable[[Call, Index, bytes, QueryOptions], "Searcher"]
 UNKNOWN_INDEX: Final = RedisError(b"Unknown index name")
 """Libraries compare this whole text after FT.INFO and FT.DROPINDEX."""
 _DIALECT_SETTING: Final = "search-default-dialect"
-_DIALECT_LINE: Final = re.compile(rb"^%b (\d)$" % _DIALECT_SETTING.encode(), re.MULTILINE)
 
 
 def find_index(call: Call, name: bytes, needed: int = READ, unknown: RedisError | None = None) -> Index:
@@ -99,8 +97,7 @@ def default_options(call: Call) -> QueryOptions:
     """Return the cluster's defaults. A job reads the dialect from its snapshot, since the node's copy may be newer."""
     options = call.state.query_defaults.options()
     if _DIALECT_SETTING in call.state.shared.values and call.view.in_job:
-        line = _DIALECT_LINE.search(call.view.get_often(SETTINGS_KEY) or b"")
-        options.dialect = int(line[1]) if line else QueryOptions().dialect
+        options.dialect = int(read_settings(call.view).get(_DIALECT_SETTING, QueryOptions().dialect))
     return options
 
 
