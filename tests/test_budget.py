@@ -5,7 +5,7 @@ import weakref
 
 import pytest
 
-from elastickv.app.memory import Shares
+from elastickv.app.memory import MemoryShares
 from elastickv.process.budget import Budget
 from tests.kit.eventually import eventually
 
@@ -84,7 +84,7 @@ def test_garbage_is_freed_before_a_client_is_shed():
 
 
 def test_only_small_machines_have_smaller_defaults():
-    small, large = Shares(512 * MB), Shares(2048 * MB)
+    small, large = MemoryShares(512 * MB), MemoryShares(2048 * MB)
     assert (small.clients, small.scripts, small.memtable, small.trees) == (128 * MB, 64 * MB, 8 * MB, 32 * MB)
     assert (large.clients, large.scripts, large.memtable, large.trees) == (512 * MB, 256 * MB, 32 * MB, 128 * MB)
 

@@ -122,6 +122,7 @@ def test_the_modules_of_released_commits_can_be_imported() -> None:
     ("old", "new"),
     [
         ("codecs.resp.MOST_WORDS", "codecs.resp.MAX_WORDS"),
+        ("execution.jobs.Writing", "execution.jobs.WriteJob"),
         ("commands.search.info.ft_config", "search.commands.settings.ft_config"),
         ("search.execution.finding.Found", "search.execution.searcher.Searcher"),
         ("search.rows.content.MOST_ROW_BYTES", "search.rows.content.MAX_ROW_BYTES"),

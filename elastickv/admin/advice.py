@@ -81,7 +81,7 @@ _ONE_CLUSTER: Final = "only one cluster is left"
 _NO_LOSS: Final = "the nodes that have lost their data are replaced"
 _NO_MAJORITY: Final = "no majority is left"
 
-NEEDS: Final = {
+PRECONDITIONS: Final = {
     r"elastickv\.cluster\.scale -e '?elastickv_replace=": (_LEADER,),
     r"elastickv\.cluster\.scale": (_ONE_CLUSTER, _LEADER, _NO_LOSS),
     r"elastickv\.cluster\.site": (_ONE_CLUSTER, _NO_LOSS),  # it starts the missing nodes first
@@ -92,7 +92,7 @@ NEEDS: Final = {
 """What a command needs, by its beginning after the program. The first pattern that matches counts."""
 
 
-def workable(found: Iterable[Notice], reports: Sequence[Report], playbooks: Playbooks) -> list[Notice]:
+def with_feasible_remedies(found: Iterable[Notice], reports: Sequence[Report], playbooks: Playbooks) -> list[Notice]:
     """Leave out the alternatives that would be refused now. Instead of such a command, say what it waits for."""
     facts = summary(reports)
     learners = learners_of(facts["members"])
@@ -105,7 +105,7 @@ def workable(found: Iterable[Notice], reports: Sequence[Report], playbooks: Play
 
     def lacking(command: str) -> str:
         words = command.removeprefix(f"{playbooks.program} ").removeprefix(playbooks.tool(""))
-        needs = next((needs for pattern, needs in NEEDS.items() if re.match(pattern, words)), ())
+        needs = next((needs for pattern, needs in PRECONDITIONS.items() if re.match(pattern, words)), ())
         return next((need for need in needs if not holds[need]), "")
 
     def limited(advice: Notice) -> Notice:

@@ -25,7 +25,7 @@ from elastickv.admin.cluster import (
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import Code
 
-Wanted = Literal["voter", "learner", "absent"]
+TargetSuffrage = Literal["voter", "learner", "absent"]
 
 QUERY_SECONDS = 5.0
 """How long a node may take to answer a query."""
@@ -65,7 +65,7 @@ class LeaderChange(TypedDict):
 def change_member(
     addresses: Sequence[str],
     member_id: str,
-    wanted: Wanted,
+    wanted: TargetSuffrage,
     address: str = "",
     *,
     timeout: float,
@@ -89,7 +89,7 @@ def change_member(
             wanted = "learner"
     steps = plan(before, wanted, address)
     working = set(facts["answering"]) - stuck_members(facts["nodes"]).keys()
-    refusal = why_not(member_id, steps, facts["members"], working)
+    refusal = refusal_reason(member_id, steps, facts["members"], working)
     if refusal:
         raise AdminError(f"the change is refused, because the cluster would lose its quorum: {refusal}")
     after: Member | None = None
@@ -120,7 +120,7 @@ def _refuse_copy(member_id: str, former: str, address: str) -> None:
         raise AdminError(f"{member_id} still runs at {former}, so the node at {address} is a copy; stop one of them")
 
 
-def plan(member: Member | None, wanted: Wanted, address: str) -> list[str]:
+def plan(member: Member | None, wanted: TargetSuffrage, address: str) -> list[str]:
     """Return the RaftAdmin operations that bring the member to the wanted state, in order."""
     if wanted == "absent":
         return ["RemoveServer"] if member else []
@@ -134,7 +134,7 @@ def plan(member: Member | None, wanted: Wanted, address: str) -> list[str]:
     return ["AddVoter"] if wanted == "voter" else ["DemoteVoter"]
 
 
-def why_not(member_id: str, steps: Sequence[str], members: Sequence[Member], answering: Collection[str]) -> str:
+def refusal_reason(member_id: str, steps: Sequence[str], members: Sequence[Member], answering: Collection[str]) -> str:
     """Return why the change must be refused; empty when it is safe."""
     if not steps or steps[0] not in _LOSES_VOTE:
         return ""
@@ -167,7 +167,7 @@ def transfer_leadership(
         raise AdminError(f"{to} is not a member; the members are {', '.join(members)}")
     if before == to or (not to and before != away_from):
         return {"changed": False, "previous": before, "leader": before}
-    target = to or choose(facts["nodes"], away_from)
+    target = to or choose_transferee(facts["nodes"], away_from)
     if not target:
         raise AdminError(f"{away_from} is the leader, and no other voter answers")
     if dry_run:
@@ -187,7 +187,7 @@ def transfer_leadership(
     return {"changed": True, "previous": before, "leader": target}
 
 
-def choose(reports: Sequence[Report], away_from: str) -> str:
+def choose_transferee(reports: Sequence[Report], away_from: str) -> str:
     """Return a voter that answers, other than `away_from`: the one that the leader proposes, or else the most
     up-to-date one. Empty when there is none."""
     leader = leader_of(reports)

@@ -10,7 +10,7 @@ from typing import Any, TypedDict, TypeVar, cast
 import grpc
 from google.protobuf.message import Message
 
-from elastickv import old_sentences
+from elastickv import legacy_messages
 from elastickv.config import TlsClientSettings
 from elastickv.observability.status import Facts, from_stats
 from elastickv.pb import raftadmin_pb2 as pb
@@ -178,7 +178,7 @@ class AdminClient:
         result = self.call(future, pb.AwaitResponse, "Await")
         self.call(future, pb.ForgetResponse, "Forget")
         if result.error:
-            raise AdminError(result.error, code=old_sentences.error_code(result.code, result.error))
+            raise AdminError(result.error, code=legacy_messages.error_code(result.code, result.error))
         return result.index
 
     def report(self) -> Report:
@@ -229,7 +229,7 @@ def report_of(
 
 def with_codes(report: Report) -> Report:
     """Return the report with its codes, also if an earlier release has made it."""
-    return report if "problem_code" in report else cast(Report, {**report, **old_sentences.codes_of(report)})
+    return report if "problem_code" in report else cast(Report, {**report, **legacy_messages.codes_of(report)})
 
 
 def no_report(node_id: str, address: str, error: AdminError) -> Report:
@@ -240,14 +240,14 @@ def no_report(node_id: str, address: str, error: AdminError) -> Report:
 def _error(error: Any, path: str, *, sent_secret: bool) -> AdminError:
     if metadata := error.trailing_metadata():  # the node has answered, and gives its reason
         reason = str(error.details())
-        code = old_sentences.error_code(dict(metadata).get("elastickv-code", ""), reason)
+        code = legacy_messages.error_code(dict(metadata).get("elastickv-code", ""), reason)
     elif error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
         return NoAnswer(LATE, code=Code.TIMED_OUT)
     elif error.code() is grpc.StatusCode.UNAVAILABLE:
         return AdminError("not reachable", code=Code.UNREACHABLE)
     else:
         reason = f"{error.code().name}: {error.details()}"
-        code = old_sentences.error_code("", str(error.details()))
+        code = legacy_messages.error_code("", str(error.details()))
     if code is Code.SECRET_NEEDED and sent_secret:
         reason = (
             f"{path.rpartition('/')[2]} is refused to strangers: the data directory (--raftDataDir) does not have the "

@@ -10,11 +10,11 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from elastickv.admin.advice import PROBLEM, Notice, warning, workable
+from elastickv.admin.advice import PROBLEM, Notice, warning, with_feasible_remedies
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import learners_of, own_answers, problems, summary
 from elastickv.admin.load import Figures, busy
-from elastickv.admin.mistakes import mistakes
+from elastickv.admin.mistakes import undo_notices
 from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import Playbooks
 from elastickv.admin.zones import Zone
@@ -41,9 +41,9 @@ def examine(
     """Return all notices, the problems first. `figures` are those of the nodes by ID, and `now` is Unix time."""
     own = {report["id"]: figures[report["id"]] for report in own_answers(reports) if figures.get(report["id"])}
     learners = learners_of(summary(reports)["members"])
-    more = [*mistakes(reports, own.values(), now, playbooks), *about_members(reports, playbooks)]
+    more = [*undo_notices(reports, own.values(), now, playbooks), *about_members(reports, playbooks)]
     more += [*about_zones(reports), *about_machines(own, learners)]
-    found = notices(reports, problems(reports), now, playbooks) + workable(more, reports, playbooks)
+    found = notices(reports, problems(reports), now, playbooks) + with_feasible_remedies(more, reports, playbooks)
     if not playbooks.unfinished:
         return found
     restore = warning(Code.RESTORE_UNFINISHED, "a restore or a recovery has not finished")

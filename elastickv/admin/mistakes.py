@@ -30,7 +30,9 @@ class _Event(NamedTuple):
     user: str
 
 
-def mistakes(reports: Sequence[Report], nodes: Iterable[Figures], now: float, playbooks: Playbooks) -> Iterator[Notice]:
+def undo_notices(
+    reports: Sequence[Report], nodes: Iterable[Figures], now: float, playbooks: Playbooks
+) -> Iterator[Notice]:
     """Yield the newest events, the oldest first. They are only warnings, because most are intended."""
     known: dict[_Event, None] = {}
     for node in nodes:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
-from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice, notice, warning, workable
+from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice, notice, warning, with_feasible_remedies
 from elastickv.admin.catalog import CATALOG, SILENT_STRANGER, START, STILL_HEARD, VOTERS_APART, Way
 from elastickv.admin.client import Report, with_codes
 from elastickv.admin.cluster import leader_of, lost_data, own_answers, stuck_members, summary, upgrade_of
@@ -87,7 +87,9 @@ def notices(
         _archive(answers, now, playbooks) + _unprotected_archives(answers) + _failed_backups(answers, now, playbooks)
     )
     found += _backup(answers, now, playbooks)
-    return [two_clusters(problem, reports, playbooks) for problem in split] + workable(found, reports, playbooks)
+    return [two_clusters(problem, reports, playbooks) for problem in split] + with_feasible_remedies(
+        found, reports, playbooks
+    )
 
 
 def _problem(problem: Problem, reports: Sequence[Report], links: LinkFaults, playbooks: Playbooks) -> Notice:

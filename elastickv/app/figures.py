@@ -20,10 +20,10 @@ from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
 from elastickv.observability.status import BACKUP_TASKS
-from elastickv.redis_api.search.commands.figures import search_figures
+from elastickv.redis_api.search.commands.figures import search_stats
 
 
-class Figures:
+class NodeMetrics:
     def __init__(self, parts: Parts) -> None:
         self._parts = parts
         settings = parts.settings
@@ -158,7 +158,7 @@ class Figures:
         yield m.SEARCH_CACHE_LIMIT(state.search_cache.most_bytes)
         if replica.paused or replica.stopping or replica.damage or replica.awaits_snapshot:
             return  # the state is closed or incomplete
-        figures = search_figures(replica.view)
+        figures = search_stats(replica.view)
         yield m.SEARCH_INDEXES(figures.indexes)
         yield m.SEARCH_FILLING(figures.filling)
         yield m.SEARCH_DOCUMENTS(figures.documents)

@@ -9,7 +9,7 @@ from elastickv.runtime.settings import MEMTABLE_BYTES, memtable_most_bytes
 
 
 @dataclass(frozen=True, slots=True)
-class Shares:
+class MemoryShares:
     """The defaults for a machine or container with this much memory."""
 
     total: int

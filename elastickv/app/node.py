@@ -18,7 +18,7 @@ from typing import Any
 
 from elastickv import __version__, is_compiled
 from elastickv.app.credentials import Credentials
-from elastickv.app.figures import Figures
+from elastickv.app.figures import NodeMetrics
 from elastickv.app.parts import Parts
 from elastickv.config import Address, Settings, parse_address
 from elastickv.errors import KvError
@@ -45,7 +45,7 @@ class Node(Parts):
         super().__init__(settings, loop, rng or random.SystemRandom(), self.request_stop, self._observe)
         self.replica.on_fatal = self._on_fatal
         loop.set_exception_handler(self._on_unhandled)
-        self.figures = Figures(self)
+        self.figures = NodeMetrics(self)
         self.reload_credentials = Credentials(self, self.figures.server).reload
 
     async def _observe(self, request: ObserveRequest) -> bytes:

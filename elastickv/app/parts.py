@@ -9,9 +9,9 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 from elastickv import __version__, format_0
-from elastickv.app.memory import Shares
+from elastickv.app.integrity import IntegrityMonitor
+from elastickv.app.memory import MemoryShares
 from elastickv.app.readiness import Readiness
-from elastickv.app.soundness import Soundness
 from elastickv.clock import SystemClock
 from elastickv.config import Settings, TlsSettings
 from elastickv.dynamodb_api.server import DynamoServer
@@ -57,7 +57,7 @@ class Parts:
         """`shutdown` is called at an administrator's request. `figures` answers the consoles of other nodes."""
         self.settings = settings
         raft = settings.raft
-        shares = Shares(total_memory())
+        shares = MemoryShares(total_memory())
         self.tls = _tls(settings.tls, raft.id)
         self.transport: TcpTransport
         self.group = self._open_group(_group_settings(settings, shares), loop, rng)
@@ -69,7 +69,7 @@ class Parts:
         self._limit_memory(shares)
         self.port = SharedPort(self.transport.accept, self.tls, self.budget)
         self.comparisons = Comparisons(self.group, self.transport, settings.storage.compare_interval)
-        self.soundness = Soundness(self.group, self.comparisons, settings.storage.compare_interval)
+        self.soundness = IntegrityMonitor(self.group, self.comparisons, settings.storage.compare_interval)
         self.warnings = [Problem(Code.DOUBTFUL_SETTING, text) for text in settings.warnings]
         self.warnings += format_0.warnings(self.data_dir)
         self.control = GroupControl(self.group, shutdown, self.facts)
@@ -150,7 +150,7 @@ class Parts:
         self.transport = TcpTransport(data_dir.incoming_dir, rng, limits)
         return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
 
-    def _limit_memory(self, shares: Shares) -> None:
+    def _limit_memory(self, shares: MemoryShares) -> None:
         given = self.settings.node.maxmemory_clients
         self.budget.set_limit(shares.clients if given is None else given)
         self.budget.resident, self.budget.most_resident = own_memory(), shares.process
@@ -204,7 +204,7 @@ class Parts:
         self._backup_failures = record
 
 
-def _group_settings(settings: Settings, shares: Shares) -> GroupSettings:
+def _group_settings(settings: Settings, shares: MemoryShares) -> GroupSettings:
     raft, storage = settings.raft, settings.storage
     return GroupSettings(
         node_id=raft.id,

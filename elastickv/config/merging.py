@@ -50,7 +50,7 @@ DEFAULT, FILE, ENVIRONMENT, COMMAND_LINE = range(4)
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class RawSetting:
     """The text of a setting and its source. The source with the highest precedence wins."""
 
     text: str
@@ -60,7 +60,7 @@ class Written:
 
 def merge(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secrets: bool) -> Settings:
     """See `config.load`."""
-    written = {name: Written(text, COMMAND_LINE, f"--{name}") for name, text in texts.items()}
+    written = {name: RawSetting(text, COMMAND_LINE, f"--{name}") for name, text in texts.items()}
     warnings = list(_add_environment(written, environment))
     merged = _Merged(written)
     if path := merged.value("config"):
@@ -93,20 +93,20 @@ def merge(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secr
 # ---- sources --------------------------------------------------------------------------------------------------------
 
 
-def _add_environment(written: dict[str, Written], environment: Mapping[str, str]) -> Iterator[str]:
+def _add_environment(written: dict[str, RawSetting], environment: Mapping[str, str]) -> Iterator[str]:
     variables = {f.environment: f for f in FLAGS.values()}
     for variable, text in environment.items():
         if not variable.startswith(ENVIRONMENT_PREFIX) or not text:
             continue  # compose files and shells often set a variable to an empty text instead of leaving it out
         if found := variables.get(variable):
-            written.setdefault(found.name, Written(text, ENVIRONMENT, f"environment variable {variable}"))
+            written.setdefault(found.name, RawSetting(text, ENVIRONMENT, f"environment variable {variable}"))
         elif similar := nearest(variable, variables, prefix=""):
             # Unknown variables are not an error, because Kubernetes sets variables such as ELASTICKV_SERVICE_HOST in
             # every container when there is a service named elastickv.
             yield f"the environment variable {variable} is not a setting{similar}"
 
 
-def _add_file(written: dict[str, Written], path: Path, merged: _Merged) -> list[str]:
+def _add_file(written: dict[str, RawSetting], path: Path, merged: _Merged) -> list[str]:
     """Add the settings of the configuration file to `written`, and return warnings."""
     from elastickv.config.config_file import read_settings, text_of  # most nodes have no file, and need no PyYAML
 
@@ -122,7 +122,7 @@ def _add_file(written: dict[str, Written], path: Path, merged: _Merged) -> list[
             raise UsageError(f"{path} cannot name another configuration file; remove its config key")
         place = f"{name} in {path}"
         try:
-            written.setdefault(name, Written(text_of(FLAGS[name], value), FILE, place))
+            written.setdefault(name, RawSetting(text_of(FLAGS[name], value), FILE, place))
         except ValueError as error:
             shown = _shown(FLAGS[name], "" if value is None else str(value))
             raise UsageError(f'invalid value "{shown}" for {place}: {error}') from None
@@ -135,7 +135,7 @@ def _add_file(written: dict[str, Written], path: Path, merged: _Merged) -> list[
 class _Merged:
     """The text of every setting after merging, and where it comes from."""
 
-    def __init__(self, written: Mapping[str, Written]) -> None:
+    def __init__(self, written: Mapping[str, RawSetting]) -> None:
         self._written = written
         self.notes: list[str] = []
 

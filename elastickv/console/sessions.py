@@ -35,8 +35,8 @@ IDLE_SECONDS: Final = 3600.0
 MAX_SESSIONS: Final = 100
 """Above this limit, the least recently used session ends."""
 FREE_ATTEMPTS: Final = 5
-"""Wrong passwords that a client may send before it must wait: 2 s, 4 s, and so on, up to LONGEST_WAIT."""
-LONGEST_WAIT: Final = 60.0
+"""Wrong passwords that a client may send before it must wait: 2 s, 4 s, and so on, up to MAX_WAIT_SECONDS."""
+MAX_WAIT_SECONDS: Final = 60.0
 FAILURE_SECONDS: Final = 3600.0
 """How long a wrong password counts. A successful login does not reset the count, because it may be another user's."""
 MAX_NETWORKS: Final = 10_000
@@ -147,7 +147,7 @@ class Sessions:
             del self._failures[next(iter(self._failures))]
         failures[:] = [at for at in failures if now - at < FAILURE_SECONDS]
         if len(failures) >= FREE_ATTEMPTS:
-            retry_at = failures[-1] + min(2.0 ** (len(failures) - FREE_ATTEMPTS + 1), LONGEST_WAIT)
+            retry_at = failures[-1] + min(2.0 ** (len(failures) - FREE_ATTEMPTS + 1), MAX_WAIT_SECONDS)
             if now < retry_at:
                 raise Refused(f"Too many wrong passwords. Try again in {retry_at - now:.0f} s.")
         failures.append(now)

@@ -85,7 +85,7 @@ class Keys:
 
 
 @dataclass(slots=True)
-class Shared:
+class SharedState:
     """State that all clients of a drill share."""
 
     recorder: Recorder
@@ -118,7 +118,7 @@ class Shared:
 class Client:
     """A roaming client, which begins at `node`."""
 
-    def __init__(self, shared: Shared, name: str, node: Node) -> None:
+    def __init__(self, shared: SharedState, name: str, node: Node) -> None:
         self._shared = shared
         self._name = name
         self._node = node
@@ -299,7 +299,7 @@ class Client:
 class SteadyClient(Client):
     """Begins each request at the same node, and ends when this node leaves the cluster."""
 
-    def __init__(self, shared: Shared, name: str, node: Node) -> None:
+    def __init__(self, shared: SharedState, name: str, node: Node) -> None:
         super().__init__(shared, name, node)
         self._home = node
 

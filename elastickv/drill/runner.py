@@ -23,7 +23,7 @@ from typing import Any, TextIO
 from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import ask_members, summary
 from elastickv.config.kinds import Address, parse_address
-from elastickv.drill.clients import NO_PERMISSION, Client, Closer, Keys, Shared, SteadyClient
+from elastickv.drill.clients import NO_PERMISSION, Client, Closer, Keys, SharedState, SteadyClient
 from elastickv.drill.history import Recorder
 from elastickv.drill.recording import (
     END,
@@ -164,7 +164,7 @@ class _Drill:
         self._numbers = itertools.count()
         self._recorder = Recorder(self._now, history.write)
         self._stopping = asyncio.Event()
-        self._shared = Shared(
+        self._shared = SharedState(
             recorder=self._recorder,
             nodes=[],
             keys=Keys(f"drill:{secrets.token_hex(6)}"),
@@ -373,7 +373,7 @@ class _Drill:
             await asyncio.sleep(EVENTS_POLL_SECONDS)
 
 
-def _errors(shared: Shared) -> list[tuple[str, str, int]]:
+def _errors(shared: SharedState) -> list[tuple[str, str, int]]:
     return [(node, text, count) for (node, text), count in sorted(shared.errors.items())]
 
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
-from elastickv.drill.clients import Client, Closer, Keys, NotExecuted, Reply, Shared, SteadyClient
+from elastickv.drill.clients import Client, Closer, Keys, NotExecuted, Reply, SharedState, SteadyClient
 from elastickv.drill.history import Pending, Value
 from elastickv.drill.recording import Node
 from elastickv.drill.transaction_checker import LONG, READ, SHORT, WATCHED
@@ -86,7 +86,9 @@ class Transactions(Client):
 
 
 class TransactionClient(Transactions, SteadyClient):
-    def __init__(self, shared: Shared, name: str, node: Node, long_seconds: float, allowed: Callable[[], bool]) -> None:
+    def __init__(
+        self, shared: SharedState, name: str, node: Node, long_seconds: float, allowed: Callable[[], bool]
+    ) -> None:
         """The client leaves out the rounds in which transactions are not `allowed`."""
         super().__init__(shared, name, node)
         self._long_seconds = long_seconds

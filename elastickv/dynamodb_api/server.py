@@ -13,7 +13,7 @@ from elastickv.clock import Clock
 from elastickv.config import DynamoSettings
 from elastickv.dynamodb_api.housekeeping import Housekeeping
 from elastickv.dynamodb_api.http.connection import Connection
-from elastickv.dynamodb_api.http.context import Context, Figures
+from elastickv.dynamodb_api.http.context import ConnectionCounts, Context
 from elastickv.dynamodb_api.http.dispatch import Route, Router
 from elastickv.dynamodb_api.http.forwarding import Carrier, Forwarder
 from elastickv.dynamodb_api.http.relaying import RelayService
@@ -115,7 +115,7 @@ class DynamoServer:
         self.on_keys()
 
     @property
-    def figures(self) -> Figures:
+    def figures(self) -> ConnectionCounts:
         return self.context.figures
 
     @property

@@ -28,14 +28,14 @@ from typing import Final, cast
 
 from google.protobuf.message import Message
 
-from elastickv import old_sentences
+from elastickv import legacy_messages
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import Methods, is_forwarded, time_limit
 from elastickv.grpc_api.errors import Context, Relayed, describe
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
 from elastickv.grpc_api.stats import peers, stats
-from elastickv.kv.forwarding import LONGEST_PAUSE, execute_at_leader
+from elastickv.kv.forwarding import MAX_PAUSE, execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
@@ -181,7 +181,9 @@ class RaftAdmin:
         with suppress(KvError, Relayed):  # the result also expires by itself
             await self._forwarder.send(_FORGET, future, leader, self._limits.request_timeout)
         if response.error:
-            raise KvError(Fault.CONFLICT, response.error, code=old_sentences.error_code(response.code, response.error))
+            raise KvError(
+                Fault.CONFLICT, response.error, code=legacy_messages.error_code(response.code, response.error)
+            )
         return response.index
 
     async def _result_at(self, leader: Leader, future: pb.Future, timeout: float) -> pb.AwaitResponse:
@@ -196,7 +198,7 @@ class RaftAdmin:
                 unreachable = isinstance(error, KvError) and error.fault is Fault.NOT_LEADER
                 if not unreachable or loop.time() >= last_attempt:
                     raise _begun_at(leader, error) from None
-            await asyncio.sleep(LONGEST_PAUSE)
+            await asyncio.sleep(MAX_PAUSE)
 
     # ---- information about this node ----------------------------------------------------------------------------
 

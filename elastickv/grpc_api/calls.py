@@ -43,7 +43,7 @@ node measures how long the client waits."""
 HOP_KEY: Final = "elastickv-forwarded"
 """Metadata of calls that another node has forwarded."""
 
-MARGIN: Final = 0.1
+DEADLINE_MARGIN_SECONDS: Final = 0.1
 """An operation must end this many seconds before the client's deadline (or a tenth of the time, if that is less), so
 that the client receives the reason for a failure and not only DEADLINE_EXCEEDED."""
 
@@ -60,7 +60,7 @@ def time_limit(context: Context, default: float) -> float:
     remaining: float | None = context.time_remaining()
     if remaining is None:
         return default
-    return max(0.0, remaining - min(MARGIN, remaining / 10))
+    return max(0.0, remaining - min(DEADLINE_MARGIN_SECONDS, remaining / 10))
 
 
 def is_forwarded(context: Context) -> bool:

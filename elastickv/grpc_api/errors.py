@@ -14,7 +14,7 @@ from typing import Any, Final, NoReturn
 import grpc
 import grpc.aio
 
-from elastickv import old_sentences
+from elastickv import legacy_messages
 from elastickv.errors import Fault, KvError
 
 Context = grpc.aio.ServicerContext[Any, Any]
@@ -89,7 +89,7 @@ def fault_of(error: grpc.aio.AioRpcError) -> KvError | None:
     return KvError(
         fault,
         message,
-        code=old_sentences.error_code(metadata.get(CODE_KEY, ""), message),
+        code=legacy_messages.error_code(metadata.get(CODE_KEY, ""), message),
         leader_id=metadata.get(LEADER_ID_KEY, ""),
         leader_address=metadata.get(LEADER_ADDRESS_KEY, ""),
     )

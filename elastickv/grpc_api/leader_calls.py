@@ -26,7 +26,7 @@ from elastickv.marks import reached
 from elastickv.relay import Relay
 from elastickv.relay.client import NO_LEADER, Request
 from elastickv.relay.frames import GRPC
-from elastickv.relay.server import Follower, Incoming
+from elastickv.relay.server import Follower, IncomingRequest
 
 Body = Callable[[View, Any], Message]
 """Executes a request in one step, and returns the response."""
@@ -62,7 +62,7 @@ class LeaderCalls:
         self._relay = relay.client
         self._forwarder = forwarder
         self._timeout = request_timeout
-        self._services: dict[bytes, Callable[[Incoming], None]] = {}
+        self._services: dict[bytes, Callable[[IncomingRequest], None]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._scheduler = scheduler
         self._writes_may_go_on = asyncio.Event()
@@ -78,7 +78,7 @@ class LeaderCalls:
         """Return the function that has the leader execute a request of this method."""
         parse = _parser(method)
 
-        async def execute_later(incoming: Incoming) -> None:
+        async def execute_later(incoming: IncomingRequest) -> None:
             try:
                 await self._wait_for_turn(self._timeout)
             except KvError as error:
@@ -86,13 +86,13 @@ class LeaderCalls:
             else:
                 incoming.continue_later(partial(execute_now, incoming))
 
-        def execute(incoming: Incoming) -> None:
+        def execute(incoming: IncomingRequest) -> None:
             if method.write and self._scheduler.writes_wait:
                 self._start(execute_later(incoming))
             else:
                 execute_now(incoming)
 
-        def execute_now(incoming: Incoming) -> None:
+        def execute_now(incoming: IncomingRequest) -> None:
             request = parse(incoming.body)
             try:
                 response = self._store.view.atomically(lambda view: body(view, request))
@@ -133,7 +133,7 @@ class LeaderCalls:
         """Like `add`, for a read that takes several steps."""
         parse = _parser(method)
 
-        async def answer(incoming: Incoming) -> None:
+        async def answer(incoming: IncomingRequest) -> None:
             try:
                 response = await read(parse(incoming.body), self._timeout)
             except KvError as error:
@@ -169,7 +169,7 @@ class LeaderCalls:
         self._relay.unknown["no_majority"] += method.write
         raise KvError(Fault.OUTCOME_UNKNOWN, "the leader did not answer within the deadline; outcome unknown")
 
-    def execute(self, incoming: Incoming) -> None:
+    def execute(self, incoming: IncomingRequest) -> None:
         self._services[incoming.head](incoming)
 
     def signal(self, head: bytes) -> None:

@@ -18,7 +18,7 @@ import orjson
 from elastickv.config import Address
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import Context, abort
-from elastickv.network.nodes import Network, Watched
+from elastickv.network.nodes import MonitoredLink, Network
 from elastickv.network.tls import Certificate, Tls
 from elastickv.network.writing import abort_after_failed_write
 from elastickv.process.tasks import cancel
@@ -73,7 +73,7 @@ async def call_node(
     loop, end = asyncio.get_running_loop(), _End()
     deadline = loop.time() + timeout
     network.open(node_id, SERVICE, end)
-    link: Watched = end.transport.get_extra_info("link")
+    link: MonitoredLink = end.transport.get_extra_info("link")
     try:
         end.send(request, path=path, timeout=timeout, metadata=metadata)
         while not end.arrived.done():

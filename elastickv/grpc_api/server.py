@@ -41,7 +41,7 @@ from elastickv.grpc_api.node_calls import SERVICE, NodeCalls
 from elastickv.grpc_api.raw_kv import RawKv
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
-from elastickv.grpc_api.stats import judged
+from elastickv.grpc_api.stats import with_readiness_and_links
 from elastickv.grpc_api.transactional_kv import TransactionalKv
 from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Store
@@ -135,7 +135,12 @@ class GrpcServer:
         distribution = Distribution(calls, settings)
         self.dynamodb = DynamoDbCarrier(self._forwarder, serve_dynamodb)
         self._admin = RaftAdmin(
-            store, control, self._forwarder, self._futures, lambda: judged(control.status(), ready(), network), limits
+            store,
+            control,
+            self._forwarder,
+            self._futures,
+            lambda: with_readiness_and_links(control.status(), ready(), network),
+            limits,
         )
         admin = {**self._admin.methods(), **access_keys.methods(calls)}
         self.console = ConsoleCarrier(calls, self._forwarder, self._admin, figures)

@@ -70,7 +70,7 @@ def configuration_text(status: ClusterStatus) -> str:
     return f"[{' '.join(servers)}]"
 
 
-def judged(status: ClusterStatus, ready: Health, network: Network) -> ClusterStatus:
+def with_readiness_and_links(status: ClusterStatus, ready: Health, network: Network) -> ClusterStatus:
     """Add the facts about readiness and links. They cost too much for `ClusterControl.status`, which requests call."""
     facts: Facts = {
         **status.facts,

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import chain, islice
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.kv.batch import Batch, Receipts
 from elastickv.kv.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
@@ -60,7 +61,7 @@ _BARRIER = _Effects(range_starts=[b"\0"], range_ends=[b"\0"]).SerializeToString(
 """An entry without effect that differs from the no-op: it deletes an empty range."""
 
 
-class Encoding:
+class EffectsEncoder:
     """Encodes a batch that no longer changes, in steps.
 
     Protobuf messages that follow each other are one message, in which their repeated fields are joined. So each step
@@ -181,3 +182,6 @@ def decode(data: bytes) -> Effects:
     origins = message.receipt_origins
     receipts = dict(zip(origins, message.receipts, strict=True)) if origins else None
     return Effects(puts, ranges, message.timestamp, receipts)
+
+
+add_former_names(globals())

@@ -34,15 +34,15 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
-from elastickv._moved import keep_moved_names
+from elastickv._moved import add_former_names, keep_moved_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
-from elastickv.kv.effects import Encoding, encode
+from elastickv.kv.effects import EffectsEncoder, encode
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.replicator import Lease, ReadRound, Replicator
-from elastickv.kv.spacing import Distance, Spacing
-from elastickv.kv.view import SHARED, View
+from elastickv.kv.spacing import MinRoundTrip, Spacing
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -114,7 +114,7 @@ class Executor:
         self.hooks = Hooks()
         self.refusal: KvError | None = None
         """The error of all writes while the log cannot be written to disk. Reads still work."""
-        self.distance = Distance()
+        self.distance = MinRoundTrip()
         """The round-trip time to the nearest majority, which the Raft group measures."""
         self._spacing = Spacing(self.distance, later, self.seal)
         self._replicator = replicator
@@ -138,7 +138,7 @@ class Executor:
         self._seal_scheduled = False
         self._logged: list[_Logged] = []
         """The batches in flight of the present term, oldest first, as in `view.inflight`."""
-        self._sealed: deque[Encoding] = deque()
+        self._sealed: deque[EffectsEncoder] = deque()
         """The batches that follow the logged batches in `view.inflight`, and are not in the log yet."""
         self._orphans: dict[int, _Logged] = {}
         """By log index, the batches that were in flight when this node lost leadership and may still be committed."""
@@ -287,9 +287,9 @@ class Executor:
         # The timestamp of an entry is not older than any of its requests. So the clock of the next leader does not
         # start at an earlier time, and followers do not show keys that had expired for one of these requests.
         batch.timestamp = view.hybrid_clock.for_entry()
-        step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // SHARED)
+        step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // BATCH_SIZE_DIVISOR)
         if self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > THRESHOLDS.step_writes:
-            self._sealed.append(Encoding(batch, step_bytes))
+            self._sealed.append(EffectsEncoder(batch, step_bytes))
             if len(self._sealed) == 1:
                 self._schedule(partial(self._log_sealed, self._sealed))
         else:
@@ -305,7 +305,7 @@ class Executor:
         self._logged.append(_Logged(batch, self._term, self._clock.monotonic(), len(data)))
         self._inflight_bytes += len(data)
 
-    def _log_sealed(self, sealed: deque[Encoding]) -> None:
+    def _log_sealed(self, sealed: deque[EffectsEncoder]) -> None:
         """Continue to encode the sealed batches, and append the complete ones to the log."""
         if sealed is not self._sealed:
             return  # they were dropped
@@ -536,3 +536,6 @@ class Executor:
 
 def _raise(error: Exception) -> None:
     raise error
+
+
+add_former_names(globals())

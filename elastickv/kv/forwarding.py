@@ -29,8 +29,8 @@ P = TypeVar("P", bound=asyncio.Protocol)
 CONNECT_SECONDS: Final = 0.5
 """If there is no connection after this time, the node looks for the leader again."""
 FIRST_PAUSE: Final = 0.01
-LONGEST_PAUSE: Final = 0.25
-SHORTEST_ATTEMPT: Final = 0.5
+MAX_PAUSE: Final = 0.25
+MIN_ATTEMPT_SECONDS: Final = 0.5
 
 
 async def execute_at_leader(
@@ -57,7 +57,9 @@ async def execute_at_leader(
                 return await execute(remaining)
             # A read may take half of the remaining time, so that there is time left for the next leader when the
             # machine of this one has failed.
-            return await forward(leader, remaining if write else max(remaining / 2, min(remaining, SHORTEST_ATTEMPT)))
+            return await forward(
+                leader, remaining if write else max(remaining / 2, min(remaining, MIN_ATTEMPT_SECONDS))
+            )
         except KvError as error:
             if error.fault is not Fault.NOT_LEADER and (write or error.fault is not Fault.OUTCOME_UNKNOWN):
                 raise
@@ -65,7 +67,7 @@ async def execute_at_leader(
                 message = f"no leader answered within the deadline: {error.message}"
                 raise KvError(Fault.NO_QUORUM, message, code=error.code) from None
         await asyncio.sleep(pause)
-        pause = min(2 * pause, LONGEST_PAUSE)
+        pause = min(2 * pause, MAX_PAUSE)
 
 
 async def connect(address: str, protocol: Callable[[], P], timeout: float, tls: Tls | None = None) -> P:

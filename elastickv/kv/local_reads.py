@@ -17,7 +17,7 @@ from typing import Final
 from elastickv.clock import Clock
 from elastickv.errors import NotServing
 from elastickv.kv.ports import Store
-from elastickv.kv.spacing import Distance, Spacing
+from elastickv.kv.spacing import MinRoundTrip, Spacing
 from elastickv.marks import reached
 
 FORWARD_SECONDS: Final = 1.0
@@ -38,7 +38,7 @@ class LocalReads:
         self._waiting: list[Read] = []
         self._asked_at: list[float] = []
         """When each unanswered ReadIndex request was sent, oldest first."""
-        self._distance = Distance()
+        self._distance = MinRoundTrip()
         self._spacing = Spacing(self._distance, _later, self._ask)
         self._forward_until = 0.0
 

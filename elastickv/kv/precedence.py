@@ -19,7 +19,7 @@ _FREE_FACTOR: Final = 3
 """After a wait, writers are free for this many times as long. So any number of reads takes a quarter of their time."""
 
 
-class Precedence:
+class ReadPriority:
     def __init__(self, on_change: Callable[[], None]) -> None:
         self.is_given = False
         self._on_change = on_change

@@ -30,7 +30,7 @@ from typing import Final, TypeVar
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import Store
-from elastickv.kv.precedence import Precedence
+from elastickv.kv.precedence import ReadPriority
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
@@ -139,7 +139,7 @@ class Scheduler:
         """One future for each step that waits for a job or for the log."""
         self._lagging: dict[Chore, None] = {}
         """The chores for which writers run up a debt."""
-        self._precedence = Precedence(self._load_changed)
+        self._precedence = ReadPriority(self._load_changed)
         self.slice_divisor = 1
         """Pipelines and the steps that write segments get this fraction of `THRESHOLDS.slice_ns`."""
         self._slices_timer: asyncio.TimerHandle | None = None

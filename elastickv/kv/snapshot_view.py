@@ -11,10 +11,10 @@ from typing import Protocol
 from elastickv.kv.batch import Batch
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
-from elastickv.kv.write_buffer import Flushed
+from elastickv.kv.write_buffer import EngineReader
 
 
-class FlushedSnapshot(Flushed, Protocol):
+class FlushedSnapshot(EngineReader, Protocol):
     """A snapshot of the engine (`storage.engine.Snapshot`)."""
 
     def close(self) -> None: ...

@@ -15,7 +15,7 @@ from typing import Final
 
 from elastickv.thresholds import THRESHOLDS
 
-PARTS: Final = 16
+MAX_PER_ROUND_TRIP: Final = 16
 """The limit for the number of messages in one round trip."""
 OVERDUE_ROUND_TRIPS: Final = 3
 """No message follows a message that is unanswered after this many round trips. The new message would not be answered
@@ -23,7 +23,7 @@ either, and its outcome would be unknown."""
 MEMORY_SECONDS: Final = 5.0
 
 
-class Distance:
+class MinRoundTrip:
     """The shortest round trip of the last 5 to 10 seconds. Unlike an average, it does not grow with the load."""
 
     def __init__(self) -> None:
@@ -43,7 +43,7 @@ class Distance:
 
 class Spacing:
     def __init__(
-        self, distance: Distance, later: Callable[[float, Callable[[], None]], object], proceed: Callable[[], None]
+        self, distance: MinRoundTrip, later: Callable[[float, Callable[[], None]], object], proceed: Callable[[], None]
     ) -> None:
         """`proceed` is called at the end of each pause."""
         self._distance = distance
@@ -60,7 +60,7 @@ class Spacing:
         """Start the pause between two messages. Call this after sending a message."""
         if self._distance.far and not self._pausing:
             self._pausing = True
-            self._later(max(THRESHOLDS.spacing_ns / 1e9, self._distance.seconds / PARTS), self._end_pause)
+            self._later(max(THRESHOLDS.spacing_ns / 1e9, self._distance.seconds / MAX_PER_ROUND_TRIP), self._end_pause)
 
     def _end_pause(self) -> None:
         self._pausing = False

@@ -40,7 +40,7 @@ from elastickv.kv.interruptions import TooLong
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.write_buffer import Flushed, WriteBuffer
+from elastickv.kv.write_buffer import EngineReader, WriteBuffer
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -49,13 +49,13 @@ T = TypeVar("T")
 MAX_BYTES = 32 << 20
 MAX_BUFFERED = 1 << 40
 _USUAL_KEY_BYTES = 64
-SHARED: Final = 8
+BATCH_SIZE_DIVISOR: Final = 8
 """A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
 
 NO_ATTEMPT: Final = 0
-READING: Final = 1
+READ_ATTEMPT: Final = 1
 """The attempt may be interrupted at any step."""
-WRITING: Final = 2
+WRITE_ATTEMPT: Final = 2
 """The attempt has no layer, so only `before_change` may interrupt it."""
 
 
@@ -95,7 +95,7 @@ class View:
         "writable",
     )
 
-    def __init__(self, flushed: Flushed, hybrid_clock: HybridClock) -> None:
+    def __init__(self, flushed: EngineReader, hybrid_clock: HybridClock) -> None:
         self.writable = True
         """False while this node does not serve as the leader; the executor sets it. Writes then raise NotServing: they
         would never be committed or dropped, and would hide the replicated values."""
@@ -129,7 +129,8 @@ class View:
         self.depth = 0
         """The number of temporary layers."""
         self.attempt = NO_ATTEMPT
-        """READING or WRITING while a request that can restart as a job is executed inline. Set with `steps_left`."""
+        """READ_ATTEMPT or WRITE_ATTEMPT while a request that can restart as a job is executed inline. Set with
+        `steps_left`."""
         self.steps_left = 0
         self._pause: Callable[[], None] | None = None
         self.now_ms = 0
@@ -142,7 +143,7 @@ class View:
         self.hybrid_clock = hybrid_clock
         self.use_flushed(flushed)
 
-    def use_flushed(self, flushed: Flushed) -> None:
+    def use_flushed(self, flushed: EngineReader) -> None:
         """Read from this engine. Called at the start, and after a snapshot was installed."""
         self._flushed_get = flushed.get
         self.buffer = WriteBuffer(flushed)
@@ -176,9 +177,9 @@ class View:
                 value = layer.beneath[key]
             else:
                 value = self.buffer.get(key) if self.buffer.key_count else self._flushed_get(key)
-                if self.attempt != WRITING and self.cache_bytes:  # a write usually replaces what it has read
+                if self.attempt != WRITE_ATTEMPT and self.cache_bytes:  # a write usually replaces what it has read
                     layer.remember_beneath(key, value, self.cache_bytes)
-        if self.attempt == READING or self._pause is not None:
+        if self.attempt == READ_ATTEMPT or self._pause is not None:
             self.steps_left -= 1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_step
             if self.steps_left < 0:
                 self.step(0)
@@ -340,7 +341,7 @@ class View:
     def step(self, steps: int) -> None:
         self.steps_left -= steps
         if self.steps_left < 0:
-            if self.attempt == READING:
+            if self.attempt == READ_ATTEMPT:
                 raise TooLong
             self.pause()
 
@@ -353,7 +354,7 @@ class View:
 
     def paced(self, items: Iterable[T]) -> Iterator[T]:
         """Iterate over items that are in memory. Each is a step."""
-        return self._paced(items) if self.attempt == READING or self._pause is not None else iter(items)
+        return self._paced(items) if self.attempt == READ_ATTEMPT or self._pause is not None else iter(items)
 
     def _paced(self, items: Iterable[T]) -> Iterator[T]:
         for item in items:
@@ -362,7 +363,7 @@ class View:
 
     def will_read(self, steps: int) -> None:
         """Announce work that the view cannot count, such as a computation, or that would be done in vain."""
-        if self.attempt == READING and steps > self.steps_left:
+        if self.attempt == READ_ATTEMPT and steps > self.steps_left:
             raise TooLong
 
     def before_change(self, steps: int) -> None:
@@ -394,7 +395,7 @@ class View:
     def batch_is_large(self) -> bool:
         """Whether `Store.settle` must be called before the next request, so that the entry does not grow much beyond
         the limit for one request."""
-        return self.forming.size_bytes > self.most_bytes // SHARED
+        return self.forming.size_bytes > self.most_bytes // BATCH_SIZE_DIVISOR
 
     def check_space(self) -> None:
         """Raise KvError(DISK_FULL) when there is little disk space. Requests that add data call this before they

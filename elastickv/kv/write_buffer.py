@@ -15,6 +15,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from typing import Final, Protocol
 
+from elastickv._moved import add_former_names
 from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.merging import Pair, merged
 from elastickv.thresholds import THRESHOLDS
@@ -23,7 +24,7 @@ _FREED_AT_ONCE: Final = 4
 _SAMPLES: Final = 64
 
 
-class Flushed(Protocol):
+class EngineReader(Protocol):
     """The methods of `storage.engine.Engine` that the view uses."""
 
     def get(self, key: bytes) -> bytes | None: ...
@@ -77,7 +78,7 @@ class Block(Layer):
 class WriteBuffer:
     """The buffer together with the engine beneath it."""
 
-    def __init__(self, flushed: Flushed) -> None:
+    def __init__(self, flushed: EngineReader) -> None:
         self._get = flushed.get
         self._scan = flushed.scan
         self.blocks: list[Block] = []
@@ -196,7 +197,7 @@ class WriteBuffer:
 
     # copies
 
-    def copy(self, flushed: Flushed) -> WriteBuffer:
+    def copy(self, flushed: EngineReader) -> WriteBuffer:
         """Return the present changes above a snapshot of the engine. Another thread may read and must `close` it."""
         copy = WriteBuffer(flushed)
         if not self.key_count:
@@ -244,3 +245,6 @@ def _before(end: bytes, ahead: list[Pair | None], flushed: Iterator[Pair]) -> It
     while (pair := ahead[0]) is not None and (not end or pair[0] < end):
         ahead[0] = next(flushed, None)
         yield pair
+
+
+add_former_names(globals())

@@ -36,7 +36,7 @@ class LinkFault:
         return f"{self.source} cannot reach {self.target}: {self.detail}"
 
 
-class Watched(Protocol):
+class MonitoredLink(Protocol):
     """The link of a channel: `get_extra_info("link")` of its transport."""
 
     @property

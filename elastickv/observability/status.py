@@ -45,7 +45,7 @@ class Stranger(TypedDict):
     cluster_id: str
 
 
-class Place(TypedDict):
+class Placement(TypedDict):
     zone: str
     leader_zones: list[str]
 
@@ -70,7 +70,7 @@ class Facts(TypedDict, total=False):
     zone: str
     leader_zones: list[str]
     """The values of --leaderZones; `zone` is the value of --zone."""
-    member_zones: dict[str, Place]
+    member_zones: dict[str, Placement]
     """The zone settings that the leader has last recorded, for each member with --zone or --leaderZones."""
     leader_zone_obstacle: str
     """On the leader: why the leadership does not go to a voter in a better zone."""

@@ -8,13 +8,13 @@ from typing import Final
 
 RESERVED: Final = 256
 """Descriptors that applications must not use. Health checks and operators may use half of them."""
-HIGHEST: Final = 1 << 20
+MAX_OPEN_FILES: Final = 1 << 20
 
 
 def raise_limit() -> None:
     """Use as many descriptors as the system allows. Many systems start processes with a lower limit, often 1024."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = HIGHEST if hard == resource.RLIM_INFINITY else min(hard, HIGHEST)
+    wanted = MAX_OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, MAX_OPEN_FILES)
     if soft != resource.RLIM_INFINITY and soft < wanted:
         resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 

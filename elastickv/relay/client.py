@@ -25,13 +25,13 @@ from typing import Final, Protocol
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.forwarding import FIRST_PAUSE, LONGEST_PAUSE
+from elastickv.kv.forwarding import FIRST_PAUSE, MAX_PAUSE
 from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
 from elastickv.problems import Code
 from elastickv.relay import frames
-from elastickv.relay.frames import Arriving, Link, size_of
+from elastickv.relay.frames import Link, PartialFrame, size_of
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 
 log = logging.getLogger(__name__)
@@ -207,10 +207,12 @@ class RelayClient:
             self._link.drop_pieces(request.id)
         return (self._sent.pop(request.id, None) or self._dropped.pop(request.id, None)) is not None
 
-    def _arriving(self) -> list[Arriving]:
+    def _arriving(self) -> list[PartialFrame]:
         link = self._link
         return (
-            [] if link is None else [Arriving(link, request_id, self._drop_answer) for request_id in link.arrived_bytes]
+            []
+            if link is None
+            else [PartialFrame(link, request_id, self._drop_answer) for request_id in link.arrived_bytes]
         )
 
     def _drop_answer(self, request_id: int) -> None:
@@ -460,7 +462,7 @@ class RelayClient:
             else:
                 return
             await asyncio.sleep(pause)
-            pause = min(2 * pause, LONGEST_PAUSE)
+            pause = min(2 * pause, MAX_PAUSE)
 
     async def _open(self, leader: Leader) -> None:
         stream = await self._dial(leader.id, leader.address)

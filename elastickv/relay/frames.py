@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Final
 
-from elastickv import old_sentences
+from elastickv import legacy_messages
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.pb import relay_pb2 as pb
@@ -98,7 +99,7 @@ def failure_head(error: KvError, format_version: int) -> bytes:
 def read_failure(head: bytes, body: bytes) -> KvError:
     fault, _, code = head.decode().partition(" ")
     message = body.decode()
-    return KvError(Fault[fault], message, code=old_sentences.error_code(code, message))
+    return KvError(Fault[fault], message, code=legacy_messages.error_code(code, message))
 
 
 def size_of(parts: list[bytes]) -> int:
@@ -205,7 +206,7 @@ class Link:
         self.stream.abort()
 
 
-class Arriving:
+class PartialFrame:
     """A large frame of which some pieces have arrived. Implements `process.budget.Holder`."""
 
     def __init__(self, link: Link, request_id: int, dropped: Callable[[int], None]) -> None:
@@ -230,3 +231,6 @@ def _cut(kind: int, request_id: int, head: bytes, parts: list[bytes]) -> Iterato
         for start in range(0, len(part), THRESHOLDS.relay_piece_bytes):
             yield PIECE, request_id, b"", part[start : start + THRESHOLDS.relay_piece_bytes]
     yield kind, request_id, head, b""
+
+
+add_former_names(globals())

@@ -16,6 +16,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final, Protocol
 
+from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Store, Ticket
@@ -24,7 +25,7 @@ from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
 from elastickv.process.budget import Holder
 from elastickv.relay import frames
-from elastickv.relay.frames import Arriving, Frames, Link, size_of
+from elastickv.relay.frames import Frames, Link, PartialFrame, size_of
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
@@ -44,7 +45,7 @@ RECEIPT_BYTES: Final = 16
 class Service(Protocol):
     """Executes the forwarded requests of one API. It is only called while this node serves."""
 
-    def execute(self, incoming: Incoming) -> None:
+    def execute(self, incoming: IncomingRequest) -> None:
         """Answer or refuse the request, now or later. `View.now_ms` is set."""
 
     def signal(self, head: bytes) -> None: ...
@@ -65,7 +66,7 @@ class Follower:
         """Requests that were dropped while they arrived."""
         self.replies: list[_Reply] = []
         """The large replies, which count against the memory budget. Some may have been sent already."""
-        self.parked: deque[Incoming] = deque()
+        self.parked: deque[IncomingRequest] = deque()
 
     @property
     def late(self) -> bool:
@@ -79,7 +80,7 @@ class Follower:
         self.replies.append(reply)
         self.server.store.budget.note(reply.size)
 
-    def park(self, incoming: Incoming) -> bool:
+    def park(self, incoming: IncomingRequest) -> bool:
         """Queue a read while too many earlier replies are unsent, and return whether it was queued. Redis reads are
         never queued, because each Redis client has one request at a time."""
         if incoming.kind not in _UNORDERED_READS or not (self.parked or self._is_congested()):
@@ -111,13 +112,13 @@ class Follower:
             elif self.dropped and request_id in self.dropped:
                 if kind != frames.PIECE:
                     self.dropped.remove(request_id)
-                    Incoming(self, kind, request_id, b"", b"").fail(frames.dropped(Fault.OVERLOAD))
+                    IncomingRequest(self, kind, request_id, b"", b"").fail(frames.dropped(Fault.OVERLOAD))
             elif kind == frames.PIECE:
                 link.keep_piece(request_id, body)
                 self.server.store.budget.note(len(body))
             else:
                 body = body or b"".join(link.whole_body(request_id, body))
-                queue.append(Incoming(self, kind, request_id, arrived.heads[position], body))
+                queue.append(IncomingRequest(self, kind, request_id, arrived.heads[position], body))
         self.server.work_unless_scheduled()
 
     def close(self) -> None:
@@ -126,7 +127,7 @@ class Follower:
             self.server.closed(self)
 
 
-class Incoming:
+class IncomingRequest:
     """A request of a follower. Its reply consists of a head and the parts of a body."""
 
     def __init__(self, follower: Follower, kind: int, request_id: int, head: bytes, body: bytes) -> None:
@@ -226,7 +227,7 @@ class Incoming:
 class _Reply:
     """A reply that waits for a ticket, or for the network. Implements `process.budget.Holder`."""
 
-    def __init__(self, request: Incoming, kind: int, head: bytes, parts: list[bytes]) -> None:
+    def __init__(self, request: IncomingRequest, kind: int, head: bytes, parts: list[bytes]) -> None:
         self.request = request
         self._kind = kind
         self._head = head
@@ -271,7 +272,7 @@ class _Receipts:
     def __init__(self, follower: Follower) -> None:
         self.origin = follower.origin
         self.frames = Frames()
-        self.requests: list[Incoming] = []
+        self.requests: list[IncomingRequest] = []
         self._link = follower.link
 
     def encode(self) -> bytes:
@@ -294,7 +295,7 @@ class RelayServer:
         self.services: dict[int, Service] = {}
         """The services by the number of their API. Each API registers its own service."""
         self.followers: dict[str, Follower] = {}
-        self.queue: deque[Incoming] = deque()
+        self.queue: deque[IncomingRequest] = deque()
         self._clock = clock
         self._loop = asyncio.get_running_loop()
         self._scheduled = False
@@ -307,7 +308,8 @@ class RelayServer:
         for follower in self.followers.values():
             holders += follower.replies
             holders += [
-                Arriving(follower.link, request_id, follower.dropped.add) for request_id in follower.link.arrived_bytes
+                PartialFrame(follower.link, request_id, follower.dropped.add)
+                for request_id in follower.link.arrived_bytes
             ]
         return holders
 
@@ -382,7 +384,7 @@ class RelayServer:
             if not (incoming.follower.link.closed or incoming.follower.park(incoming)):
                 self._execute(incoming)
 
-    def _execute(self, incoming: Incoming) -> None:
+    def _execute(self, incoming: IncomingRequest) -> None:
         try:
             service = self.services[incoming.kind & ~frames.KIND_BITS]
             if incoming.rest is not None:
@@ -398,3 +400,6 @@ class RelayServer:
             self.store.settle()
             # Some of the request's commands may be in an earlier batch.
             incoming.refuse(KvError(Fault.OUTCOME_UNKNOWN, "internal error at the leader; outcome unknown"))
+
+
+add_former_names(globals())

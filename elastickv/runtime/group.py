@@ -40,7 +40,7 @@ from elastickv.raft.types import (
     Role,
 )
 from elastickv.runtime.disk.faults import DiskFaults
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.old_records import OldRecords
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
@@ -48,10 +48,10 @@ from elastickv.runtime.leadership.elections import ElectionLog
 from elastickv.runtime.leadership.lags import Lags
 from elastickv.runtime.leadership.leaderless import Leaderless
 from elastickv.runtime.leadership.round_trips import RoundTrips
-from elastickv.runtime.leadership.standing import OwnStanding
+from elastickv.runtime.leadership.standing import FollowerReporter
 from elastickv.runtime.leadership.succession import Succession
 from elastickv.runtime.leadership.transfers import Transfers
-from elastickv.runtime.members.acknowledged import Acknowledged
+from elastickv.runtime.members.acknowledged import AcknowledgedIndexes
 from elastickv.runtime.members.bootstrap import Bootstrap
 from elastickv.runtime.members.membership import Membership
 from elastickv.runtime.members.zones import Zones
@@ -59,13 +59,13 @@ from elastickv.runtime.pacing import Pacing
 from elastickv.runtime.read_rounds import ReadRounds
 from elastickv.runtime.repair.damaged_log import DamagedLog
 from elastickv.runtime.repair.emergency_stop import EmergencyStop
-from elastickv.runtime.repair.healing import Healing
+from elastickv.runtime.repair.healing import StateRepair
 from elastickv.runtime.repair.making_room import make_room
 from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
-from elastickv.runtime.waiting import Waiting
+from elastickv.runtime.waiting import ApplyWaiters
 from elastickv.storage.codec import decode_conf_change, effects_in
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import SYSTEM_THREADS, Threads
@@ -104,7 +104,7 @@ class Group:
         replica.machine.observe(CORRECTIONS_KEY, self._corrections_applied)
         self.executor.hooks.on_serving.append(self._load_corrections)
         self.executor.hooks.on_not_serving.append(self._load_corrections)
-        self.waiting = Waiting(loop)
+        self.waiting = ApplyWaiters(loop)
         self.rounds = ReadRounds(replica, self.executor, self.schedule_processing, self._post)
         self.membership = Membership(replica, self.executor, transport, self.schedule_processing)
         self.bootstrap = Bootstrap(replica, transport, self._log_created)
@@ -119,7 +119,7 @@ class Group:
         )
         self.reserve = Reserve(replica, self.executor)
         self.truncation = Truncation(replica, self.writer, self.reserve)
-        self.flushing = Flushing(replica, self.executor, self.reserve, self.truncation, threads)
+        self.flushing = Flusher(replica, self.executor, self.reserve, self.truncation, threads)
         self._old_records = OldRecords(replica, self.flushing, self.reserve)
         self.snapshots = Snapshots(
             replica, self.flushing, self.reserve, transport, self.process_ready, self._snapshot_installed
@@ -135,14 +135,14 @@ class Group:
             self.succession.hand_over,
             self.succession.has_fit_successor,
         )
-        self._healing = Healing(replica, self.executor, self.succession.hand_over, self.schedule_processing)
+        self._healing = StateRepair(replica, self.executor, self.succession.hand_over, self.schedule_processing)
         self.damaged_log = DamagedLog(replica, self.writer, self.flushing)
-        self.standing = OwnStanding(replica, transport, self.disk_faults)
+        self.standing = FollowerReporter(replica, transport, self.disk_faults)
         self.zones = Zones(replica, self.executor)
         self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check, self.damaged_log.check]
         """Called about twice a second."""
         self.stragglers = Stragglers(replica, self.snapshots)
-        self._acknowledged = Acknowledged(replica, self.executor)
+        self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.leaderless = Leaderless(replica, transport)
         self.round_trips = RoundTrips()

@@ -37,7 +37,7 @@ from elastickv.storage.durable import remove_tree
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.first_start import discard_unfinished_state
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
+from elastickv.storage.lmdb_env import DATA_FILE, MIN_MAP_BYTES
 from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import has_entry, lost_part
 from elastickv.thresholds import THRESHOLDS
@@ -191,7 +191,7 @@ class Replica:
         if not log.damage or not others or not applied.index < before_log <= log.initial_state()[0].commit:
             return False
         reached("a node starts with a state that needs damaged log entries")
-        # The state itself is sound, so no damage is recorded. The next start comes to the same result.
+        # The state itself is intact, so no damage is recorded. The next start comes to the same result.
         self.condition = Condition.DAMAGED
         self.damage = f"{log.damage}; the state ends at index {applied.index}, and needs these entries"
         _log.critical("this node is not used until a snapshot has repaired it: %s", self.damage)
@@ -208,7 +208,7 @@ class Replica:
             self.condition = Condition.WITHOUT_METADATA
             index = max(self.log.initial_state()[0].commit, self.log.first_index() - 1)
             batch = WriteBatch(Applied(index, self.log.term(index)))
-        engine = LmdbEngine(self.data_dir.state_dir / _STAND_IN, first_map_bytes=SMALLEST_MAP_BYTES)
+        engine = LmdbEngine(self.data_dir.state_dir / _STAND_IN, first_map_bytes=MIN_MAP_BYTES)
         engine.write(batch)
         engine.refresh()
         return engine

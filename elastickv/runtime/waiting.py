@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.raft.types import Entry
 
 
-class Waiting:
+class ApplyWaiters:
     """Futures by log index. A future gets the index when its entry is applied, or KvError(NOT_LEADER) when another
     leader has replaced the entry."""
 
@@ -75,3 +76,6 @@ class Waiting:
         for future in futures:
             if not future.done():
                 future.set_exception(error)
+
+
+add_former_names(globals())

@@ -91,7 +91,7 @@ def _flaw_for_writes(state_dir: Path) -> str:
 
 
 def examine(state_dir: Path) -> str:
-    """Let a child process read a state that is not in use. Return why it is damaged; empty when it seems sound."""
+    """Let a child process read a state that is not in use. Return why it is damaged; empty when it seems intact."""
     file = state_dir / DATA_FILE
     if not file.exists() or not file.stat().st_size:
         return ""  # LMDB would create a new database, which would hide the loss from the start of the node

@@ -9,7 +9,7 @@ from typing import Final
 from elastickv.storage import damage
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
+from elastickv.storage.lmdb_env import DATA_FILE, MIN_MAP_BYTES
 
 _log = logging.getLogger(__name__)
 
@@ -24,7 +24,7 @@ def discard_unfinished_state(state_dir: Path) -> None:
     if not file.exists() or file.stat().st_size > _MAX_EMPTY_BYTES:
         return
     try:
-        LmdbEngine(state_dir, first_map_bytes=SMALLEST_MAP_BYTES).close()
+        LmdbEngine(state_dir, first_map_bytes=MIN_MAP_BYTES).close()
     except DamagedState:
         _log.warning("%s is created again, because the first start of this node was interrupted", file)
         damage.record(state_dir, "")

@@ -29,7 +29,7 @@ from elastickv.storage.engine import Applied, WriteBatch, check_keys
 from elastickv.storage.lmdb_copy import LmdbCopy
 from elastickv.storage.lmdb_env import (
     MAP_LIMIT_BYTES,
-    SMALLEST_MAP_BYTES,
+    MIN_MAP_BYTES,
     LmdbEnvironment,
     ReadTransaction,
     WriteTransaction,
@@ -200,7 +200,7 @@ class LmdbEngine:
             batch = WriteBatch(self._applied, dict(state.scan(start, end)))
 
         def write(directory: Path) -> None:
-            with closing(LmdbEngine(directory, first_map_bytes=SMALLEST_MAP_BYTES)) as small:
+            with closing(LmdbEngine(directory, first_map_bytes=MIN_MAP_BYTES)) as small:
                 small.write(batch)
 
         self._environment.replace_file(write)

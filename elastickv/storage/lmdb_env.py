@@ -52,7 +52,7 @@ ReadTransaction: TypeAlias = "lmdb.Transaction[bytes]"
 WriteTransaction: TypeAlias = "lmdb.Transaction[bytes]"
 
 MAP_LIMIT_BYTES = 1 << 40
-SMALLEST_MAP_BYTES = 64 << 20
+MIN_MAP_BYTES = 64 << 20
 READER_TABLE_BYTES = 64 << 10
 """Space for a thousand readers of 64 bytes each. LMDB derives the size of the table from the length of the file."""
 
@@ -272,7 +272,7 @@ class LmdbEnvironment:
                 opened = self._open(size)
             except lmdb.MemoryError as error:
                 size = _whole_pages(size // 2)
-                if size < min(SMALLEST_MAP_BYTES, wanted):
+                if size < min(MIN_MAP_BYTES, wanted):
                     raise KvError(
                         Fault.INTERNAL, f"not enough address space for the memory map of {self.directory}"
                     ) from error

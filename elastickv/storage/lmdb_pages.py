@@ -56,7 +56,7 @@ def newest_meta(read: Callable[[int, int], bytes]) -> Meta:
         if second and size in (*named, second[0].page_bytes):
             return max(first + second)._replace(page_bytes=size)
     if not named:
-        raise ValueError("the file has no sound meta page")
+        raise ValueError("the file has no intact meta page")
     return first[0]
 
 

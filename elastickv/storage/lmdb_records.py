@@ -2,7 +2,7 @@
 
 A damaged key, in a leaf or in a branch page, misleads searches. Such a search ends beside that key, or between two
 records that do not enclose the wanted one. So a key is only missing, and a scan only begins, where the records on both
-sides are sound and in order. Writes test this, too, because a new record beside a damaged one would hide it.
+sides are intact and in order. Writes test this, too, because a new record beside a damaged one would hide it.
 """
 
 from __future__ import annotations

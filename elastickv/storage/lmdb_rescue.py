@@ -1,4 +1,4 @@
-"""Reads what is still sound in a damaged state, without LMDB, which may end the process and cannot skip a page."""
+"""Reads what is still intact in a damaged state, without LMDB, which may end the process and cannot skip a page."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Rescue:
         self._file.close()
 
     def records(self, start: bytes = b"") -> Iterator[Pair | None]:
-        """Yield the sound records, beginning somewhere before `start`, and None wherever some may be missing."""
+        """Yield the intact records, beginning somewhere before `start`, and None wherever some may be missing."""
         last = b""
         for pair in self._walk(self._root, start, set()) if self.record_count else ():
             if pair is None:

@@ -26,7 +26,7 @@ from elastickv.thresholds import THRESHOLDS
 logger = logging.getLogger(__name__)
 
 FIRST_PAUSE_SECONDS = 0.05
-LONGEST_PAUSE_SECONDS = 2.0
+MAX_PAUSE_SECONDS = 2.0
 WAIT_SECONDS = 0.005
 """How long `append_and_wait` blocks the event loop at most."""
 SLOW_PAUSE_SECONDS = 1.0
@@ -307,4 +307,4 @@ class LogWriter:
             finally:
                 self.writing_since = None
             self._stopping.wait(pause)
-            pause = min(pause * 2, LONGEST_PAUSE_SECONDS)
+            pause = min(pause * 2, MAX_PAUSE_SECONDS)

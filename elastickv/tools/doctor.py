@@ -32,10 +32,10 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     from elastickv.admin.advice import PROBLEM
     from elastickv.admin.cluster import ask_members, summary
     from elastickv.admin.examination import examine
+    from elastickv.admin.integrity import integrity_lines, integrity_summary
     from elastickv.admin.load import ask_load
     from elastickv.admin.notices import notice_lines
     from elastickv.admin.playbooks import read_playbooks
-    from elastickv.admin.soundness import soundness, soundness_lines
     from elastickv.admin.zones import zone_lines
 
     settings, secret = call.settings, call.use_credentials()
@@ -43,11 +43,11 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     figures, errors = ask_load(reports, settings.timeout, secret)
     found = examine(reports, figures, time.time(), read_playbooks(settings.secret_dir))
     facts = summary(reports)
-    lines = [facts["message"], *zone_lines(facts), *soundness_lines(reports, time.time()), *notice_lines(found)]
+    lines = [facts["message"], *zone_lines(facts), *integrity_lines(reports, time.time()), *notice_lines(found)]
     lines += [f"the machine of {node_id} was not examined: {error}" for node_id, error in errors.items()]
     text = "\n".join(lines if found or errors else [*lines, "Nothing needs attention."])
     result = {"notices": list(map(dataclasses.asdict, found)), "not_examined": errors, "zones": facts["zones"]}
-    call.result(result | soundness(reports), text)
+    call.result(result | integrity_summary(reports), text)
     return FAILED if any(notice.level == PROBLEM for notice in found) else OK
 
 

@@ -10,7 +10,7 @@ from elastickv.tools.frame import Action, Call, Tool, to_stderr
 from elastickv.tools.settings import ChangeSettings, ClusterSettings
 
 if TYPE_CHECKING:
-    from elastickv.admin.changes import Wanted
+    from elastickv.admin.changes import TargetSuffrage
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ def _add(call: Call[AddSettings]) -> None:
     _change(call, "learner" if call.settings.learner else "voter", str(address))
 
 
-def _change(call: Call[MemberSettings], wanted: Wanted, address: str = "") -> None:
+def _change(call: Call[MemberSettings], wanted: TargetSuffrage, address: str = "") -> None:
     from elastickv.admin.changes import change_member
 
     settings, member_id = call.settings, parse_value(NODE_ID, call.operands[0], "ID")

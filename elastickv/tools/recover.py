@@ -54,7 +54,7 @@ def _recover(call: Call[RecoverSettings]) -> None:
     path, address = settings.data_dir, str(settings.address)
     if settings.state_from and settings.log_from:
         if settings.discard_damaged:
-            raise UsageError("--discardDamaged cannot be used with --stateFrom, which needs a sound state")
+            raise UsageError("--discardDamaged cannot be used with --stateFrom, which needs an intact state")
         _require_cluster(call, settings.state_from, combining.cluster_of(settings.state_from))
         made = combining.combine(settings.state_from, settings.log_from, path, address)
     elif settings.state_from or settings.log_from or {"stateFrom", "logFrom"} & call.given.keys():

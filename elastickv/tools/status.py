@@ -77,9 +77,9 @@ def _status(call: Call[StatusSettings]) -> int:
         upgrade_of,
         wait_until_healthy,
     )
+    from elastickv.admin.integrity import integrity_lines, integrity_summary
     from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
-    from elastickv.admin.soundness import soundness, soundness_lines
     from elastickv.admin.zones import zone_lines
 
     settings, show = call.settings, call.show
@@ -114,7 +114,7 @@ def _status(call: Call[StatusSettings]) -> int:
         "problems": wrong,
         "format_version": max((report["format_version"] for report in reports if report["reachable"]), default=0),
         "upgrade": upgrade_of(reports),
-        **soundness(reports),
+        **integrity_summary(reports),
     }
     if settings.digest:
         nodes = {report["id"]: report["address"] for report in own_answers(reports)}
@@ -150,7 +150,7 @@ def _status(call: Call[StatusSettings]) -> int:
         others = [notice for notice in found if notice.code not in (Code.UPGRADE_READY, Code.UPGRADE_BLOCKED)]
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
-        lines = [*table(facts), *zone_lines(facts), formats, cluster, *soundness_lines(reports, time.time())]
+        lines = [*table(facts), *zone_lines(facts), formats, cluster, *integrity_lines(reports, time.time())]
         verified = max((report.get("backup_verified") or 0 for report in own_answers(reports)), default=0)
         backup = f"backups: the newest verified backup is {age_text(time.time() - verified)} old" if verified else ""
         lines += [backup, archive, _reclaimable(reports), compared, *notice_lines(others)]

@@ -17,7 +17,7 @@ SAMPLES: Final = 32
 busy the two nodes were."""
 
 
-class Echo:
+class RoundTripMeter:
     def __init__(self, clock: Callable[[], float], round_trips: deque[float]) -> None:
         """Each measured round trip is appended to `round_trips`, in seconds."""
         self._clock = clock

@@ -14,7 +14,7 @@ from typing import Final
 
 from elastickv.pb.peer_pb2 import Ping
 from elastickv.transport.base import Hello
-from elastickv.transport.echo import Echo
+from elastickv.transport.echo import RoundTripMeter
 from elastickv.transport.packets import PacketStream
 
 FORMAT_VERSION: Final = 3
@@ -31,7 +31,7 @@ _DEAF: Final = Ping(deaf=True).SerializeToString()
 
 
 class Link:
-    """Implements `network.nodes.Watched`."""
+    """Implements `network.nodes.MonitoredLink`."""
 
     def __init__(self, stream: PacketStream, hello: Hello, opened_by_us: bool, tick_seconds: float) -> None:
         """`tick_seconds` is 0 if there are no pings."""
@@ -48,7 +48,7 @@ class Link:
         self.ping = Ping()
         """The last ping that has arrived."""
         self.on_recovered: Callable[[], None] = _nothing
-        self.echo: Echo | None = None
+        self.echo: RoundTripMeter | None = None
         self._pinged = False
         self._tick_seconds = tick_seconds
         self._on_packet: Callable[[bytes], None] | None = None

@@ -25,7 +25,7 @@ from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, NodeId
 from elastickv.transport.base import Hello, Inbox
 from elastickv.transport.dialing import CHANNELS, MESSAGES, Backoff, Dialer, Unreachable, explain, try_large_packets
-from elastickv.transport.echo import SAMPLES, Echo
+from elastickv.transport.echo import SAMPLES, RoundTripMeter
 from elastickv.transport.link import FORMAT_VERSION, TICKS, Link
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
@@ -213,7 +213,7 @@ class Links:
         link = Link(stream, peer, opened_by_us, 0.0 if self.is_older(peer.node_id) else self._tick_seconds)
         link.on_recovered = partial(self._review, pair)
         if pair.purpose == MESSAGES:
-            link.echo = Echo(self._loop.time, pair.round_trips)
+            link.echo = RoundTripMeter(self._loop.time, pair.round_trips)
         replaced = [older for older in pair.links if older.opened_by_us == opened_by_us]
         pair.links.append(link)
         stream.closed.add_done_callback(lambda _: self._close(pair, link))

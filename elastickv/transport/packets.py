@@ -15,7 +15,7 @@ from typing import Any, Final, cast
 from mypy_extensions import mypyc_attr
 
 from elastickv.network.buffers import TCP_NOTSENT_LOWAT
-from elastickv.network.nodes import Watched
+from elastickv.network.nodes import MonitoredLink
 from elastickv.network.writing import abort_after_failed_write
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
@@ -44,7 +44,7 @@ class PacketStream(asyncio.Protocol):
         """Whether the other process has closed the connection, or has ended."""
         self.heard = False
         """Set whenever bytes arrive."""
-        self.link: Watched | None = None
+        self.link: MonitoredLink | None = None
         """The link, if this is a channel instead of a connection of its own."""
         self._error: Exception | None = None
         self._transport: asyncio.Transport | None = None

@@ -208,7 +208,7 @@ def _refusal(found: _Found, best: Source, former: Collection[str], named: str, u
     if newer := [one for one in found.logs if best.kind and _is_newer(one, best)]:
         return (
             f"The state of {_newest(newer, ()).text} cannot be used, but its log is newer than {best.text}, and may "
-            "have acknowledged writes. To keep them, combine it with a sound state by hand (docs/disasters.md): "
+            "have acknowledged writes. To keep them, combine it with an intact state by hand (docs/disasters.md): "
             f"elastickv recover {newer[0].cluster_id} --stateFrom DIR --logFrom DIR. To give them up, add "
             f"-e elastickv_restore_source={best.name}"
         )

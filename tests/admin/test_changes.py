@@ -8,7 +8,7 @@ from unittest.mock import MagicMock
 import pytest
 
 from elastickv.admin import changes
-from elastickv.admin.changes import Wanted, change_member, choose, plan, why_not, with_leader
+from elastickv.admin.changes import TargetSuffrage, change_member, choose_transferee, plan, refusal_reason, with_leader
 from elastickv.admin.client import AdminError, Member, Report
 from elastickv.admin.cluster import ask_members
 from elastickv.problems import Code
@@ -33,7 +33,7 @@ VOTER: Member = {"id": "n4", "address": "d:1", "suffrage": "voter"}
         ({"id": "n4", "address": "old:1", "suffrage": "voter"}, "voter", ["RemoveServer", "AddVoter"]),
     ],
 )
-def test_member_changes(before: Member | None, state: Wanted, steps: list[str]) -> None:
+def test_member_changes(before: Member | None, state: TargetSuffrage, steps: list[str]) -> None:
     assert plan(before, state, "d:1") == steps
 
 
@@ -47,17 +47,17 @@ def test_member_changes(before: Member | None, state: Wanted, steps: list[str]) 
     ],
 )
 def test_a_removal_that_costs_the_quorum_is_refused(leaving: str, answering: list[str], refused: bool) -> None:
-    assert bool(why_not(leaving, ["RemoveServer"], MEMBERS, answering)) == refused
+    assert bool(refusal_reason(leaving, ["RemoveServer"], MEMBERS, answering)) == refused
 
 
 def test_the_last_voter_cannot_be_removed() -> None:
-    assert "only voter" in why_not("n1", ["RemoveServer"], MEMBERS[:1], ["n1"])
+    assert "only voter" in refusal_reason("n1", ["RemoveServer"], MEMBERS[:1], ["n1"])
 
 
 def test_the_next_leader_is_the_most_up_to_date_voter() -> None:
-    assert choose(three(n3=report("n3", last_log_index=12)), "n1") == "n3"
-    assert choose(three(n3=silent("n3")), "n1") == "n2"
-    assert choose(three(n2=silent("n2"), n3=silent("n3")), "n1") == ""
+    assert choose_transferee(three(n3=report("n3", last_log_index=12)), "n1") == "n3"
+    assert choose_transferee(three(n3=silent("n3")), "n1") == "n2"
+    assert choose_transferee(three(n2=silent("n2"), n3=silent("n3")), "n1") == ""
 
 
 def test_a_query_that_times_out_does_not_end_the_wait_for_a_leader(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,7 +12,7 @@ from elastickv.admin.catalog import CATALOG, SECTIONS
 from elastickv.admin.client import AdminError, report_of
 from elastickv.admin.cluster import has_moved, lost_data, problems, summary
 from elastickv.admin.notices import notices
-from elastickv.grpc_api.stats import judged, stats
+from elastickv.grpc_api.stats import stats, with_readiness_and_links
 from elastickv.network.nodes import Cause, LinkFault
 from elastickv.observability.health import Health
 from elastickv.observability.status import with_warnings
@@ -113,7 +113,9 @@ def test_the_codes_of_a_node_reach_its_report_and_its_notices():
     network.link_faults.append(fault)
     facts = with_warnings({}, [Problem(Code.DOUBTFUL_SETTING, "two\nlines"), Problem(Code.WRONG_CLOCK, "reworded")])
     ready = Health(False, (Problem(Code.FOLLOWERS_APART, "a"), Problem(Code.LINK_FAULT, "b")), (fault,))
-    sent = stats(judged(healthy_status(problem=Problem(Code.DAMAGED, "c"), facts=facts), ready, network))
+    sent = stats(
+        with_readiness_and_links(healthy_status(problem=Problem(Code.DAMAGED, "c"), facts=facts), ready, network)
+    )
     got = report_of(pb.RaftAdminStatusResponse(), pb.RaftAdminConfigurationResponse(), pb.StatsResponse(stats=sent))
     assert (got["problem_code"], got["not_ready_codes"]) == ("damaged", ["followers_apart", "link_fault"])
 

@@ -6,7 +6,7 @@ import shlex
 import pytest
 
 from elastickv.admin.examination import examine
-from elastickv.admin.mistakes import mistakes
+from elastickv.admin.mistakes import undo_notices
 from elastickv.admin.playbooks import PLAIN, read_playbooks
 from elastickv.config.kinds import OPTIONAL_TIME
 from elastickv.metadata.events import EventLog
@@ -19,7 +19,7 @@ NOW = AT / 1000 + 600
 def found(*whats, archive=NOW, now=NOW):
     """Two nodes know the events, which are a second apart."""
     node = {"events": [[AT + 1000 * number, what, "10.0.0.7:4711", "ann\x1b"] for number, what in enumerate(whats)]}
-    return list(mistakes([report("n1", archive_restorable=archive)], [node, node], now, PLAIN))
+    return list(undo_notices([report("n1", archive_restorable=archive)], [node, node], now, PLAIN))
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def test_a_deletion_is_not_shown_after_it_was_undone(tmp_path):
     node = {"events": [[AT, "DeleteTable orders", "", ""], [AT, "FLUSHDB 3", "", ""], [AT + 9000, "FLUSHALL", "", ""]]}
     undone = {"table=orders": AT / 1000 + 5, "match=*": AT / 1000 + 5}
     (tmp_path / "playbooks.json").write_text(json.dumps({"command": "ansible-playbook", "hosts": {}, "undone": undone}))
-    shown = mistakes([report("n1", archive_restorable=NOW)], [node], NOW, read_playbooks(tmp_path))
+    shown = undo_notices([report("n1", archive_restorable=NOW)], [node], NOW, read_playbooks(tmp_path))
     assert [each.text.split()[0] for each in shown] == ["FLUSHDB", "FLUSHALL"]
 
 

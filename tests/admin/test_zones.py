@@ -2,8 +2,8 @@
 
 import pytest
 
-from elastickv.admin.advice import PROBLEM, Notice, workable
-from elastickv.admin.changes import choose
+from elastickv.admin.advice import PROBLEM, Notice, with_feasible_remedies
+from elastickv.admin.changes import choose_transferee
 from elastickv.admin.cluster import problems, summary, table, with_lag
 from elastickv.admin.examination import about_machines, about_zones
 from elastickv.admin.notices import notices
@@ -116,8 +116,8 @@ def test_the_lag_of_learners():
 
 
 def test_the_leader_proposes_its_successor():
-    assert choose(three(n1=report("n1", successor="n2")), "n1") == "n2"
-    assert choose(three(n1=report("n1", successor="gone")), "n1") == "n3"
+    assert choose_transferee(three(n1=report("n1", successor="n2")), "n1") == "n2"
+    assert choose_transferee(three(n1=report("n1", successor="gone")), "n1") == "n3"
 
 
 def test_a_recovery_is_offered_when_only_learners_are_left():
@@ -125,4 +125,4 @@ def test_a_recovery_is_offered_when_only_learners_are_left():
     for one in reports[3:]:
         one.update(leader_id="")
     recovery = Notice(PROBLEM, "no leader", command="ansible-playbook elastickv.cluster.recover")
-    assert workable([recovery], reports, Playbooks("ansible-playbook")) == [recovery]
+    assert with_feasible_remedies([recovery], reports, Playbooks("ansible-playbook")) == [recovery]

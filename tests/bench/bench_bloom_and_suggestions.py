@@ -88,7 +88,7 @@ def cost(client, pid, draw):
 
 
 def empty_filter(*parameters):
-    return filters.created(DirectClient.alone().databases.numbered[0], shapes.new_shape(*parameters))
+    return filters.create_filter(DirectClient.alone().databases.numbered[0], shapes.new_shape(*parameters))
 
 
 def rates(options):

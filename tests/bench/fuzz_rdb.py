@@ -73,7 +73,7 @@ def fuzz(files: list[bytes], cases: int, seed: int) -> Iterator[str]:
         if number % 4:
             payload = rng.choice(payloads)
             body = damaged(rng, payload[:-10]) or b"\x00"
-            data = rdb.framed(body[0], [body[1:]], rdb.version_of(payload))
+            data = rdb.dump_payload(body[0], [body[1:]], rdb.version_of(payload))
         else:
             data = damaged(rng, rng.choice(files)[:-8]) + bytes(8)
         try:

@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.drill import clients
 from elastickv.drill.checker import Verdict, check
-from elastickv.drill.clients import Client, Keys, Shared, SteadyClient
+from elastickv.drill.clients import Client, Keys, SharedState, SteadyClient
 from elastickv.drill.history import Operation, Outcome, Recorder
 from elastickv.drill.recording import Node
 from tests.kit.eventually import turns
@@ -71,7 +71,7 @@ class Fixture:
         self.first, self.second = servers
         self.nodes = nodes
         self.recorder = Recorder(asyncio.get_running_loop().time)
-        self.shared = Shared(
+        self.shared = SharedState(
             recorder=self.recorder, nodes=nodes, keys=Keys("k"), timeout=30, pause=0, user=None, passwords=[None],
             tls={}, stopping=asyncio.Event(),
         )  # fmt: skip

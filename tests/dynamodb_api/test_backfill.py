@@ -5,7 +5,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from elastickv.dynamodb_api.items.backfill import Backfill
-from elastickv.dynamodb_api.items.items import every
+from elastickv.dynamodb_api.items.items import all_items
 from elastickv.dynamodb_api.tables import tables
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
@@ -95,7 +95,7 @@ def test_a_large_table_can_be_written_while_its_index_is_filled(node: DynamoNode
     assert entries(node) == wanted
     table = dynamodb.describe_table(TableName="abc")["Table"]
     assert (table["ItemCount"], table["GlobalSecondaryIndexes"][0]["ItemCount"]) == (len(values), wanted)
-    assert node.run(lambda view: len(list(every(view, tables.table(view, "abc"))))) == len(values)
+    assert node.run(lambda view: len(list(all_items(view, tables.table(view, "abc"))))) == len(values)
 
 
 def test_an_index_is_deleted_before_it_is_filled(node: DynamoNode, dynamodb: Any) -> None:

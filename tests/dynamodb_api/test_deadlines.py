@@ -52,7 +52,7 @@ def count(store: DynamoStore) -> int:
 def check_index(store: DynamoStore, name: str = "abc") -> None:
     table = tables.table(store.view, name)
     expected = set()
-    for key, record in items.every(store.view, table):
+    for key, record in items.all_items(store.view, table):
         deadline = float(records.decode(record).get(table.ttl_attribute, {}).get("N", 0))
         if 0 < deadline < 1e11:
             expected.add(table.deadlines + u64(ceil(deadline)) + key.removeprefix(table.prefix))
@@ -144,14 +144,14 @@ def test_only_expired_items_are_read(store: DynamoStore, monkeypatch: pytest.Mon
     put(store, range(300), NOW + 1)
     put(store, range(3), NOW)
     read: list[object] = []
-    portion = steps.portion
+    portion = steps.read_batch
 
     def counting(*arguments: Any) -> Any:
         found = portion(*arguments)
         read.extend(found[0])
         return found
 
-    monkeypatch.setattr(steps, "portion", counting)
+    monkeypatch.setattr(steps, "read_batch", counting)
     assert store.view.run(lambda view: Expiry().step(view, THRESHOLDS.housekeeping_records))
     assert (len(read), count(store)) == (3, 297)
 

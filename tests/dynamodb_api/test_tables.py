@@ -67,7 +67,7 @@ def test_names_are_returned_in_order_and_in_pages() -> None:
         view.run(lambda view, name=name: tables.save(view, RECORD | {"TableName": name}))
     assert tables.names(view, "", 3) == ["a", "ab", "b"]
     assert tables.names(view, "ab", 3) == ["b", "c"]
-    assert [one.name for one in tables.every(view)] == ["a", "ab", "b", "c"]
+    assert [one.name for one in tables.all_tables(view)] == ["a", "ab", "b", "c"]
 
 
 def test_ids_are_never_used_again() -> None:

@@ -19,7 +19,7 @@ from botocore.config import Config
 from elastickv.config import UsageError
 from elastickv.tools.migration.writing import KeyWriter
 from elastickv.tools.undo import undo
-from elastickv.tools.undoing import keys, patience
+from elastickv.tools.undoing import keys
 from elastickv.tools.undoing.dynamo_client import DynamoClient
 from tests.kit.certificates import Authority
 from tests.kit.clients import every_type
@@ -435,7 +435,7 @@ def test_it_continues_when_the_leader_and_the_connection_are_lost(world, monkeyp
     world.undo("--database", 1)
     assert next(calls) > 2
     assert world.keys(1) == world.before
-    monkeypatch.setattr(patience, "PATIENCE_SECONDS", 0.3)
+    monkeypatch.setattr("elastickv.tools.undoing.retry.RETRY_TIMEOUT_SECONDS", 0.3)
     world.undo("--table", "kept", "--intoTable", "never", code=1)
     assert "the cluster has failed for 0.3 seconds" in capsys.readouterr().err
     world.node.start()

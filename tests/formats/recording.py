@@ -48,7 +48,7 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.relay import frames
 from elastickv.runtime import comparisons
 from elastickv.runtime.copies import digests
-from elastickv.runtime.leadership.standing import Standing
+from elastickv.runtime.leadership.standing import FollowerReport
 from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
@@ -177,8 +177,8 @@ def _zone_records() -> Iterator[tuple[str, Encoded]]:
         "c", "n1", "i", "host:1", "0.3.0", False, formats=FormatRange(1, 3), zone="a", leader_zones=("a", "b")
     )
     yield "hello with zones", Encoded(wire.write_probe_answer(hello), wire.read_probe_answer, hello)
-    standing = Standing(fit=True, holds=False, majority_seconds=0.25)
-    yield "standing", Encoded(standing.encode(), Standing.decode, standing)
+    standing = FollowerReport(fit=True, holds=False, majority_seconds=0.25)
+    yield "standing", Encoded(standing.encode(), FollowerReport.decode, standing)
     reply = Message(Kind.HEARTBEAT_REPLY, "n2", "n1", 3, unix_ms=9, standing=standing.encode())
     packet = wire.write_messages([reply])
     yield "reply with a standing", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [reply])

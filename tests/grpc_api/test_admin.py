@@ -252,7 +252,7 @@ async def test_unknown_tokens(node: Node) -> None:
 
 
 async def test_the_clients_deadline_bounds_the_operation(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("elastickv.grpc_api.calls.MARGIN", 10)
+    monkeypatch.setattr("elastickv.grpc_api.calls.DEADLINE_MARGIN_SECONDS", 10)
     await node.call("RaftAdmin/Barrier", timeout=100)
     await node.call("RaftAdmin/Barrier", timeout=None)
     await node.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)

@@ -221,7 +221,7 @@ async def test_a_call_waits_for_a_leader(leader: Node) -> None:
 
 @pytest.mark.parametrize(("timeout", "limit"), [(None, 50), (100, 90)])
 async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None, limit: float, monkeypatch) -> None:
-    monkeypatch.setattr("elastickv.grpc_api.calls.MARGIN", 10)
+    monkeypatch.setattr("elastickv.grpc_api.calls.DEADLINE_MARGIN_SECONDS", 10)
     store = follower_of(None)
     async with grpc_node(store=store, request_timeout=50) as follower:
         for method in ("RawPut", "RawGet"):

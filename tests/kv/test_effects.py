@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from elastickv.kv.batch import Batch
-from elastickv.kv.effects import Effects, Encoding, decode, encode
+from elastickv.kv.effects import Effects, EffectsEncoder, decode, encode
 from elastickv.kv.layers import Layer, Puts
 from tests.kit.thresholds import thresholds
 
@@ -42,7 +42,7 @@ def test_steps_encode_the_same_effects(puts: Puts, ranges: list[tuple[bytes, byt
     batch = Batch()
     batch.puts, batch.ranges, batch.timestamp = puts, ranges, 7
     batch.receipts = {"follower": SimpleNamespace(origin=b"origin", encode=lambda: b"receipt")}
-    encoding, steps = Encoding(batch, step_bytes), 1
+    encoding, steps = EffectsEncoder(batch, step_bytes), 1
     while not (data := encoding.step()):
         steps += 1
     assert decode(data) == Effects(puts, ranges, 7, {b"origin": b"receipt"})

@@ -6,20 +6,20 @@ import pytest
 
 from elastickv.errors import NotServing
 from elastickv.kv.local_reads import LocalReads
-from elastickv.kv.spacing import MEMORY_SECONDS, Distance
+from elastickv.kv.spacing import MEMORY_SECONDS, MinRoundTrip
 from tests.kit.eventually import eventually
 from tests.kit.fakes.clock import ManualClock
 
 
 def test_load_is_not_taken_for_distance():
-    distance = Distance()
+    distance = MinRoundTrip()
     for tick in range(300):
         distance.observe(0.05 if tick % 20 else 0.0003, tick / 10)
         assert not distance.far
 
 
 def test_a_short_round_trip_is_forgotten():
-    distance = Distance()
+    distance = MinRoundTrip()
     for now, seconds in enumerate([0.0003, 0.05, 0.04]):
         distance.observe(seconds, now * MEMORY_SECONDS)
     assert (distance.far, distance.seconds) == (True, 0.04)

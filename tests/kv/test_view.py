@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import ENTRY_OVERHEAD, Layer
-from elastickv.kv.view import NO_ATTEMPT, WRITING, View
+from elastickv.kv.view import NO_ATTEMPT, WRITE_ATTEMPT, View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
@@ -147,10 +147,10 @@ def test_a_full_cache_keeps_its_records_until_it_has_refused_many_others(engine_
 
 def test_a_write_caches_only_the_records_that_most_requests_read(engine_reads):
     view, read = engine_reads
-    view.attempt = WRITING
+    view.attempt = WRITE_ATTEMPT
     assert read([1, 1]) == 2
     assert read([2, 2], view.get_often) == 1
-    assert view.attempt == WRITING
+    assert view.attempt == WRITE_ATTEMPT
     view.attempt = NO_ATTEMPT
     assert read([2]) == 0
 

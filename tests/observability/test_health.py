@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
+from elastickv.legacy_messages import codes_of
 from elastickv.observability.health import HEALTHY, Health, liveness, readiness
 from elastickv.observability.status import ClusterStatus
-from elastickv.old_sentences import codes_of
 from elastickv.problems import Code, Problem
 
 MakeStatus = Callable[..., ClusterStatus]

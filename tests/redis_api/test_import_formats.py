@@ -70,7 +70,7 @@ def file_with(directory: Path, **payloads: bytes) -> Path:
 
 
 def collection(kind: int, elements: list[bytes]) -> bytes:
-    return rdb.framed(kind, [rdb.length(len(elements)), *(rdb.length(len(each)) + each for each in elements)])
+    return rdb.dump_payload(kind, [rdb.length(len(elements)), *(rdb.length(len(each)) + each for each in elements)])
 
 
 @pytest.mark.parametrize("in_pieces", [False, True])
@@ -121,7 +121,9 @@ def test_details_are_skipped_as_the_server_does(server: Server, start: bytes, tm
     data = start + STRING + b"\xff" + bytes(8)
     (tmp_path / "dump.rdb").write_bytes(data)
     with running_redis_server("--dir", str(tmp_path), server=server) as loaded, loaded.client() as client:
-        assert keys_in(data) == [Key(0, b"k", rdb.framed(0, [client.dump("k")[1:-10]], 11), client.pexpiretime("k"))]
+        assert keys_in(data) == [
+            Key(0, b"k", rdb.dump_payload(0, [client.dump("k")[1:-10]], 11), client.pexpiretime("k"))
+        ]
 
 
 def test_slots_that_arrive_and_data_of_modules_are_left_out_with_a_warning() -> None:
@@ -144,12 +146,12 @@ def test_slots_that_arrive_and_data_of_modules_are_left_out_with_a_warning() -> 
     ],
 )
 def test_restore_names_what_it_refuses(client: DirectClient, body: bytes, what: bytes) -> None:
-    error = client.error("RESTORE", "k", 0, rdb.framed(body[0], [body[1:]], 14))
+    error = client.error("RESTORE", "k", 0, rdb.dump_payload(body[0], [body[1:]], 14))
     assert error == b"ERR Bad data format: the payload for the key 'k' is %b, which is not supported" % what
 
 
 def test_restore_skips_metadata_that_may_be_ignored(client: DirectClient) -> None:
-    client.run("RESTORE", "k", 0, rdb.framed(METADATA[0], [METADATA[1:], b"\x00\x01v"], 14))
+    client.run("RESTORE", "k", 0, rdb.dump_payload(METADATA[0], [METADATA[1:], b"\x00\x01v"], 14))
     assert client.run("GET", "k") == b"v"
 
 
@@ -213,10 +215,13 @@ async def test_such_strings_need_format_2(node: RedisNode, tmp_path: Path, capsy
 @pytest.mark.parametrize(
     ("payload", "cause"),
     [
-        (rdb.framed(0, [b"\xc3", rdb.length(20_000), rdb.length(1_100_000), b"\xff" * 20_000]), "is damaged"),
+        (rdb.dump_payload(0, [b"\xc3", rdb.length(20_000), rdb.length(1_100_000), b"\xff" * 20_000]), "is damaged"),
         (collection(1, [bytes(100_000)] * 12 + [bytes(500_000)]), "400000 are allowed (--raftMaxEntryBytes)"),
         (collection(1, [bytes(1_100_000)]), "an element has more than the 400000 bytes"),
-        (rdb.framed(18, [b"\x0d", *[b"\x01" + rdb.length(100_000) + bytes(100_000)] * 12, b"\x02\x01x"]), "is damaged"),
+        (
+            rdb.dump_payload(18, [b"\x0d", *[b"\x01" + rdb.length(100_000) + bytes(100_000)] * 12, b"\x02\x01x"]),
+            "is damaged",
+        ),
     ],
     ids=["damaged string", "element", "huge element", "damaged"],
 )
@@ -293,7 +298,10 @@ def test_a_small_payload_with_a_huge_value_is_refused_early(client: DirectClient
     entries = [item for number in range(300) for item in (b"2", b"0", b"%d" % number, b"", b"4")]
     node = listpack.encode([b"300", b"0", b"1", bytes(100_000), b"0", *entries])
     stream = [b"\x01\x10", bytes(16), compressed(node), rdb.length(300), b"\x01\x00\x00"]
-    for payload in rdb.framed(1, [rdb.length(300), *[compressed(bytes(100_000))] * 300]), rdb.framed(15, stream):
+    for payload in (
+        rdb.dump_payload(1, [rdb.length(300), *[compressed(bytes(100_000))] * 300]),
+        rdb.dump_payload(15, stream),
+    ):
 
         def work(payload: bytes = payload) -> None:
             assert b"has more than the 500000 bytes" in client.error("RESTORE", "k", 0, payload)
@@ -330,7 +338,7 @@ async def test_a_file_on_standard_input_is_imported_once(
         writer = RdbWriter(file.write)
         if with_library:
             writer.function(b"#!lua name=own\nredis.register_function('own', function() return 7 end)")
-        writer.key(Key(0, b"k", rdb.framed(rdb.TYPE_STRING, [b"\x01v"]), 0))
+        writer.key(Key(0, b"k", rdb.dump_payload(rdb.TYPE_STRING, [b"\x01v"]), 0))
         writer.end()
         file.seek(0)
         monkeypatch.setattr("sys.stdin", io.TextIOWrapper(file))
@@ -345,6 +353,6 @@ async def test_a_file_on_standard_input_is_imported_once(
 
 
 async def test_a_value_that_is_too_new_for_the_cluster_asks_for_an_upgrade(node: RedisNode) -> None:
-    key = Key(0, b"k", rdb.framed(rdb.TYPE_STRING, [b"\x01v"], rdb.VALKEY_VERSION + 1), 0)
+    key = Key(0, b"k", rdb.dump_payload(rdb.TYPE_STRING, [b"\x01v"], rdb.VALKEY_VERSION + 1), 0)
     with pytest.raises(TransferError, match="upgrade the cluster first"):
         await with_client(node, lambda client: list(KeyWriter(client, replace=False).write([key])))

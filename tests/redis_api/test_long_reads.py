@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.view import READING
+from elastickv.kv.view import READ_ATTEMPT
 from elastickv.redis_api.acl.categories import all_commands
 from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import Members, encode
@@ -114,7 +114,9 @@ async def test_replies_are_the_same_as_without_steps(
 
 def test_only_reads_are_long_reads() -> None:
     """Redis does not mark these as reads, but they write nothing."""
-    assert {one.name for one in all_commands() if Route(one).attempt == READING and Flag.READONLY not in one.flags} == {
+    assert {
+        one.name for one in all_commands() if Route(one).attempt == READ_ATTEMPT and Flag.READONLY not in one.flags
+    } == {
         "cluster|countkeysinslot",
         "cluster|getkeysinslot",
         "pfselftest",

@@ -22,7 +22,7 @@ from elastickv.tools.migration import databases, progress, to_file, writing
 from elastickv.tools.migration.comparison import difference
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.expiry import POSTPONED_MS, with_postponed_expiry
-from elastickv.tools.migration.forwarding import Forwarding
+from elastickv.tools.migration.forwarding import CommandReplayer
 from elastickv.tools.migration.rdb_file import Key, RdbReader, RdbWriter
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -52,7 +52,7 @@ async def follow(node: RedisNode, keys: list[Key], changes: list[str]) -> str:
     def work() -> str:
         with redis.Redis(port=node.port, protocol=2) as client:
             list(writing.KeyWriter(client, replace=False, postpone_expiry=True).write(keys))
-            forwarding = Forwarding(client, 0, one_of_several=False)
+            forwarding = CommandReplayer(client, 0, one_of_several=False)
             forwarding.run((change.encode().split(), end) for end, change in enumerate(["SELECT 0", *changes]))
             return forwarding.failure
 
@@ -307,8 +307,8 @@ async def test_a_node_with_fewer_databases_exports_nothing(cluster: RedisCluster
 @pytest.fixture
 def behind(cluster: RedisCluster, monkeypatch: pytest.MonkeyPatch) -> RedisNode:
     """A follower whose own state, which INFO shows, has no keys yet."""
-    counted = info.counted
-    monkeypatch.setattr(info, "counted", lambda call: counted(call) if call.state.store.serving else [])
+    counted = info.databases_with_sizes
+    monkeypatch.setattr(info, "databases_with_sizes", lambda call: counted(call) if call.state.store.serving else [])
     return cluster.nodes["n2"]
 
 

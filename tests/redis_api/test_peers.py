@@ -352,7 +352,7 @@ async def test_nodes_change_to_channels_after_an_upgrade(cluster, subscriber, pu
     for name, other in (("n1", "n2"), ("n2", "n1")):
         cluster.nodes[name].network.older.remove(other)
         cluster.nodes[name].control.become()
-    await eventually(lambda: type(state_of(cluster, "n1").pubsub.links.get("n2")) is streams.Outgoing)
+    await eventually(lambda: type(state_of(cluster, "n1").pubsub.links.get("n2")) is streams.OutgoingStream)
     await cluster.linked()
     async with cluster.client("n3") as at_older:
         for client in (publisher, at_older):

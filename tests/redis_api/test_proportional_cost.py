@@ -136,7 +136,7 @@ def test_a_change_of_one_user_does_not_format_the_others(monkeypatch: pytest.Mon
     redis = DirectClient.alone()
     for number in range(10):
         redis.run("ACL", "SETUSER", number, "on")
-    monkeypatch.setattr(lines, "written", written := mock.Mock(wraps=lines.written))
+    monkeypatch.setattr(lines, "format_user", written := mock.Mock(wraps=lines.format_user))
     redis.run("ACL", "SETUSER", 3, "off")
     assert {call.args[0].name for call in written.call_args_list} == {b"3"}
     assert sum(b" off " in line for line in redis.run("ACL", "LIST")) == 1

@@ -40,20 +40,20 @@ def test_payloads_of_real_servers(server: Server) -> None:
 
 def payloads_of_release_candidates() -> list[bytes]:
     return [
-        rdb.framed(22, [b"\x02", rdb.length(LATE), b"\x01a\x01x", b"\x00\x01b\x01y"], 12),
-        rdb.framed(23, rdb.string(listpack.encode([b"a", b"x", b"%d" % LATE, b"b", b"y", b"0"])), 12),
+        rdb.dump_payload(22, [b"\x02", rdb.length(LATE), b"\x01a\x01x", b"\x00\x01b\x01y"], 12),
+        rdb.dump_payload(23, rdb.string(listpack.encode([b"a", b"x", b"%d" % LATE, b"b", b"y", b"0"])), 12),
     ]
 
 
 @pytest.mark.parametrize(
     "payload",
     [
-        rdb.framed(22, [b"\x01\x01a\x01x", (-2).to_bytes(8, "little", signed=True)], rdb.VALKEY_VERSION),
-        rdb.framed(22, [b"\x01\x01a\x01x", bytes(7)], rdb.VALKEY_VERSION),
-        rdb.framed(22, [b"\x02", (b"\x01a\x01x" + LATE.to_bytes(8, "little")) * 2], rdb.VALKEY_VERSION),
-        rdb.framed(24, [LATE.to_bytes(8, "little"), b"\x01", rdb.length(1 << 63), b"\x01a\x01x"], 12),
-        rdb.framed(25, [bytes(8), *rdb.string(listpack.encode([b"a", b"x"]))], 12),
-        rdb.framed(25, [bytes(8), *rdb.string(listpack.encode([b"a", b"x", b"soon"]))], 12),
+        rdb.dump_payload(22, [b"\x01\x01a\x01x", (-2).to_bytes(8, "little", signed=True)], rdb.VALKEY_VERSION),
+        rdb.dump_payload(22, [b"\x01\x01a\x01x", bytes(7)], rdb.VALKEY_VERSION),
+        rdb.dump_payload(22, [b"\x02", (b"\x01a\x01x" + LATE.to_bytes(8, "little")) * 2], rdb.VALKEY_VERSION),
+        rdb.dump_payload(24, [LATE.to_bytes(8, "little"), b"\x01", rdb.length(1 << 63), b"\x01a\x01x"], 12),
+        rdb.dump_payload(25, [bytes(8), *rdb.string(listpack.encode([b"a", b"x"]))], 12),
+        rdb.dump_payload(25, [bytes(8), *rdb.string(listpack.encode([b"a", b"x", b"soon"]))], 12),
     ],
     ids=["negative", "cut", "twice", "too late", "no deadline", "no number"],
 )

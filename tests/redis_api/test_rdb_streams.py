@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from elastickv.redis_api.codecs import listpack, rdb
-from elastickv.redis_api.codecs.rdb import BadFormat, framed, length, string
+from elastickv.redis_api.codecs.rdb import BadFormat, dump_payload, length, string
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream.rdb_streams import NEW, NEWEST, OLD, WITH_PRODUCERS, WRITTEN, stored_parts, write
@@ -130,30 +130,30 @@ def test_the_forms_of_other_releases() -> None:
     expected.groups = [
         GroupValue(b"g", 2 << 64, None, [ConsumerValue(b"c", 5, 5)], [PendingValue(2 << 64, b"c", 77, 2)])
     ]
-    assert restore(framed(OLD, old)) == (RecordType.STREAM, expected)
+    assert restore(dump_payload(OLD, old)) == (RecordType.STREAM, expected)
     new = [*head, length(2), length(0), length(1), length(0), length(2), length(1), *string(b"g"), length(2), length(0),
            length(1), *pending, length(1), *string(b"c"), (5).to_bytes(8, "little"), (6).to_bytes(8, "little"),
            *owned]  # fmt: skip
     expected.max_deleted, expected.added = 1 << 64, 2
     expected.groups[0].entries_read = 1
     expected.groups[0].consumers[0].active_ms = 6
-    assert restore(framed(NEW, new)) == (RecordType.STREAM, expected)
+    assert restore(dump_payload(NEW, new)) == (RecordType.STREAM, expected)
 
 
 def test_a_wrong_length_is_accepted_as_in_valkey_unless_there_are_no_entries() -> None:
     items = [b"1", b"0", b"1", b"f", b"0", b"2", b"0", b"0", b"v", b"4"]
     node = [*rdb.string((1 << 64).to_bytes(16)), *rdb.string(listpack.encode(items))]
     rest = [length(3), *[length(1), length(0)] * 3, length(1), length(0)]
-    assert restore(framed(WRITTEN, [length(1), *node, *rest]))[1].entries == [(1 << 64, [b"f", b"v"])]
+    assert restore(dump_payload(WRITTEN, [length(1), *node, *rest]))[1].entries == [(1 << 64, [b"f", b"v"])]
     with pytest.raises(BadFormat, match="the length 3, but no entries"):
-        restore(framed(WRITTEN, [length(0), *rest]))
+        restore(dump_payload(WRITTEN, [length(0), *rest]))
 
 
 def test_damage_is_refused() -> None:
     whole = b"".join(write(SAMPLE))
     for cut in range(len(whole)):
         with pytest.raises(BadFormat):
-            restore(framed(WRITTEN, [whole[:cut]]))
+            restore(dump_payload(WRITTEN, [whole[:cut]]))
     for items in (
         [b"1", b"0", b"1", b"f", b"1"],
         [b"2", b"0", b"1", b"f", b"0", b"2", b"0", b"0", b"v", b"4"],
@@ -164,7 +164,7 @@ def test_damage_is_refused() -> None:
         node = [*rdb.string((1 << 64).to_bytes(16)), *rdb.string(listpack.encode(items))]
         rest = [length(1), *[length(1), length(0)] * 3, length(1), length(0)]
         with pytest.raises(BadFormat):
-            restore(framed(WRITTEN, [length(1), *node, *rest]))
+            restore(dump_payload(WRITTEN, [length(1), *node, *rest]))
 
 
 NEW_IN_REDIS_8 = [
@@ -201,7 +201,7 @@ def test_everything_in_a_payload_of_redis_8_is_restored() -> None:
         assert payload[0] == NEWEST
         assert ours("RESTORE k 0", payload) == b"OK"
         assert ours("XINFO STREAM k FULL") == theirs("XINFO STREAM k FULL")
-        assert theirs("RESTORE copy 0", framed(NEWEST, write(restore(payload)[1], kind=NEWEST))) == b"OK"
+        assert theirs("RESTORE copy 0", dump_payload(NEWEST, write(restore(payload)[1], kind=NEWEST))) == b"OK"
         assert theirs("XINFO STREAM copy FULL") == theirs("XINFO STREAM k FULL")
         for message in ("p 1", "p 3", "p 1", "q 1"):
             assert ours(f"XADD k IDMP {message} * f v") == theirs(f"XADD k IDMP {message} * f v")
@@ -210,7 +210,7 @@ def test_everything_in_a_payload_of_redis_8_is_restored() -> None:
         # Type 26 has no list of released entries after the consumers of a group.
         whole = b"".join(write(SAMPLE, kind=NEWEST))
         after_first_group = whole.index(b"\x04idle") - 1
-        older = framed(WITH_PRODUCERS, [whole[:after_first_group], whole[after_first_group + 1 : -8], whole[-7:]])
+        older = dump_payload(WITH_PRODUCERS, [whole[:after_first_group], whole[after_first_group + 1 : -8], whole[-7:]])
         assert theirs("RESTORE older 0", older) == ours("RESTORE older 0", older) == b"OK"
         assert ours("XINFO GROUPS older") == theirs("XINFO GROUPS older")
         assert restore(older) == (RecordType.STREAM, SAMPLE)
@@ -233,7 +233,7 @@ def test_released_entries_go_to_valkey_and_back(redis_reference: RedisReference,
     assert stream is not None
     with closing(BlockingClient(redis_reference.port)) as connection:
         theirs = runner(connection)
-        for written in (payload, framed(WRITTEN, stored_parts(stream))):
+        for written in (payload, dump_payload(WRITTEN, stored_parts(stream))):
             assert theirs("RESTORE k 0", written, b"REPLACE") == b"OK"
             assert len(theirs("XPENDING k g IDLE 1000000000000 - + 9", b"")) == 3
             assert ours("RESTORE back 0", theirs("DUMP k"), b"REPLACE") == b"OK"
@@ -246,11 +246,11 @@ def test_damage_in_the_newest_type_is_refused() -> None:
     group = GroupValue(b"g", 1, 1, [], [PendingValue(1, None, 0, 1)], released=[1])
     value = StreamValue([], 1, added=1, groups=[group], producers=ProducersValue(5, 5, [(b"p", b"i", 1)], 1, 0))
     whole = b"".join(write(value, kind=NEWEST))
-    assert restore(framed(NEWEST, [whole])) == (RecordType.STREAM, value)
+    assert restore(dump_payload(NEWEST, [whole])) == (RecordType.STREAM, value)
     damaged = [[whole[:cut]] for cut in range(len(whole))]
     for released in ([], [1, 1], [2]):
         damaged.append(write(replace(value, groups=[replace(group, released=released)]), kind=NEWEST))
     damaged.append(write(replace(value, producers=ProducersValue(5, 0, [], 0, 0)), kind=NEWEST))
     for parts in damaged:
         with pytest.raises(BadFormat):
-            restore(framed(NEWEST, parts))
+            restore(dump_payload(NEWEST, parts))

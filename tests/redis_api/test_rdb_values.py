@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs import listpack, rdb, ziplist
-from elastickv.redis_api.codecs.rdb import BadFormat, framed, length, string
+from elastickv.redis_api.codecs.rdb import BadFormat, dump_payload, length, string
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
 from tests.kit.clients.resp import decode
@@ -108,7 +108,7 @@ ZIPLIST_ITEMS = [b"ab", b"x" * 300, b"later", b"0", b"12", b"-128", b"-32768", b
     ],
 )  # fmt: skip
 def test_every_form_is_read(kind: int, parts: list[bytes], type: RecordType, value: object) -> None:
-    assert restore(framed(kind, parts)) == (type, value)
+    assert restore(dump_payload(kind, parts)) == (type, value)
 
 
 @pytest.mark.parametrize(
@@ -136,7 +136,7 @@ def test_every_form_is_read(kind: int, parts: list[bytes], type: RecordType, val
 )
 def test_damaged_or_empty_collections_are_refused(kind: int, parts: list[bytes]) -> None:
     with pytest.raises(BadFormat):
-        restore(framed(kind, parts))
+        restore(dump_payload(kind, parts))
 
 
 def samples(rng: random.Random) -> list[tuple[RecordType, bytes, Any, list[bytes]]]:

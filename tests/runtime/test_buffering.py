@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from elastickv.app.memory import Shares
+from elastickv.app.memory import MemoryShares
 from elastickv.app.parts import _group_settings
 from elastickv.config.load import load
 from elastickv.errors import Fault, KvError
@@ -166,10 +166,12 @@ async def test_the_buffer_is_emptied(tmp_path: Path, reason: str) -> None:
 
 
 def test_flags_limit_what_otherwise_grows_with_the_state_and_the_memory() -> None:
-    default = _group_settings(load({}, {}), Shares(4 << 30))
+    default = _group_settings(load({}, {}), MemoryShares(4 << 30))
     assert (default.memtable_bytes, default.flush_interval, default.buffer_seconds) == (32 << 20, 5, 300)
     assert default.memtable_most_bytes > 0
-    given = _group_settings(load({"storageMemtableBytes": "8mb", "storageFlushInterval": "2s"}, {}), Shares(4 << 30))
+    given = _group_settings(
+        load({"storageMemtableBytes": "8mb", "storageFlushInterval": "2s"}, {}), MemoryShares(4 << 30)
+    )
     assert (given.memtable_bytes, given.memtable_most_bytes, given.buffer_seconds) == (8 << 20, 0, 2)
     assert [memtable_most_bytes(size << 20) >> 20 for size in (384, 2048, 65_536)] == [24, 128, 256]
 

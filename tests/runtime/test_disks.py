@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.old_sentences import codes_of
+from elastickv.legacy_messages import codes_of
 from elastickv.runtime.disk.space import measure
 from elastickv.runtime.repair import snapshots, stragglers
 from elastickv.storage.backup_file import BackupReader

@@ -35,7 +35,7 @@ from elastickv.runtime import status
 from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.copies import past_state
 from elastickv.runtime.disk.faults import DiskFaults
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.identity import addresses
@@ -242,7 +242,7 @@ def info_on_a_new_node_invents_the_hash_seed(monkeypatch: pytest.MonkeyPatch) ->
         call.view.writable = writable
         return databases.numbered
 
-    monkeypatch.setattr(info, "counted", counted)
+    monkeypatch.setattr(info, "databases_with_sizes", counted)
 
 
 @inject(0, "pace", redis=True, delay_seconds=0.01, disk_seconds=0.03)
@@ -543,7 +543,7 @@ def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.M
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     original = copies.digest_at
 
-    async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
+    async def digest_at(replica: Replica, flushing: Flusher, index: int) -> Digest:
         flushing.written_index = flushing.flushed_index
         return await original(replica, flushing, index)
 

@@ -9,7 +9,7 @@ from elastickv.redis_api.client.relay_service import RelayService, RemoteClient
 from elastickv.relay import frames
 from elastickv.relay.client import RelayClient
 from elastickv.relay.frames import Link
-from elastickv.relay.server import Incoming, RelayServer, _Receipts
+from elastickv.relay.server import IncomingRequest, RelayServer, _Receipts
 from tests.kit.compiled import needs_source
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.runner import first_violation
@@ -41,12 +41,12 @@ def no_receipts_are_logged(monkeypatch):
 
 @inject(0, "update_item")
 def dynamodb_writes_have_no_receipts(monkeypatch):
-    original = Incoming.record
+    original = IncomingRequest.record
 
     def record(incoming, *arguments, **options):
         return incoming.kind & ~frames.KIND_BITS != frames.DYNAMODB and original(incoming, *arguments, **options)
 
-    monkeypatch.setattr(Incoming, "record", record)
+    monkeypatch.setattr(IncomingRequest, "record", record)
 
 
 @inject(0, "take_job")

@@ -3,12 +3,12 @@ from collections import deque
 import pytest
 
 from elastickv.pb.peer_pb2 import Ping
-from elastickv.transport.echo import Echo
+from elastickv.transport.echo import RoundTripMeter
 
 
 def test_neither_the_clock_of_the_other_end_nor_its_pause_counts():
     now, found = 5.0, deque()
-    near, far = Echo(lambda: now, found), Echo(lambda: now + 1000, deque())
+    near, far = RoundTripMeter(lambda: now, found), RoundTripMeter(lambda: now + 1000, deque())
     ping = near.ping()
     now += 0.03
     far.received(Ping.FromString(ping))

@@ -26,7 +26,7 @@ _FUNCTIONS: Final = {"+": 34, "-": 37, "list_append": 37, "if_not_exists": 39}
 """The size of each operator and function. The operands count as well, but not the results."""
 
 
-def charge(update: nodes.Update, values: Mapping[str, Value]) -> int:
+def update_size(update: nodes.Update, values: Mapping[str, Value]) -> int:
     """Return the size of an UpdateExpression in bytes."""
     sizes = {name: value_size(value) for name, value in values.items()}  # an expression may use a value many times
     total = _UPDATE

@@ -35,12 +35,12 @@ def condition_test(condition: nodes.Condition) -> Test:
         return _comparison(condition)
     if isinstance(condition, nodes.Function):
         return _FUNCTIONS[condition.name](condition)
-    if isinstance(condition, nodes.Both):
+    if isinstance(condition, nodes.And):
         both = [condition_test(part) for part in condition.conditions]
         if _comparisons(condition) > _UNLIMITED_COMPARISONS:
             return _with_time_limit(both, until=False)
         return lambda item, values: all(test(item, values) for test in both)
-    if isinstance(condition, nodes.Either):
+    if isinstance(condition, nodes.Or):
         either = [condition_test(part) for part in condition.conditions]
         if _comparisons(condition) > _UNLIMITED_COMPARISONS:
             return _with_time_limit(either, until=True)
@@ -55,7 +55,7 @@ def condition_test(condition: nodes.Condition) -> Test:
 
 def _comparisons(condition: nodes.Condition) -> int:
     """The number of comparisons and functions in a condition."""
-    if isinstance(condition, nodes.Both | nodes.Either):
+    if isinstance(condition, nodes.And | nodes.Or):
         return sum(map(_comparisons, condition.conditions))
     return _comparisons(condition.condition) if isinstance(condition, nodes.Not) else 1
 

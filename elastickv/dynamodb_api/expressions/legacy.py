@@ -170,7 +170,7 @@ def _joined(
     if of_write:  # in a write, NOT_CONTAINS is false when the attribute does not exist
         trees = tuple(
             [
-                nodes.Both((nodes.Function("attribute_exists", (nodes.Path((name,)),)), condition))
+                nodes.And((nodes.Function("attribute_exists", (nodes.Path((name,)),)), condition))
                 if operator == "NOT_CONTAINS"
                 else condition
                 for condition, (name, operator, _) in zip(trees, parts, strict=True)
@@ -178,7 +178,7 @@ def _joined(
         )
     joined: nodes.Condition = trees[0]
     if len(trees) > 1:
-        joined = nodes.Either(trees) if conditional_operator == "OR" else nodes.Both(trees)
+        joined = nodes.Or(trees) if conditional_operator == "OR" else nodes.And(trees)
     return LegacyCondition(condition_test(joined), values, tuple(name for name, _, _ in parts))
 
 

@@ -72,20 +72,20 @@ class Not:
 
 
 @dataclass(frozen=True, slots=True)
-class Both:
+class And:
     """Two or more conditions with AND."""
 
     conditions: tuple[Condition, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Either:
+class Or:
     """Two or more conditions with OR."""
 
     conditions: tuple[Condition, ...]
 
 
-Condition: TypeAlias = Comparison | Between | In | Function | Not | Both | Either
+Condition: TypeAlias = Comparison | Between | In | Function | Not | And | Or
 
 
 @dataclass(frozen=True, slots=True)

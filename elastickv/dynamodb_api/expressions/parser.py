@@ -204,7 +204,7 @@ class _ConditionParser(_Parser):
                 self.at += 1
                 right, _ = self.binary(operator_precedence + 1)
                 conditions.append(self.as_condition(right))
-            node = nodes.Both(tuple(conditions)) if operator == "AND" else nodes.Either(tuple(conditions))
+            node = nodes.And(tuple(conditions)) if operator == "AND" else nodes.Or(tuple(conditions))
             wrapped = False
 
     def unary(self) -> tuple[nodes.Condition | nodes.Operand, bool]:

@@ -178,10 +178,10 @@ class ConditionResolver(Resolver):
         return super().type_of(operand)
 
     def condition(self, condition: nodes.Condition) -> nodes.Condition:
-        if isinstance(condition, nodes.Both):
-            return nodes.Both(tuple([self.part(part) for part in condition.conditions]))
-        if isinstance(condition, nodes.Either):
-            return nodes.Either(tuple([self.part(part) for part in condition.conditions]))
+        if isinstance(condition, nodes.And):
+            return nodes.And(tuple([self.part(part) for part in condition.conditions]))
+        if isinstance(condition, nodes.Or):
+            return nodes.Or(tuple([self.part(part) for part in condition.conditions]))
         if isinstance(condition, nodes.Not):
             return nodes.Not(self.part(condition.condition))
         resolved = self.leaf(condition)

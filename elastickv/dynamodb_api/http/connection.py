@@ -37,7 +37,7 @@ from elastickv.dynamodb_api.http.context import Context, LongRequest
 from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
 from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
-from elastickv.dynamodb_api.http.relaying import Relayed
+from elastickv.dynamodb_api.http.relaying import RelayedRequest
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
@@ -484,7 +484,7 @@ class Connection(asyncio.Protocol):
         exchange.outcome = "ok"
         context = self._context
         if context.relay.usable:
-            Relayed(context.relay, self, exchange).submit()
+            RelayedRequest(context.relay, self, exchange).submit()
         else:
             context.start(self._forward_in_format_1(exchange))
 

@@ -7,6 +7,7 @@ from collections.abc import Coroutine
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_result
 from elastickv.dynamodb_api.http.forwarding import Forwarder, misdirected_response
@@ -50,14 +51,14 @@ class ClientConnection(Holder, Protocol):
 
 
 @dataclass(slots=True)
-class Figures:
+class ConnectionCounts:
     connections: int = 0
     """Connections that were accepted since the start."""
     rejected: int = 0
     """Connections that were refused because too many were open."""
 
 
-class Unfinished:
+class InputLimiter:
     """Limits the memory of incomplete requests, and of held ones (`Connection.held`), over all connections.
 
     When the limit is exceeded, the largest incomplete request is refused. So clients that send large requests, or
@@ -107,10 +108,10 @@ class Context:
         self.local_reads = LocalReads(store, clock)
         self.max_connections = max_connections
         self.connections: set[ClientConnection] = set()
-        self.unfinished = Unfinished(max_unfinished_bytes)
+        self.unfinished = InputLimiter(max_unfinished_bytes)
         self.budget = store.budget
         self.budget.sources.append(lambda: self.connections)
-        self.figures = Figures()
+        self.figures = ConnectionCounts()
         self._tasks: set[asyncio.Task[None]] = set()
 
     def admit(self, connection: ClientConnection, transport: asyncio.BaseTransport) -> bool:
@@ -225,3 +226,6 @@ class LongRequest:
 
     def not_executed(self) -> None:
         self._connection.long_request_ended(self._exchange, None, self._on_follower)
+
+
+add_former_names(globals())

@@ -14,6 +14,7 @@ from typing import Protocol
 
 import orjson
 
+from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_error_response, to_api_error
 from elastickv.dynamodb_api.http.http1 import ok_response
 from elastickv.dynamodb_api.http.long_requests import LongRequests
@@ -22,7 +23,7 @@ from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.relay import client as relay
 from elastickv.relay.frames import DYNAMODB
-from elastickv.relay.server import Follower, Incoming
+from elastickv.relay.server import Follower, IncomingRequest
 
 
 class Client(Protocol):
@@ -35,7 +36,7 @@ class Client(Protocol):
         """Called when the response of a forwarded request is set."""
 
 
-class Relayed:
+class RelayedRequest:
     """A request of this node's client. Implements `relay.client.Caller`."""
 
     def __init__(self, relay_client: relay.RelayClient, client: Client, exchange: Exchange) -> None:
@@ -85,7 +86,7 @@ class RelayService:
         self._router = router
         self._long_requests = long_requests
 
-    def execute(self, incoming: Incoming) -> None:
+    def execute(self, incoming: IncomingRequest) -> None:
         lines = incoming.head.split(b"\n", 5)
         request = Request(lines[5])
         request.method = b"POST"
@@ -110,7 +111,7 @@ class RelayService:
         """Do nothing, because the long requests of a disconnected follower are aborted before their next slice."""
 
 
-def _answer(incoming: Incoming, exchange: Exchange, result: bytes | Exception) -> None:
+def _answer(incoming: IncomingRequest, exchange: Exchange, result: bytes | Exception) -> None:
     if isinstance(result, bytes):
         head, body = b"", result
     else:
@@ -125,7 +126,7 @@ def _answer(incoming: Incoming, exchange: Exchange, result: bytes | Exception) -
 class _Long:
     """Answers a relayed request that is executed as a job. Implements `long_requests.Caller`."""
 
-    def __init__(self, incoming: Incoming, exchange: Exchange) -> None:
+    def __init__(self, incoming: IncomingRequest, exchange: Exchange) -> None:
         self._incoming = incoming
         self._exchange = exchange
 
@@ -140,3 +141,6 @@ class _Long:
 
     def not_executed(self) -> None:
         self._incoming.refuse(KvError(Fault.NOT_LEADER))
+
+
+add_former_names(globals())

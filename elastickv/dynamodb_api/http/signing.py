@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import parse_qsl, quote
 
+from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.config import secret_files
 from elastickv.dynamodb_api.http.signers import SKEW_SECONDS, Signer, Signers
@@ -33,7 +34,7 @@ from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.signature import ALGORITHM, TERMINATOR, signing_key
 from elastickv.metadata.access_keys import AccessKey
 
-LONGEST_PRESIGNED: Final = 7 * 24 * 3600
+MAX_PRESIGNED_SECONDS: Final = 7 * 24 * 3600
 SERVICES: Final = frozenset({"dynamodb"})
 
 _DATE: Final = re.compile(r"\d{8}T\d{6}Z")
@@ -212,7 +213,7 @@ def _parse_query(query: dict[str, str]) -> _Authorization:
     if missing:
         raise IncompleteSignatureException(f"{missing}Re-examine the query-string parameters.")
     expires = query.get("X-Amz-Expires", "")
-    if expires and not (expires.isdigit() and 0 < int(expires) <= LONGEST_PRESIGNED):
+    if expires and not (expires.isdigit() and 0 < int(expires) <= MAX_PRESIGNED_SECONDS):
         raise IncompleteSignatureException("X-Amz-Expires must be a number of seconds, at most a week. ")
     return _Authorization(
         query["X-Amz-Algorithm"],
@@ -291,3 +292,6 @@ def _canonical(request: Request, signed: Iterable[str], authorization: _Authoriz
 def _query(request: Request) -> dict[str, str]:
     _, mark, text = request.url.partition(b"?")
     return dict(parse_qsl(text.decode("latin-1"), keep_blank_values=True)) if mark else {}
+
+
+add_former_names(globals())

@@ -11,14 +11,14 @@ from functools import partial
 
 from elastickv.dynamodb_api.items import deadlines
 from elastickv.dynamodb_api.items.items import fill
-from elastickv.dynamodb_api.items.restores import restore_some
+from elastickv.dynamodb_api.items.restores import restore_step
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Index, Table
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 
 
-def fill_some(view: View, table: Table, index: Index, after: bytes) -> bytes:
+def backfill_step(view: View, table: Table, index: Index, after: bytes) -> bytes:
     """Add the next items after the engine key `after` (b"": from the first item). Returns the last key, or b"" when the
     index has become ACTIVE."""
     reached = fill(view, table, index, after, THRESHOLDS.filled_items)
@@ -38,17 +38,17 @@ def _activate(view: View, table: Table, index: Index) -> None:
 def _unfinished(view: View, table: Table) -> Iterator[tuple[int, Callable[[bytes], bytes]]]:
     """Yield the IDs of the table and its indexes that are not ACTIVE yet, and the functions that fill them."""
     if table.restoring:
-        yield table.id, partial(restore_some, view, table)
+        yield table.id, partial(restore_step, view, table)
     for index in table.indexes.values():
         if index.status != "ACTIVE":
-            yield index.id, partial(fill_some, view, table, index)
+            yield index.id, partial(backfill_step, view, table, index)
     if deadlines.are_missing(view, table):
         # An index that does not exist yet begins with the first item in any case.
-        yield table.raw.get("Deadlines", {}).get("Id", 0), partial(deadlines.fill_some, view, table)
+        yield table.raw.get("Deadlines", {}).get("Id", 0), partial(deadlines.backfill_step, view, table)
 
 
 def count_unfinished(view: View) -> int:
-    return sum(1 for table in tables.every(view) for _ in _unfinished(view, table))
+    return sum(1 for table in tables.all_tables(view) for _ in _unfinished(view, table))
 
 
 class Backfill:
@@ -66,7 +66,7 @@ class Backfill:
         """Add some items to one index or table. Returns 0 when there is nothing to do, or no disk space."""
         if view.full:
             return 0
-        for table in tables.every(view):
+        for table in tables.all_tables(view):
             for identity, fill_next in _unfinished(view, table):
                 reached = fill_next(self._reached.get(identity, b""))
                 if reached:

@@ -38,7 +38,7 @@ def write_units(size: int) -> float:
     return float(-(-size // WRITE_BYTES) or 1)
 
 
-class Consumed:
+class ConsumedCapacity:
     """The capacity that a request has consumed of one table."""
 
     __slots__ = ("global_indexes", "local_indexes", "name", "reads", "repeated", "table", "transaction", "writes")

@@ -32,7 +32,7 @@ def of_item(table: Table, item: Item) -> float:
     return float(value["N"]) if value is not None and "N" in value else 0.0
 
 
-def suspected(table: Table, record: bytes) -> float:
+def possible_deadline(table: Table, record: bytes) -> float:
     """Return the deadline of an item if it has one. If not, the result is 0, or the number of a nested attribute with
     the same name. This seldom needs to decode the item."""
     before = orjson.dumps(table.ttl_attribute) + b':{"N":"'
@@ -47,7 +47,7 @@ def suspected(table: Table, record: bytes) -> float:
 
 def of_record(table: Table, record: bytes) -> float:
     """Return the deadline of a stored item, or 0 if it has none."""
-    return of_item(table, records.decode(record)) if suspected(table, record) else 0.0
+    return of_item(table, records.decode(record)) if possible_deadline(table, record) else 0.0
 
 
 def _entry(table: Table, engine_key: bytes, deadline: float) -> bytes:
@@ -63,7 +63,7 @@ def item_key(table: Table, entry: bytes) -> bytes:
 
 def update(view: View, table: Table, engine_key: bytes, before: bytes | None, deadline: float) -> None:
     """Update the entry of an item whose record was `before`. A `deadline` of 0 removes it."""
-    old = _entry(table, engine_key, suspected(table, before)) if before is not None else b""
+    old = _entry(table, engine_key, possible_deadline(table, before)) if before is not None else b""
     new = _entry(table, engine_key, deadline)
     if old and old != new:
         view.delete(old)
@@ -76,14 +76,14 @@ def are_missing(view: View, table: Table) -> bool:
     return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= Since.DYNAMODB_DEADLINES
 
 
-def fill_some(view: View, table: Table, after: bytes) -> bytes:
+def backfill_step(view: View, table: Table, after: bytes) -> bytes:
     """Create the index if necessary, and add the next items after the engine key `after` (b"": from the first item).
     Returns the last key, or b"" when the index is complete."""
     if not table.deadlines:
         table = tables.save(view, {**table.raw, "Deadlines": {"Id": tables.fresh_id(view), "Complete": False}})
         after = b""
     start = after + b"\0" if after else table.prefix
-    found, ended = steps.portion(
+    found, ended = steps.read_batch(
         view, start, prefix_end(table.prefix), THRESHOLDS.filled_items, THRESHOLDS.housekeeping_decoded_bytes
     )
     for engine_key, record in found:

@@ -79,7 +79,7 @@ class Expiry:
             self._version = version
             present = self._tables[self._position].id if self._position else 0
             self._tables = sorted(
-                (table for table in tables.every(view) if table.ttl_attribute), key=lambda table: table.id
+                (table for table in tables.all_tables(view) if table.ttl_attribute), key=lambda table: table.id
             )
             self._position = sum(table.id < present for table in self._tables)
 
@@ -90,7 +90,7 @@ class Expiry:
         """Delete the next expired items. Returns the last entry, or b"" if no more have expired."""
         now = view.now_ms // 1000
         start = self._start(table.deadlines, table.deadlines + u64(max(0, now - OLDEST_SECONDS)))
-        entries, ended = steps.portion(view, start, table.deadlines + u64(now + 1), _most_deletions(table, limit), 1)
+        entries, ended = steps.read_batch(view, start, table.deadlines + u64(now + 1), _most_deletions(table, limit), 1)
         size = 0
         for entry, _ in entries:
             engine_key = deadlines.item_key(table, entry)
@@ -105,11 +105,13 @@ class Expiry:
     def _scan(self, view: View, table: Table, limit: int) -> bytes:
         """Look at the next items. Returns the key of the last one, or b"" at the end of the table."""
         start = self._start(table.prefix, table.prefix)
-        found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_read_bytes)
+        found, ended = steps.read_batch(
+            view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_read_bytes
+        )
         now = view.now_ms // 1000
         expired, size = self.expired, 0
         for engine_key, record in found:
-            if now - OLDEST_SECONDS <= deadlines.suspected(table, record) <= now:
+            if now - OLDEST_SECONDS <= deadlines.possible_deadline(table, record) <= now:
                 self._remove_if_expired(view, table, engine_key, record)
                 size += len(record)
                 if size >= THRESHOLDS.expired_bytes or self.expired - expired >= _most_deletions(table, limit):

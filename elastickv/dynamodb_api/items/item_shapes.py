@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from elastickv.dynamodb_api.expressions import legacy
-from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, collection_metrics
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, collection_metrics
 from elastickv.dynamodb_api.items.parameters import Expressions
 from elastickv.dynamodb_api.items.writes import Change, ItemTest, condition_of
 from elastickv.dynamodb_api.model.attributes import Value
@@ -119,7 +119,7 @@ def add_metrics(call: Call, change: Change, response: dict[str, Any], key: Mappi
     request = call.request
     mode = capacity_mode(request)
     if mode:
-        consumed = Consumed(change.table.name)
+        consumed = ConsumedCapacity(change.table.name)
         old = change.old if change.table.indexes else None
         consumed.write(change.table, old, change.old_size, change.new, change.new_size)
         response["ConsumedCapacity"] = consumed.describe(mode)

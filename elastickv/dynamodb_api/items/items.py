@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.items import composite_keys, deadlines, records, versions
 from elastickv.dynamodb_api.items.item_keys import partition, sort, tie
 from elastickv.dynamodb_api.model import pacing
@@ -204,7 +205,7 @@ def fill(view: View, table: Table, index: Index, after: bytes, limit: int) -> by
     themselves, so some items may already be in it.
     """
     start = after + b"\0" if after else table.prefix
-    found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_decoded_bytes)
+    found, ended = steps.read_batch(view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_decoded_bytes)
     for engine_key, record in found:
         _add_entry(view, table, index, engine_key, records.decode(record), records.size(record))
     return b"" if ended else found[-1][0]
@@ -234,6 +235,9 @@ def restore(view: View, table: Table, engine_key: bytes, record: bytes) -> None:
             _add_entry(view, table, index, engine_key, item, size)
 
 
-def every(view: View, table: Table) -> Iterator[tuple[bytes, bytes]]:
+def all_items(view: View, table: Table) -> Iterator[tuple[bytes, bytes]]:
     """Return (engine key, record) of all items of a table."""
     return view.scan(table.prefix, prefix_end(table.prefix))
+
+
+add_former_names(globals())

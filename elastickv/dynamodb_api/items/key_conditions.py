@@ -47,7 +47,7 @@ def from_legacy(conditions: Mapping[str, Mapping[str, Any]]) -> KeyConditions:
 def from_expression(condition: nodes.Condition, values: Mapping[str, Value]) -> KeyConditions:
     """Check a KeyConditionExpression. It may have one comparison for each key attribute, joined by AND."""
     found: dict[str, KeyCondition] = {}
-    parts = condition.conditions if isinstance(condition, nodes.Both) else (condition,)
+    parts = condition.conditions if isinstance(condition, nodes.And) else (condition,)
     for part in parts:
         _read(part, values, found)
     for key_condition in found.values():
@@ -57,11 +57,11 @@ def from_expression(condition: nodes.Condition, values: Mapping[str, Value]) -> 
 
 def _read(condition: nodes.Condition, values: Mapping[str, Value], found: dict[str, KeyCondition]) -> None:  # noqa: C901
     operands: tuple[nodes.Operand, ...]
-    if isinstance(condition, nodes.Both):
+    if isinstance(condition, nodes.And):
         for part in condition.conditions:
             _read(part, values, found)
         return
-    if isinstance(condition, nodes.Either):
+    if isinstance(condition, nodes.Or):
         raise ValidationException(_INVALID_OPERATOR + "OR")
     if isinstance(condition, nodes.Not):
         raise ValidationException(_INVALID_OPERATOR + "NOT")
@@ -237,5 +237,5 @@ def sort_test(given: Sequence[tuple[str, KeyCondition]]) -> Callable[[Item], boo
     """Create a function that tests whether an item meets conditions on its sort key."""
     values: dict[str, Value] = {}
     trees = [legacy.tree(name, condition.operator, condition.values, values) for name, condition in given]
-    test = condition_test(trees[0] if len(trees) == 1 else nodes.Both(tuple(trees)))
+    test = condition_test(trees[0] if len(trees) == 1 else nodes.And(tuple(trees)))
     return lambda item: test(item, values)

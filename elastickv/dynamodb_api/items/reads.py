@@ -12,7 +12,7 @@ from typing import Any, Final
 from elastickv.dynamodb_api.expressions.nodes import Path
 from elastickv.dynamodb_api.expressions.paths import project
 from elastickv.dynamodb_api.items import composite_keys, item_keys, records
-from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, read_units
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, read_units
 from elastickv.dynamodb_api.items.items import entry_key, item_key, projected_names
 from elastickv.dynamodb_api.items.walks import NO_TAIL, Fold, FoldsOf, walk
 from elastickv.dynamodb_api.items.writes import ItemTest
@@ -311,7 +311,7 @@ class Page:
         return response
 
     def consumed(self, mode: str) -> dict[str, Any]:
-        consumed = Consumed(self.source.table.name)
+        consumed = ConsumedCapacity(self.source.table.name)
         units = read_units(self.size, bool(self.request.get("ConsistentRead")))
         index = self.source.index
         if index is None:

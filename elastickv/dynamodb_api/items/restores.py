@@ -13,7 +13,7 @@ from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 
 
-def restore_some(view: View, table: Table, after: bytes) -> bytes:
+def restore_step(view: View, table: Table, after: bytes) -> bytes:
     """Add the next items after a position (b"": from the first item). Returns the new position, or b"" when the table
     has become ACTIVE."""
     backup = backups.find_backup(view, *backups.restore_of(table))

@@ -18,7 +18,7 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv.dynamodb_api.items.capacity import Consumed
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import (
     ConditionalCheckFailedException,
@@ -111,7 +111,7 @@ def was_executed(view: View, token: bytes, actions: bytes, now_ms: int) -> bool:
     return True
 
 
-def save_token(view: View, token: bytes, actions: bytes, now_ms: int, costs: Iterable[Consumed]) -> None:
+def save_token(view: View, token: bytes, actions: bytes, now_ms: int, costs: Iterable[ConsumedCapacity]) -> None:
     """Save the token of a request, and the capacity that it has consumed. Deletes some expired tokens."""
     expired = view.scan(DEADLINES, DEADLINES + u64(now_ms))
     for entry, _ in list(islice(expired, _MAX_DELETED)):
@@ -125,13 +125,13 @@ def save_token(view: View, token: bytes, actions: bytes, now_ms: int, costs: Ite
     view.put(DEADLINES + u64(deadline) + token, orjson.dumps({cost.name: cost.repeated for cost in costs}))
 
 
-def repeated_capacity(view: View, token: bytes) -> list[Consumed]:
+def repeated_capacity(view: View, token: bytes) -> list[ConsumedCapacity]:
     """The capacity that a repeated request consumes. It is calculated as if the request had only read its items."""
     known = view.get(TOKENS + token)
     assert known is not None
     costs = []
     for name, units in orjson.loads(view.get(DEADLINES + known[:8] + token) or b"{}").items():
-        cost = Consumed(name, transaction=True)
+        cost = ConsumedCapacity(name, transaction=True)
         cost.read(units)
         costs.append(cost)
     return costs

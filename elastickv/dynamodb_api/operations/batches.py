@@ -7,7 +7,7 @@ from typing import Any, Final
 import orjson
 
 from elastickv.dynamodb_api.items import records, writes
-from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, collection_metrics, read_units
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, collection_metrics, read_units
 from elastickv.dynamodb_api.items.item_shapes import ATTRIBUTES_TO_GET
 from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import check_styles
@@ -84,7 +84,7 @@ def batch_get_item(call: Call) -> dict[str, Any]:
     for name, block in blocks.items():
         table = found[name]
         items = responses.setdefault(name, [])
-        cost = Consumed(table.name)
+        cost = ConsumedCapacity(table.name)
         consistent = bool(block.get("ConsistentRead"))
         for number, key in enumerate(block["Keys"]):
             pacing.checkpoint(long=total > THRESHOLDS.long_answer_bytes)
@@ -194,7 +194,7 @@ def batch_write_item(call: Call) -> dict[str, Any]:
     consumed = []
     for name, write_requests in requests.items():
         table = found[name]
-        cost = Consumed(table.name)
+        cost = ConsumedCapacity(table.name)
         keys = {}
         for write_request, size in zip(write_requests, sizes[name], strict=True):
             pacing.checkpoint()

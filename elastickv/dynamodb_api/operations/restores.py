@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from elastickv.dynamodb_api.items.restores import restore_some
+from elastickv.dynamodb_api.items.restores import restore_step
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import (
     InvalidRestoreTimeException,
@@ -108,7 +108,7 @@ def _restore(call: Call, backup: Backup, source: Mapping[str, Any], moment: floa
     }
     table = tables.save(call.view, {**new_record(call.view, request), "Restore": restore})
     described = describe(call, table, status="CREATING")
-    restore_some(call.view, table, b"")  # a small table is ACTIVE at once, because SDKs only check every 20 seconds
+    restore_step(call.view, table, b"")  # a small table is ACTIVE at once, because SDKs only check every 20 seconds
     return {"TableDescription": described}
 
 

@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from elastickv.dynamodb_api.expressions import legacy
-from elastickv.dynamodb_api.expressions.charge import charge
+from elastickv.dynamodb_api.expressions.charge import update_size
 from elastickv.dynamodb_api.expressions.nodes import Update
 from elastickv.dynamodb_api.expressions.update import LEGACY_MISMATCH, WRONG_TYPE
 from elastickv.dynamodb_api.items import item_shapes, items, records, writes
-from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, read_units
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, read_units
 from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import Expressions, check_styles
 from elastickv.dynamodb_api.items.plain_items import plain_item_key, plain_size, plain_table
@@ -93,7 +93,7 @@ def get_item(call: Call) -> dict[str, Any]:
         response["Item"] = projection.of(record)
     mode = capacity_mode(request)
     if mode:
-        consumed = Consumed(table.name)
+        consumed = ConsumedCapacity(table.name)
         size = records.size(record) if record is not None else 0
         consumed.read(read_units(size, request.get("ConsistentRead", False)))
         response["ConsumedCapacity"] = consumed.describe(mode)
@@ -248,7 +248,7 @@ def update_item(call: Call) -> dict[str, Any]:
     item_checks.check_nested_keys(table, nested_heads)
     if "UpdateExpression" in request:
         assert actions is not None
-        if charge(actions, values) > MAX_ITEM_BYTES:
+        if update_size(actions, values) > MAX_ITEM_BYTES:
             raise ValidationException(UPDATE_TOO_LARGE)
 
     def write() -> dict[str, Any]:

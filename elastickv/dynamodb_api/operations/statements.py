@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, TypeVar
 
 from elastickv.dynamodb_api.items import transactions
-from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, read_units
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, read_units
 from elastickv.dynamodb_api.items.item_shapes import ON_CONDITION_FAILURE, add_metrics, returns_item
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import (
@@ -23,7 +23,7 @@ from elastickv.dynamodb_api.model.shapes import ATTRIBUTE_VALUE, RETURN_CONSUMED
 from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.partiql.faults import NotOneItem
 from elastickv.dynamodb_api.partiql.parser import check_parameters, parse
-from elastickv.dynamodb_api.partiql.reading import Reading, one_row
+from elastickv.dynamodb_api.partiql.reading import SelectPage, one_row
 from elastickv.dynamodb_api.partiql.statements import Change, Delete, Exists, Insert, Select, Statement
 from elastickv.dynamodb_api.partiql.writing import Plan, execute, plan, returned
 from elastickv.dynamodb_api.tables import tables
@@ -69,7 +69,7 @@ def execute_statement(call: Call) -> dict[str, Any]:
     statement = parse(request["Statement"], parameters)
     _authorize(call, statement)
     if isinstance(statement, Select):
-        return Reading(call.view, statement, request).read()
+        return SelectPage(call.view, statement, request).read()
     if isinstance(statement, Exists):
         raise ValidationException("EXISTS can only be used in ExecuteTransaction write requests.")
     planned = plan(call.view, statement)
@@ -109,7 +109,7 @@ _NO_KEY_IN_BATCH: Final = (
 )
 def batch_execute_statement(call: Call) -> dict[str, Any]:
     """Execute up to 25 independent PartiQL statements. One that fails does not undo the others."""
-    consumed: dict[str, Consumed] = {}
+    consumed: dict[str, ConsumedCapacity] = {}
     time_limit = TimeLimit(transactions.MAX_SECONDS)
     responses = [
         _execute_in_batch(call, request, consumed) if not time_limit.is_exceeded() else {"Error": _LATER}
@@ -122,7 +122,7 @@ def batch_execute_statement(call: Call) -> dict[str, Any]:
     return response
 
 
-def _execute_in_batch(call: Call, request: dict[str, Any], consumed: dict[str, Consumed]) -> dict[str, Any]:
+def _execute_in_batch(call: Call, request: dict[str, Any], consumed: dict[str, ConsumedCapacity]) -> dict[str, Any]:
     """Execute one statement. As in AWS, ReturnValuesOnConditionCheckFailure has no effect here, and the response only
     has the name of the table if the table exists."""
     view = call.view
@@ -138,14 +138,14 @@ def _execute_in_batch(call: Call, request: dict[str, Any], consumed: dict[str, C
             raise ValidationException("EXISTS can only be used in ExecuteTransaction write requests.")
         if isinstance(statement, Select):
             row = one_row(view, statement, _NO_KEY_IN_BATCH)
-            cost = consumed.setdefault(row.table.name, Consumed(row.table.name))
+            cost = consumed.setdefault(row.table.name, ConsumedCapacity(row.table.name))
             cost.read(read_units(row.size, request.get("ConsistentRead", False)))
             item = row.shown
         else:
             planned = plan(view, statement)
             response["TableName"] = planned.table.name
             change = execute(view, planned)
-            cost = consumed.setdefault(change.table.name, Consumed(change.table.name))
+            cost = consumed.setdefault(change.table.name, ConsumedCapacity(change.table.name))
             old = change.old if change.table.indexes else None
             cost.write(change.table, old, change.old_size, change.new, change.new_size)
             item = returned(planned, change)
@@ -269,17 +269,17 @@ def _read(call: Call, statements: list[Select]) -> dict[str, Any]:
     transactions.check_items(call.view, (row.engine_key for row in rows))
     if sum(row.size for row in rows) > transactions.MAX_BYTES:
         raise ValidationException(transactions.TOO_LARGE)
-    consumed: dict[str, Consumed] = {}
+    consumed: dict[str, ConsumedCapacity] = {}
     for row in rows:
-        cost = consumed.setdefault(row.table.name, Consumed(row.table.name, transaction=True))
+        cost = consumed.setdefault(row.table.name, ConsumedCapacity(row.table.name, transaction=True))
         cost.read(2 * read_units(row.size, True))
     responses = [{} if row.record is None else {"Item": row.shown} for row in rows]
     return _response(call, responses, consumed.values())
 
 
-def _write(call: Call, requests: list[Request], plans: list[Plan]) -> list[Consumed]:
+def _write(call: Call, requests: list[Request], plans: list[Plan]) -> list[ConsumedCapacity]:
     """Execute the writes and return the consumed capacity of each table."""
-    consumed: dict[str, Consumed] = {}
+    consumed: dict[str, ConsumedCapacity] = {}
     reasons: list[dict[str, Any]] = []
     time_limit = TimeLimit(transactions.MAX_SECONDS)
     for request, planned in zip(requests, plans, strict=True):
@@ -296,7 +296,7 @@ def _write(call: Call, requests: list[Request], plans: list[Plan]) -> list[Consu
             reasons.append(transactions.reason_of(error))
             continue
         reasons.append(transactions.reason_of(None))
-        cost = consumed.setdefault(table.name, Consumed(table.name, transaction=True))
+        cost = consumed.setdefault(table.name, ConsumedCapacity(table.name, transaction=True))
         old = change.old if table.indexes else None
         cost.write(table, old, change.old_size, change.new, change.new_size)
     if any(reason["Code"] != "None" for reason in reasons):
@@ -304,7 +304,7 @@ def _write(call: Call, requests: list[Request], plans: list[Plan]) -> list[Consu
     return list(consumed.values())
 
 
-def _response(call: Call, responses: list[dict[str, Any]], consumed: Iterable[Consumed]) -> dict[str, Any]:
+def _response(call: Call, responses: list[dict[str, Any]], consumed: Iterable[ConsumedCapacity]) -> dict[str, Any]:
     """Create the response. `responses` has the results of reads; writes have none."""
     response: dict[str, Any] = {"Responses": responses}
     mode = capacity_mode(call.request)

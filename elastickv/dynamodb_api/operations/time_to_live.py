@@ -59,7 +59,7 @@ def update_time_to_live(call: Call) -> dict[str, Any]:
             )
         table = tables.save(call.view, {**table.raw, "Ttl": name})
         if deadlines.are_missing(call.view, table) and not call.view.full:
-            deadlines.fill_some(call.view, table, b"")
+            deadlines.backfill_step(call.view, table, b"")
     else:
         if not present:
             raise ValidationException("TimeToLive is already disabled")

@@ -13,7 +13,7 @@ from typing import Any, Final
 from elastickv.dynamodb_api.expressions.nodes import Update
 from elastickv.dynamodb_api.expressions.resolve import Prepared
 from elastickv.dynamodb_api.items import records, transactions, writes
-from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, collection_metrics, read_units
+from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, collection_metrics, read_units
 from elastickv.dynamodb_api.items.item_shapes import ON_CONDITION_FAILURE, returns_item
 from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import Expressions, check_styles
@@ -105,12 +105,12 @@ def transact_get_items(call: Call) -> dict[str, Any]:
     if sum(sizes) > transactions.MAX_BYTES:
         raise ValidationException(transactions.TOO_LARGE)
     responses: list[dict[str, Any]] = []
-    consumed: dict[str, Consumed] = {}
+    consumed: dict[str, ConsumedCapacity] = {}
     for record, size, table, projection in zip(stored, sizes, found, projections, strict=True):
         pacing.checkpoint()
         item = projection.of(record) if record is not None else None
         responses.append({"Item": item} if item else {})
-        consumed.setdefault(table.name, Consumed(table.name, transaction=True)).read(2 * read_units(size, True))
+        consumed.setdefault(table.name, ConsumedCapacity(table.name, transaction=True)).read(2 * read_units(size, True))
     response: dict[str, Any] = {"Responses": responses}
     mode = capacity_mode(call.request)
     if mode:
@@ -170,7 +170,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
         return _response(request, transactions.repeated_capacity(call.view, token))
 
     execute(call.view, actions)
-    consumed: dict[str, Consumed] = {}
+    consumed: dict[str, ConsumedCapacity] = {}
     is_counted = token or capacity_mode(request)
     for action in actions:
         pacing.checkpoint()
@@ -178,7 +178,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
         action.change = None  # freeing all large items at once would block the event loop
         if is_counted:
             assert change is not None
-            cost = consumed.setdefault(table.name, Consumed(table.name, transaction=True))
+            cost = consumed.setdefault(table.name, ConsumedCapacity(table.name, transaction=True))
             old = change.old if table.indexes else None
             cost.write(table, old, change.old_size, change.new, change.new_size)
     if token:
@@ -195,7 +195,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
     return response
 
 
-def _response(request: Mapping[str, Any], consumed: Iterable[Consumed]) -> dict[str, Any]:
+def _response(request: Mapping[str, Any], consumed: Iterable[ConsumedCapacity]) -> dict[str, Any]:
     mode = capacity_mode(request)
     return {"ConsumedCapacity": [cost.describe(mode) for cost in consumed]} if mode else {}
 

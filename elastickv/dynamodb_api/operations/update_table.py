@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from elastickv.dynamodb_api.items.backfill import fill_some
+from elastickv.dynamodb_api.items.backfill import backfill_step
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import (
     LimitExceededException,
@@ -20,7 +20,7 @@ from elastickv.dynamodb_api.tables.index_updates import (
     ONE_AT_A_TIME,
     add_deleted,
     change_index,
-    check_filling,
+    check_no_backfill,
     describe_deleted,
 )
 from elastickv.dynamodb_api.tables.tables import Table
@@ -76,7 +76,7 @@ def update_table(call: Call) -> dict[str, Any]:
     request = call.request
     _check(request)
     table = tables.described_table(call.view, request["TableName"])
-    check_filling(table, request)
+    check_no_backfill(table, request)
     deleted = describe_deleted(call, table)
     record: Record = dict(table.raw)
     if "GlobalSecondaryIndexes" in record:
@@ -100,7 +100,7 @@ def update_table(call: Call) -> dict[str, Any]:
     for index in changed.indexes.values():
         if index.name not in table.indexes:
             # The index of a small table becomes ACTIVE here, because SDKs only check the status every 20 seconds.
-            fill_some(call.view, changed, index, b"")
+            backfill_step(call.view, changed, index, b"")
     return {"TableDescription": described}
 
 

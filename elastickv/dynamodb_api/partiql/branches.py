@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final
 
-from elastickv.dynamodb_api.expressions.nodes import Both, Comparison, Condition, Either, In, Not, Path, ValueRef
+from elastickv.dynamodb_api.expressions.nodes import And, Comparison, Condition, In, Not, Or, Path, ValueRef
 from elastickv.dynamodb_api.items.key_conditions import KeyCondition
 from elastickv.dynamodb_api.model.attributes import Value, equal, order
 from elastickv.dynamodb_api.model.errors import ValidationException
@@ -114,7 +114,7 @@ def reads_of(
 def _expand(condition: Condition, names: set[str]) -> list[Branch] | None:
     """Turn a condition into branches that are joined by OR, and whose conditions are joined by AND. Returns None when
     there are too many. Conditions without the key attributes `names` are not split."""
-    if isinstance(condition, Both):
+    if isinstance(condition, And):
         product: list[Branch] = [()]
         for part in condition.conditions:
             found = _expand(part, names)
@@ -122,7 +122,7 @@ def _expand(condition: Condition, names: set[str]) -> list[Branch] | None:
                 return None
             product = [branch + other for branch in product for other in found]
         return product
-    if isinstance(condition, Either) and not names.isdisjoint(mentioned(condition)):
+    if isinstance(condition, Or) and not names.isdisjoint(mentioned(condition)):
         branches: list[Branch] = []
         for part in condition.conditions:
             found = _expand(part, names)

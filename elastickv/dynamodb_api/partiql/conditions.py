@@ -55,14 +55,14 @@ class Conditions(Literals):
         while self.word("OR"):
             self.right_side()
             parts.append(self.term_of_and())
-        return parts[0] if len(parts) == 1 else nodes.Either(tuple(map(self.as_condition, parts)))
+        return parts[0] if len(parts) == 1 else nodes.Or(tuple(map(self.as_condition, parts)))
 
     def term_of_and(self) -> Term:
         parts = [self.negation()]
         while self.word("AND"):
             self.right_side()
             parts.append(self.negation())
-        return parts[0] if len(parts) == 1 else nodes.Both(tuple(map(self.as_condition, parts)))
+        return parts[0] if len(parts) == 1 else nodes.And(tuple(map(self.as_condition, parts)))
 
     def negation(self) -> Term:
         self.deeper()
@@ -109,7 +109,7 @@ class Conditions(Literals):
         if len(options) > MAX_IN:
             self.fault(f"The IN operator is provided with too many operands; number of operands: {len(options)}")
         if _is_condition(left):
-            return nodes.Either(tuple([self.compared("=", left, option) for option in options]))
+            return nodes.Or(tuple([self.compared("=", left, option) for option in options]))
         return nodes.In(self.operand(left), tuple(map(self.operand, options)))
 
     def typed(self, operand: nodes.Operand) -> nodes.Condition:
@@ -149,13 +149,13 @@ class Conditions(Literals):
     def condition_equals(self, condition: nodes.Condition, other: Term) -> nodes.Condition:
         """Create the tree for `condition = other`: both are true, or both are false."""
         if _is_condition(other):
-            return nodes.Either((nodes.Both((condition, other)), nodes.Both((nodes.Not(condition), nodes.Not(other)))))
+            return nodes.Or((nodes.And((condition, other)), nodes.And((nodes.Not(condition), nodes.Not(other)))))
         if isinstance(other, nodes.ValueRef) and "BOOL" in self.values[other.name]:
             return condition if self.values[other.name]["BOOL"] else nodes.Not(condition)
         value = self.operand(other)
         true = nodes.Comparison("=", value, self.refer({"BOOL": True}))
         false = nodes.Comparison("=", value, self.refer({"BOOL": False}))
-        return nodes.Either((nodes.Both((condition, true)), nodes.Both((nodes.Not(condition), false))))
+        return nodes.Or((nodes.And((condition, true)), nodes.And((nodes.Not(condition), false))))
 
     # terms
 
@@ -258,4 +258,4 @@ class Conditions(Literals):
 def _is_condition(term: Term) -> TypeGuard[nodes.Condition]:
     if isinstance(term, nodes.Function):
         return term.name in _CONDITIONS
-    return isinstance(term, nodes.Comparison | nodes.Between | nodes.In | nodes.Not | nodes.Both | nodes.Either)
+    return isinstance(term, nodes.Comparison | nodes.Between | nodes.In | nodes.Not | nodes.And | nodes.Or)

@@ -24,7 +24,7 @@ def conjuncts(where: nodes.Condition | None) -> list[nodes.Condition]:
     """Return the conditions that are joined by AND at the top level."""
     if where is None:
         return []
-    if isinstance(where, nodes.Both):
+    if isinstance(where, nodes.And):
         return [part for condition in where.conditions for part in conjuncts(condition)]
     return [where]
 

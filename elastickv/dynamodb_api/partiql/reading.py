@@ -63,7 +63,7 @@ def _last_partition(read: branches.Read) -> tuple[bool, Any]:
     return bool(read.partitions), max(map(order, read.partitions), default=None)
 
 
-class Reading:
+class SelectPage:
     """One page of a SELECT."""
 
     def __init__(self, view: View, statement: Select, request: Mapping[str, Any]) -> None:

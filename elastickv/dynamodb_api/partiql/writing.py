@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from elastickv.dynamodb_api.expressions.nodes import Both, Condition, Path
+from elastickv.dynamodb_api.expressions.nodes import And, Condition, Path
 from elastickv.dynamodb_api.expressions.paths import project
 from elastickv.dynamodb_api.expressions.resolve import check_update, checked_condition
 from elastickv.dynamodb_api.items import records, writes
@@ -25,7 +25,7 @@ from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.view import View
 
-Writing = Insert | Change | Delete | Exists
+WriteStatement = Insert | Change | Delete | Exists
 
 NO_KEY: Final = "Where clause does not contain a mandatory equality on all key attributes"
 PATH_TOO_DEEP: Final = "Nesting Levels have exceeded supported limits"
@@ -36,7 +36,7 @@ NO_CONDITION: Final = "EXISTS() must contain a single item read with additional 
 class Plan:
     """A checked statement, ready to be executed. Further errors depend on the present item."""
 
-    statement: Writing
+    statement: WriteStatement
     table: Table
     key: Key
     condition: ItemTest | None
@@ -46,7 +46,7 @@ class Plan:
         return item_key(self.table, self.key)
 
 
-def plan(view: View, statement: Writing) -> Plan:  # noqa: C901
+def plan(view: View, statement: WriteStatement) -> Plan:  # noqa: C901
     """Check a statement. Raises ResourceNotFoundException or ValidationException."""
     if isinstance(statement, Insert):
         if check_item(statement.item) > MAX_ITEM_BYTES:
@@ -105,7 +105,7 @@ def _check_returning(statement: Change | Delete) -> None:
 def _condition(rest: Sequence[Condition], values: Values) -> ItemTest | None:
     if not rest:
         return None
-    test = checked_condition(rest[0] if len(rest) == 1 else Both(tuple(rest)), values)
+    test = checked_condition(rest[0] if len(rest) == 1 else And(tuple(rest)), values)
     return lambda item: test(item, values)
 
 

@@ -201,7 +201,9 @@ def source_of(backup: Backup) -> Source:
 def sources(view: View) -> list[Source]:
     """Return all tables with earlier versions of items, also deleted ones."""
     present = {
-        Source(table.name, table.id, table.versions.id) for table in tables.every(view) if table.versions is not None
+        Source(table.name, table.id, table.versions.id)
+        for table in tables.all_tables(view)
+        if table.versions is not None
     }
     return sorted(present | {source_of(backup) for backup in backups_of(view)}, key=lambda source: source.versions_id)
 
@@ -228,7 +230,9 @@ def restore_of(table: Table) -> tuple[str, str]:
 
 
 def is_being_restored(view: View, backup: Backup) -> bool:
-    return any(table.restoring and restore_of(table) == (backup.table_name, backup.id) for table in tables.every(view))
+    return any(
+        table.restoring and restore_of(table) == (backup.table_name, backup.id) for table in tables.all_tables(view)
+    )
 
 
 def end_restore(view: View, table: Table) -> None:

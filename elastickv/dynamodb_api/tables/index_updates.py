@@ -30,7 +30,7 @@ ONE_AT_A_TIME: Final = (
 )
 
 
-def check_filling(table: Table, request: Record) -> None:
+def check_no_backfill(table: Table, request: Record) -> None:
     """While an index is being filled, refuse to create or delete another one. The index itself may be deleted."""
     filling = [existing.name for existing in table.indexes.values() if existing.status != "ACTIVE"]
     if not filling:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from elastickv.kv.view import View
 
 
-def portion(
+def read_batch(
     view: View, start: bytes, end: bytes, limit: int, most_bytes: int
 ) -> tuple[list[tuple[bytes, bytes]], bool]:
     """Read pairs until there are `limit` of them, or their values have `most_bytes`. Also return whether the range has

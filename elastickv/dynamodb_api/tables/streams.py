@@ -220,7 +220,7 @@ def trim(view: View, limit: int) -> int:
     end = horizon(view)
     for stream in list(streams_of(view, "", None)):
         prefix = stream.prefix
-        old, _ = steps.portion(
+        old, _ = steps.read_batch(
             view, prefix, prefix + u64(end), limit - removed, THRESHOLDS.housekeeping_read_bytes - size
         )
         if old:

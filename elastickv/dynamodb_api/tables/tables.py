@@ -25,6 +25,7 @@ from typing import Any, Final
 
 import orjson
 
+from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.model.errors import ResourceNotFoundException
 from elastickv.dynamodb_api.model.registry import resource_of
 from elastickv.dynamodb_api.tables import steps
@@ -255,7 +256,7 @@ def names(view: View, after: str, limit: int) -> list[str]:
     return [key[len(CATALOG) :].decode() for key, _ in found]
 
 
-def every(view: View) -> Iterator[Table]:
+def all_tables(view: View) -> Iterator[Table]:
     """Yield all tables in the order of their names."""
     for _, raw in view.scan(CATALOG, prefix_end(CATALOG)):
         yield _parsed.get(raw) or _parse(raw)
@@ -353,7 +354,7 @@ class Purge:
             identity = read_u32(purge_key, len(PURGE))
             prefix = data_prefix(identity)
             start = self._reached.get(identity, prefix)
-            found, ended = steps.portion(view, start, prefix_end(prefix), limit, THRESHOLDS.housekeeping_read_bytes)
+            found, ended = steps.read_batch(view, start, prefix_end(prefix), limit, THRESHOLDS.housekeeping_read_bytes)
             if found:
                 end = found[-1][0] + b"\0"
                 view.delete_range(start, end)
@@ -363,3 +364,6 @@ class Purge:
                 self._reached.pop(identity, None)
             return max(len(found), 1)
         return 0
+
+
+add_former_names(globals())

@@ -16,7 +16,7 @@ from elastickv.redis_api.acl.rules import Selector, User
 _PLAIN_BYTES: Final = bytes(byte for byte in range(32, 127) if byte not in b'"\\')
 
 
-def written(user: User, paced: Callable[[Iterable[Selector]], Iterator[Selector]] = iter) -> bytes:
+def format_user(user: User, paced: Callable[[Iterable[Selector]], Iterator[Selector]] = iter) -> bytes:
     """Return the user's line for the stored record. A job passes `View.paced`."""
     passwords = [b"#" + digest for digest in user.passwords]
     selectors = [_quoted(b"(%b)" % _quoted_words(selector)) for selector in paced(user.selectors[1:])]

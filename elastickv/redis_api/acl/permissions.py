@@ -14,7 +14,7 @@ from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.table.registry import Command, Flag
 
 
-class Denied(IntEnum):
+class DenialReason(IntEnum):
     """Why a command is refused. If all selectors refuse it, the reason with the highest value is reported."""
 
     DATABASE = 0
@@ -26,7 +26,7 @@ class Denied(IntEnum):
 @dataclass(frozen=True, slots=True)
 class Denial:
     user: bytes
-    denied: Denied
+    denied: DenialReason
     object: bytes
     """What the user may not access: the full name of the command, a key or a channel. For a database, the
     argument with its number, or else the name of the command."""
@@ -34,23 +34,23 @@ class Denial:
 
     def text(self, *, verbose: bool = False) -> bytes:
         """Return the error without NOPERM. With `verbose` it names the key or channel (ACL DRYRUN)."""
-        if self.denied is Denied.COMMAND:
+        if self.denied is DenialReason.COMMAND:
             return b"User %b has no permissions to run the '%b' command" % (self.user, self.command.encode())
-        if self.denied is Denied.DATABASE:
+        if self.denied is DenialReason.DATABASE:
             if verbose:
                 return b"User %b has no permissions to access database %b" % (self.user, self.object)
             return b"No permissions to access database"
-        what = b"key" if self.denied is Denied.KEY else b"channel"
+        what = b"key" if self.denied is DenialReason.KEY else b"channel"
         if verbose:
             return b"User %b has no permissions to access the '%b' %b" % (self.user, self.object, what)
         return b"No permissions to access a %b" % what
 
 
 _TEXT_IN_EXEC: Final = {
-    Denied.DATABASE: b"no permission",
-    Denied.COMMAND: b"no permission to execute the command or subcommand",
-    Denied.KEY: b"no permission to touch the specified keys",
-    Denied.CHANNEL: b"no permission to access one of the channels used as argument to the command",
+    DenialReason.DATABASE: b"no permission",
+    DenialReason.COMMAND: b"no permission to execute the command or subcommand",
+    DenialReason.KEY: b"no permission to touch the specified keys",
+    DenialReason.CHANNEL: b"no permission to access one of the channels used as argument to the command",
 }
 
 
@@ -86,7 +86,7 @@ def access_of(command: Command, argv: Sequence[bytes]) -> tuple[str, ...]:
     return command.key_access or tuple(spec.access for spec in command.key_specs)
 
 
-def most_needed(command: Command) -> int:
+def sufficient_permissions(command: Command) -> int:
     """Return permissions that are enough for each key of the command, with any options."""
     words = " ".join(access_of(command, ())).split()
     return READ if Flag.READONLY in command.flags and words and _WRITING.isdisjoint(words) else READ | WRITE
@@ -105,14 +105,14 @@ def keys_with_access(command: Command, argv: Sequence[bytes]) -> list[tuple[byte
 def denial(user: User, command: Command, argv: Sequence[bytes], database: int, count: int) -> Denial | None:
     """Return why the user may not run the command, or None if the user may. `database` is the selected one of `count`
     databases."""
-    worst: tuple[Denied, bytes] | None = None
+    worst: tuple[DenialReason, bytes] | None = None
     keys: list[tuple[bytes, int]] | None = None
     for selector in user.selectors:
-        found: tuple[Denied, bytes] | None
+        found: tuple[DenialReason, bytes] | None
         if selector.databases is not None and (word := _refused_database(selector, command, argv, database, count)):
-            found = Denied.DATABASE, word
+            found = DenialReason.DATABASE, word
         elif not may_run(selector, command, argv):
-            found = Denied.COMMAND, command.name.encode()
+            found = DenialReason.COMMAND, command.name.encode()
         else:
             if keys is None and not selector.all_keys:
                 keys = keys_with_access(command, argv)
@@ -156,11 +156,11 @@ def _refused_database(selector: Selector, command: Command, argv: Sequence[bytes
     return name.encode() if uses_selected and selected not in allowed else b""
 
 
-def _refused_key(selector: Selector, keys: Sequence[tuple[bytes, int]]) -> tuple[Denied, bytes] | None:
+def _refused_key(selector: Selector, keys: Sequence[tuple[bytes, int]]) -> tuple[DenialReason, bytes] | None:
     if not selector.all_keys:
         for key, needed in keys:
             if not may_touch(selector, key, needed):
-                return Denied.KEY, key
+                return DenialReason.KEY, key
     return None
 
 
@@ -193,7 +193,7 @@ def refused_prefix(
             if not others:
                 return None
             refused = others[0]
-    return Denial(user.name, Denied.KEY, refused + b"*", command.name)
+    return Denial(user.name, DenialReason.KEY, refused + b"*", command.name)
 
 
 def _covers_prefix(selector: Selector, prefix: bytes, needed: int) -> bool:
@@ -205,11 +205,11 @@ def _covers_prefix(selector: Selector, prefix: bytes, needed: int) -> bool:
     )
 
 
-def _refused_channel(selector: Selector, command: Command, argv: Sequence[bytes]) -> tuple[Denied, bytes] | None:
+def _refused_channel(selector: Selector, command: Command, argv: Sequence[bytes]) -> tuple[DenialReason, bytes] | None:
     if command.channels.first and not selector.all_channels:
         for channel in command.channels.of(argv):
             if not may_subscribe(selector, channel, is_pattern=command.channel_patterns):
-                return Denied.CHANNEL, channel
+                return DenialReason.CHANNEL, channel
     return None
 
 

@@ -11,7 +11,7 @@ from functools import partial
 from itertools import filterfalse
 from operator import methodcaller
 
-from elastickv.redis_api.acl.permissions import NAME_DATABASES, may_run, may_touch, most_needed
+from elastickv.redis_api.acl.permissions import NAME_DATABASES, may_run, may_touch, sufficient_permissions
 from elastickv.redis_api.acl.rules import Selector, User
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.table.registry import Command, KeyFinder
@@ -28,7 +28,7 @@ class _Grant:
         self._first, self._last, self._step = command.keys.first, command.keys.last, command.keys.step
         self._prefixes: list[bytes] = []
         self._matchers: list[glob.Matcher] = []
-        needed = most_needed(command)
+        needed = sufficient_permissions(command)
         if len(selector.keys) > THRESHOLDS.few_key_patterns:
             self._matchers.append(partial(may_touch, selector, needed=needed))
             return

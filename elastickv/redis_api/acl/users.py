@@ -46,7 +46,7 @@ class Users:
         """The hashes that each node has sent last, by node ID. So a node that still has an old file changes nothing.
 
         The empty ID stands for nodes that have sent none yet, and has the hashes that were replaced last."""
-        self._lines = {DEFAULT: (self._first_default, lines.written(self._first_default))}
+        self._lines = {DEFAULT: (self._first_default, lines.format_user(self._first_default))}
         """The recorded users with their lines, so that a change formats only the line of the changed user."""
         self._prepared: dict[bytes, User] = {}
         """The user of the line that `put` is writing."""
@@ -92,7 +92,7 @@ class Users:
     def put(self, user: User) -> None:
         """Store a user. The leader uses the user that it parses from the line, so that it agrees with the followers."""
         view = self._store.view
-        line = lines.written(user, view.paced)
+        line = lines.format_user(user, view.paced)
         try:
             with suppress(RuleError):  # `_change_in_steps` reports it
                 for _ in view.paced(self._parse_in_steps(line, self._prepared)):
@@ -151,7 +151,7 @@ class Users:
 
     def _line_of(self, user: User) -> bytes:
         known = self._lines.get(user.name)
-        return known[1] if known is not None and known[0] is user else lines.written(user)
+        return known[1] if known is not None and known[0] is user else lines.format_user(user)
 
     # on every node
 

@@ -45,7 +45,7 @@ from elastickv.redis_api.codecs.errors import MAX_CLIENTS
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.footprint import MAX_GROWTH
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.session import Session
@@ -168,7 +168,7 @@ class Connection(asyncio.Protocol):
         lost."""
         self.input.ended = True
         self.output.send_unsent()
-        if type(self.session.blocked) is Blocked:
+        if type(self.session.blocked) is BlockedClient:
             self.close_after_replies()
         if self.forwarder.waits_for_keys:
             self.forwarder.end_wait()
@@ -414,7 +414,7 @@ class Connection(asyncio.Protocol):
     def adjust_keepalive(self) -> None:
         """Use a short TCP keepalive while the client is blocked, because an element that is sent to a dead machine is
         lost. This is called once a second, and not for each blocking command, which thus needs no system call."""
-        blocked = type(self.session.blocked) is Blocked or self.forwarder.waits_for_keys
+        blocked = type(self.session.blocked) is BlockedClient or self.forwarder.waits_for_keys
         transport = self.transport
         if blocked == self._has_short_keepalive or not self._keepalive_seconds or transport is None:
             return
@@ -432,7 +432,7 @@ class Connection(asyncio.Protocol):
 
     def stop_waiting(self) -> None:
         blocked = self.session.blocked
-        if type(blocked) is Blocked:
+        if type(blocked) is BlockedClient:
             self.hub.blocking.remove(blocked)
 
     @property

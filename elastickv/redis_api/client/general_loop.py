@@ -21,13 +21,13 @@ from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NO_REPLY
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import ROLE_CHANGED, Blocked
+from elastickv.redis_api.execution.blocking import ROLE_CHANGED, BlockedClient
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.login import would_refuse
 from elastickv.redis_api.execution.requester import Requester
 from elastickv.redis_api.execution.session import Block, Unfinished
-from elastickv.redis_api.execution.transaction import Incomplete
+from elastickv.redis_api.execution.transaction import PartialReplies
 from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
@@ -100,9 +100,9 @@ class GeneralLoop(Requester):
         elif route is None or session.queue is not None or route.name == "exec" or route.is_final(argv):
             request = None
         changed = route is not None and route.executes_queue and session.settings() != self._before.settings
-        if changed or isinstance(reply, Incomplete) or (isinstance(reply, Pieces) and len(reply.parts) > 1):
+        if changed or isinstance(reply, PartialReplies) or (isinstance(reply, Pieces) and len(reply.parts) > 1):
             self._output.owed = (
-                reply.parts if isinstance(reply, Pieces) else reply.replies if isinstance(reply, Incomplete) else ()
+                reply.parts if isinstance(reply, Pieces) else reply.replies if isinstance(reply, PartialReplies) else ()
             )
             self._commits.hold(self._turn, partial(self._send_last, argv, reply))
             reply = NO_REPLY
@@ -164,7 +164,7 @@ class GeneralLoop(Requester):
     def _send_last(self, argv: Words, reply: object) -> None:
         """Send a reply that later requests have waited for. Its request is committed."""
         self._output.owed = ()
-        if isinstance(reply, Incomplete):
+        if isinstance(reply, PartialReplies):
             reply = reply.complete(self.session)
             if self._output.transport is None:
                 self.session.reset()  # the client has gone, and must not stay subscribed
@@ -209,10 +209,10 @@ class GeneralLoop(Requester):
         self._output.reply_owed = False
         self._commits.repeat(argv if self._transaction is None else self._transaction, self._before)
 
-    def ask_again(self, blocked: Blocked, argv: Words) -> None:
+    def ask_again(self, blocked: BlockedClient, argv: Words) -> None:
         self.repeat(argv)
 
-    def leader_lost(self, blocked: Blocked) -> None:
+    def leader_lost(self, blocked: BlockedClient) -> None:
         if self.session.forwarded_from:
             blocked.unblock(ROLE_CHANGED)  # a node of format 1 would repeat the command with its whole timeout
         else:

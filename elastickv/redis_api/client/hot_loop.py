@@ -14,7 +14,7 @@ from typing import Final
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.ports import Ticket
-from elastickv.kv.view import NO_ATTEMPT, SHARED
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -129,7 +129,7 @@ class HotLoop(Recipient):
         wrote = False
         left = THRESHOLDS.turn_reply_bytes
         view = call.view
-        large_batch = view.most_bytes // SHARED
+        large_batch = view.most_bytes // BATCH_SIZE_DIVISOR
         databases = call.databases
         # Such commands need few of the steps of `attempt`: none is large, and none has announced an event when it is
         # interrupted.

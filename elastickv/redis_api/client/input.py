@@ -19,7 +19,7 @@ from elastickv.redis_api.client.pending import Answered
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Parser, Words
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.footprint import WORD_BYTES
 from elastickv.redis_api.execution.large_commands import log_requests
 from elastickv.thresholds import THRESHOLDS
@@ -187,7 +187,7 @@ class Input:
     def _takes_commands(self) -> bool:
         """Return whether so little waits that more input may be parsed."""
         session = self._session
-        if session.forwarded_from and type(session.blocked) is Blocked:
+        if session.forwarded_from and type(session.blocked) is BlockedClient:
             return True  # ELASTICKV.UNBLOCK or the end may follow, and the other node limits what comes before
         return not (
             self._output.paused
@@ -208,4 +208,4 @@ class Input:
         if session.forwarded_from or not session.authenticated:
             return False
         paused = bool(self._backlog) and self._state.pause.active
-        return self._output.paused or type(session.blocked) is Blocked or paused or self.forwarder.waits_for_keys
+        return self._output.paused or type(session.blocked) is BlockedClient or paused or self.forwarder.waits_for_keys

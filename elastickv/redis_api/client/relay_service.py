@@ -34,16 +34,16 @@ from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.footprint import MAX_GROWTH
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.requester import Requester
-from elastickv.redis_api.execution.session import GLIDE, VALKEY_CLIENT, Block, Later, Session, Unfinished
+from elastickv.redis_api.execution.session import GLIDE, VALKEY_CLIENT, AsyncReply, Block, Session, Unfinished
 from elastickv.relay.frames import ANSWER, INTERIM, dropped
-from elastickv.relay.server import Follower, Incoming
+from elastickv.relay.server import Follower, IncomingRequest
 from elastickv.thresholds import THRESHOLDS
 
 _NO_STATS: Final = ConnectionStats(0, 0, 0, 0, 0, -1, [])
@@ -62,14 +62,14 @@ class RelayService:
         """Objects that any client's request may use, because a new session costs more than most requests."""
         self._parser = Parser(INT_MAX)
 
-    def execute(self, incoming: Incoming) -> None:
+    def execute(self, incoming: IncomingRequest) -> None:
         if len(incoming.body) > THRESHOLDS.step_command_bytes:
             reached("the leader parses a forwarded request in steps")
             self._parse_step(incoming, Parser(INT_MAX), [], 0)
         else:
             self._begin(incoming, self._parse(incoming.body))
 
-    def _parse_step(self, incoming: Incoming, parser: Parser, commands: list[Words], start: int) -> None:
+    def _parse_step(self, incoming: IncomingRequest, parser: Parser, commands: list[Words], start: int) -> None:
         """Parse the next part of a large request. Later requests and signals wait meanwhile, so their order stays, but
         the rest of the node continues."""
         end = start + THRESHOLDS.step_command_bytes
@@ -81,7 +81,7 @@ class RelayService:
         else:
             raise ValueError(_NOT_WHOLE)
 
-    def _begin(self, incoming: Incoming, commands: list[Words]) -> None:
+    def _begin(self, incoming: IncomingRequest, commands: list[Words]) -> None:
         fields = incoming.head.split(b"\0", 7)
         size, incoming.body = len(incoming.body), b""
         client = self.kept.get(fields[0])
@@ -150,7 +150,7 @@ class RemoteClient(Requester):
         self.backlog: deque[Words] = deque()
         self.name = b""
         self.follower: Follower | None = None
-        self.incoming: Incoming | None = None
+        self.incoming: IncomingRequest | None = None
         """The request, until it is answered."""
         self._service = service
         self._hub = hub
@@ -178,7 +178,7 @@ class RemoteClient(Requester):
         """Whether the leader must keep this client."""
         return not self._ended and (self.incoming is not None or self.session.has_watched)
 
-    def begin(self, incoming: Incoming, fields: list[bytes], commands: list[Words]) -> None:
+    def begin(self, incoming: IncomingRequest, fields: list[bytes], commands: list[Words]) -> None:
         session, state = self.session, self.state
         user = state.users.get(fields[7])
         if user is None:
@@ -351,7 +351,7 @@ class RemoteClient(Requester):
         self.backlog.append(argv)
         self.continue_waiting(0.0)
 
-    def turn_away(self, blocked: Blocked) -> bool:
+    def turn_away(self, blocked: BlockedClient) -> bool:
         incoming = self.incoming
         if incoming is None or not incoming.follower.late:
             return False
@@ -360,13 +360,13 @@ class RemoteClient(Requester):
         self.ask_again(blocked, blocked.to_repeat())
         return True
 
-    def ask_again(self, blocked: Blocked, argv: Words) -> None:
+    def ask_again(self, blocked: BlockedClient, argv: Words) -> None:
         assert self.incoming is not None
         encoded = blocked.first.encoded if argv is blocked.argv else []
         self.incoming.send_after(None, b"0", encoded or [encode_command(argv)])
         self.send(None)
 
-    def leader_lost(self, blocked: Blocked) -> None:
+    def leader_lost(self, blocked: BlockedClient) -> None:
         self.repeat(blocked.argv)
 
     def end(self) -> None:
@@ -382,9 +382,9 @@ class RemoteClient(Requester):
 
     def unblock_at_leader(self, how: bytes) -> None:
         blocked = self.session.blocked
-        if type(blocked) is Blocked:
+        if type(blocked) is BlockedClient:
             blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
-        elif type(blocked) is Later and blocked.route.blocking and not blocked.route.write and how == b"ERROR":
+        elif type(blocked) is AsyncReply and blocked.route.blocking and not blocked.route.write and how == b"ERROR":
             self.cancel()
             self.resumed(blocked, [], UNBLOCKED)
             self.send(None)
@@ -395,7 +395,7 @@ class RemoteClient(Requester):
 
     def abort(self) -> None:
         """The user was deleted. The client's own node disconnects it; until then it must get no element."""
-        if type(self.session.blocked) is Blocked or self.backlog:
+        if type(self.session.blocked) is BlockedClient or self.backlog:
             assert self.incoming is not None
             self.incoming.refuse(KvError(Fault.PERMISSION_DENIED))
             self.end()

@@ -6,7 +6,7 @@ from typing import Final, cast
 
 from elastickv.network.closing import IDLE_SECONDS, has_unread_input, hold_back_output, until
 from elastickv.redis_api.client.connection import Connection
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.session import Clients
 
 IDLE_NS = int(IDLE_SECONDS * 1e9)
@@ -40,7 +40,7 @@ def _try_to_close(connection: Connection, began: dict[Connection, int]) -> bool:
     gap_ns = PIPELINE_GAP_NS if session.last_active_at > began[connection] else IDLE_NS
     if connection.forwarder.waits_for_keys:
         connection.forwarder.end_wait()
-    elif (type(session.blocked) is Blocked and not connection.output.outbox) or (
+    elif (type(session.blocked) is BlockedClient and not connection.output.outbox) or (
         now - session.last_active_at > gap_ns and not _is_in_command(connection) and not has_unread_input(transport)
     ):
         connection.end_without_reply()

@@ -20,7 +20,7 @@ from elastickv.process.tasks import cancel
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.messages.streams import Incoming, Outgoing, Streams
+from elastickv.redis_api.messages.streams import IncomingStream, OutgoingStream, Streams
 
 log = logging.getLogger(__name__)
 
@@ -29,10 +29,10 @@ CONFIRM_SECONDS: Final = 0.5
 """After a subscription has waited this long for a node, no subscription waits for that node until it answers."""
 DEAD_SECONDS: Final = 5
 FIRST_PAUSE: Final = 0.05
-LONGEST_PAUSE: Final = 0.5
+MAX_PAUSE: Final = 0.5
 
 
-class _Outgoing(Outgoing):
+class _Outgoing(OutgoingStream):
     def __init__(self, streams: Streams, node: str) -> None:
         super().__init__(streams, node)
         self.greeting: asyncio.Future[str] = self.loop.create_future()
@@ -78,7 +78,7 @@ class _Outgoing(Outgoing):
             self.ask()
 
 
-class _Incoming(Incoming):
+class _Incoming(IncomingStream):
     """Implements `session.Receiver`."""
 
     def __init__(self, streams: Streams, node: str, session: Session) -> None:
@@ -164,7 +164,7 @@ class OlderNodes:
                 with suppress(TimeoutError):
                     async with asyncio.timeout(pause):
                         await self._node_is_back.wait()
-                pause = min(2 * pause, LONGEST_PAUSE)
+                pause = min(2 * pause, MAX_PAUSE)
 
     async def _use(self, stream: _Outgoing, address: str) -> None:
         """Open the stream, and wait for its end."""

@@ -22,7 +22,7 @@ from elastickv.network.nodes import Network
 from elastickv.redis_api.cluster.older_nodes import OlderNodes
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.messages.streams import Incoming, Outgoing, Streams
+from elastickv.redis_api.messages.streams import IncomingStream, OutgoingStream, Streams
 
 log = logging.getLogger(__name__)
 
@@ -52,7 +52,7 @@ class Peers:
         """Runs while this node misses its leader or another member."""
         self._missed_long = self._cut_off = False
         state.pubsub.nodes = self
-        network.listen(SERVICE, partial(Incoming, self._streams))
+        network.listen(SERVICE, partial(IncomingStream, self._streams))
         network.watch(self._review)
 
     def start(self) -> None:
@@ -111,7 +111,7 @@ class Peers:
         for node in members:
             if node not in streams.outgoing and network.hears(node) and not network.is_older(node):
                 with suppress(ConnectionError):  # the network reports why, and calls again when there is a link
-                    stream = Outgoing(streams, node)
+                    stream = OutgoingStream(streams, node)
                     network.open(node, SERVICE, stream)
                     stream.tell_earlier_messages()
                     stream.begin()

@@ -15,7 +15,7 @@ from elastickv.config import parse_address
 from elastickv.errors import KvError
 from elastickv.kv.ports import Leader
 from elastickv.observability.status import MemberStatus
-from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.execution.session import AsyncReply, Call
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Kind
 
@@ -109,7 +109,7 @@ def with_master(call: Call, answer: Callable[[Topology], object]) -> object:
     state = call.state
     if state.leader() is not None or call.session.in_exec:
         return answer(topology(state))
-    return Later(_after_election(state, answer))
+    return AsyncReply(_after_election(state, answer))
 
 
 async def _after_election(state: ServerState, answer: Callable[[Topology], object]) -> object:

@@ -32,7 +32,7 @@ _FLOAT = re.compile(rb"[+-]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[+-]?[0-9]+)?|inf
 _HEX_FLOAT = re.compile(rb"[+-]?0x(?:[0-9a-f]+\.?[0-9a-f]*|\.[0-9a-f]+)(?:p[+-]?[0-9]+)?\Z", re.IGNORECASE).match
 
 
-def wrapped(number: int) -> int:
+def wrap_int64(number: int) -> int:
     """Convert to a signed 64-bit integer; larger numbers wrap around."""
     return (number - INT64_MIN) % (1 << 64) + INT64_MIN
 

@@ -17,6 +17,7 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.listpack import items_of
 from elastickv.redis_api.codecs.lzf import MAX_GROWTH, compress, decompress
@@ -68,7 +69,7 @@ class TooLarge(BadFormat):
     """The decoded value would take more memory than the reader may use."""
 
 
-def framed(kind: int, parts: Iterable[bytes | memoryview], version: int = WRITTEN_VERSION) -> bytes:
+def dump_payload(kind: int, parts: Iterable[bytes | memoryview], version: int = WRITTEN_VERSION) -> bytes:
     """Build the DUMP payload of a value with this RDB type."""
     body = b"".join((bytes((kind,)), *parts, version.to_bytes(2, "little")))
     return body + crc64(body).to_bytes(8, "little")
@@ -76,7 +77,7 @@ def framed(kind: int, parts: Iterable[bytes | memoryview], version: int = WRITTE
 
 def dump_string(value: bytes | memoryview) -> bytes:
     """Build the DUMP payload of a string."""
-    return framed(TYPE_STRING, string(value))
+    return dump_payload(TYPE_STRING, string(value))
 
 
 def version_of(payload: bytes) -> int:
@@ -236,3 +237,6 @@ class Reader:
         if width is None:
             raise BadFormat("a length is invalid")
         return int.from_bytes(self.take(width)), False
+
+
+add_former_names(globals())

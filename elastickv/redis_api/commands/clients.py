@@ -18,7 +18,7 @@ from elastickv.redis_api.commands.connection import is_name
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.footprint import PREFIX_BYTES
-from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.execution.session import AsyncReply, Call
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Nodes
 from elastickv.redis_api.messages.tracking import TrackingOptions
@@ -26,7 +26,7 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
 
 _COMMON: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL | Flag.SESSION
-OF_ADMINS: Final = _COMMON | Flag.ADMIN
+ADMIN_FLAGS: Final = _COMMON | Flag.ADMIN
 _OWN: Final = _COMMON | Flag.ALLOW_BUSY
 """The flags of subcommands that concern only the client's own connection, so they need not wait for a script."""
 
@@ -248,7 +248,7 @@ def client_no_touch(call: Call) -> Reply:
     since: 3.0.0, complexity: O(1)
     example: CLIENT PAUSE 0
 """)
-@client_command("pause", -3, flags=OF_ADMINS | Flag.WHEN_KEPT)
+@client_command("pause", -3, flags=ADMIN_FLAGS | Flag.WHEN_KEPT)
 def client_pause(call: Call) -> Reply:
     argv = call.argv
     milliseconds = timeout_milliseconds(argv[2], call.now_ms)
@@ -272,7 +272,7 @@ def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
     since: 6.2.0, complexity: O(1)
     example: CLIENT UNPAUSE
 """)
-@client_command("unpause", 2, flags=OF_ADMINS | Flag.WHEN_KEPT)
+@client_command("unpause", 2, flags=ADMIN_FLAGS | Flag.WHEN_KEPT)
 def client_unpause(call: Call) -> Reply:
     call.state.when_kept(partial(_unpause, call))
     return OK
@@ -373,7 +373,7 @@ def client_tracking(call: Call) -> Reply:
     nodes = call.state.pubsub.nodes
     if session.in_exec or not nodes.reachable:
         return OK
-    return Later(_informed(nodes))
+    return AsyncReply(_informed(nodes))
 
 
 async def _informed(nodes: Nodes) -> Reply:

@@ -17,7 +17,7 @@ from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import Members, Raw, Simple, encode
 from elastickv.redis_api.commands.help import help_lines
-from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.execution.session import AsyncReply, Call
 from elastickv.redis_api.table.documentation import documentation_of, manual
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, KeySpec, Reply
 from elastickv.thresholds import THRESHOLDS
@@ -157,7 +157,7 @@ def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> 
     for part in rest:
         parts.append(part)
         if not call.session.in_exec and call.state.stopwatch_ns() > end:
-            return Later(finish())
+            return AsyncReply(finish())
     return Raw(b"".join(parts))
 
 

@@ -14,8 +14,8 @@ from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK, Simple, Verbatim
 from elastickv.redis_api.commands import latency_report
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.commands.info import counted, peak_bytes, resident_bytes
-from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.commands.info import databases_with_sizes, peak_bytes, resident_bytes
+from elastickv.redis_api.execution.session import AsyncReply, Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import string_chunks
@@ -242,7 +242,7 @@ def memory_stats(call: Call) -> Reply:
         b"peak.allocated": memory.peak,
         b"total.allocated": used,
         b"clients.normal": output,
-        b"keys.count": sum(database.sizes()[0] for database in counted(call)),
+        b"keys.count": sum(database.sizes()[0] for database in databases_with_sizes(call)),
         b"dataset.bytes": used,
         b"allocator.resident": resident_bytes(),
     }
@@ -298,7 +298,7 @@ def memory_malloc_stats(_: Call) -> Reply:
 def memory_purge(call: Call) -> Reply:
     """Returns free memory to the operating system, on a thread unless the reply cannot wait."""
     if not call.session.in_exec:
-        return Later(_trim_on_thread())
+        return AsyncReply(_trim_on_thread())
     allocator.trim()
     return OK
 
@@ -334,7 +334,7 @@ def debug_sleep(call: Call) -> Reply:
         raise NOT_A_FLOAT
     if call.session.in_exec:
         raise RedisError(b"ERR DEBUG SLEEP inside MULTI is not allowed")
-    return Later(_sleep(min(seconds, 86400.0)))
+    return AsyncReply(_sleep(min(seconds, 86400.0)))
 
 
 async def _sleep(seconds: float) -> Reply:

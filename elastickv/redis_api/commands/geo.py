@@ -50,13 +50,13 @@ def point(longitude_text: bytes, latitude_text: bytes) -> Point:
     return Point(longitude, latitude)
 
 
-def where(found: SortedSet | None, member: bytes) -> Point | None:
+def position_of(found: SortedSet | None, member: bytes) -> Point | None:
     """The coordinates of a member; None when it does not exist."""
     stored = None if found is None else found.key_of(member)
     return None if stored is None else geohash.decode(score_of(stored))
 
 
-def shown_distance(metres: float) -> bytes:
+def format_distance(metres: float) -> bytes:
     """A distance with four decimals, rounded as in Redis 7.2."""
     if metres != metres:
         return b"nan"
@@ -66,7 +66,7 @@ def shown_distance(metres: float) -> bytes:
     return b"%d.%04d" % divmod(scaled, 10_000)
 
 
-def shown_point(call: Call, location: Point) -> Reply:
+def point_reply(call: Call, location: Point) -> Reply:
     return [_shown_degrees(call, location.longitude), _shown_degrees(call, location.latitude)]
 
 
@@ -115,10 +115,10 @@ def geodist(call: Call) -> Reply:
         raise SYNTAX
     metres = unit(argv[4]) if len(argv) == 5 else 1.0
     found = sorted_sets.read(call.db, argv[1])
-    first, second = where(found, argv[2]), where(found, argv[3])
+    first, second = position_of(found, argv[2]), position_of(found, argv[3])
     if first is None or second is None:
         return None
-    return shown_distance(geohash.distance(first, second) / metres)
+    return format_distance(geohash.distance(first, second) / metres)
 
 
 @manual("""
@@ -131,7 +131,7 @@ def geodist(call: Call) -> Reply:
 @command("geohash", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geohash_(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
-    locations = [where(found, member) for member in call.view.paced(call.argv[2:])]
+    locations = [position_of(found, member) for member in call.view.paced(call.argv[2:])]
     return [None if location is None else geohash.text(location) for location in call.view.paced(locations)]
 
 
@@ -145,8 +145,8 @@ def geohash_(call: Call) -> Reply:
 @command("geopos", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geopos(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
-    locations = [where(found, member) for member in call.view.paced(call.argv[2:])]
-    return [NULL_ARRAY if location is None else shown_point(call, location) for location in call.view.paced(locations)]
+    locations = [position_of(found, member) for member in call.view.paced(call.argv[2:])]
+    return [NULL_ARRAY if location is None else point_reply(call, location) for location in call.view.paced(locations)]
 
 
 _VERTICES_PER_ELEMENT: Final = 16
@@ -232,7 +232,7 @@ def _set_polygon(call: Call, search: _Search, options: Options) -> None:
 
 def _set_centre(search: _Search, member: bytes) -> None:
     if search.found is not None:
-        search.centre = where(search.found, member)
+        search.centre = position_of(search.found, member)
         if search.centre is None:
             raise RedisError(b"ERR member %b does not exist" % c_string(member))
 
@@ -340,11 +340,11 @@ def _shown(call: Call, search: _Search, hit: _Hit) -> Reply:
         return hit.member
     parts: list[Reply] = [hit.member]
     if b"WITHDIST" in search.shown:
-        parts.append(shown_distance(hit.distance))
+        parts.append(format_distance(hit.distance))
     if b"WITHHASH" in search.shown:
         parts.append(int(hit.score))
     if b"WITHCOORD" in search.shown:
-        parts.append(shown_point(call, hit.location))
+        parts.append(point_reply(call, hit.location))
     return parts
 
 

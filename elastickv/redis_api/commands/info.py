@@ -23,11 +23,11 @@ from elastickv.problems import Code
 from elastickv.redis_api.cluster.topology import run_id
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.commands.server import redis_address, replicas
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
-from elastickv.redis_api.search.commands.figures import search_figures
+from elastickv.redis_api.search.commands.figures import search_stats
 from elastickv.redis_api.search.rows.dictionaries import read_dictionaries
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.documentation import manual
@@ -49,7 +49,7 @@ def _unused(names: str, value: object = 0) -> Lines:
     return zip(names.split(), repeat(value))
 
 
-def human(count: int) -> str:
+def bytes_to_human(count: int) -> str:
     """Bytes with a unit, as Redis prints them: "1.50M"."""
     if count < 1024:
         return f"{count}B"
@@ -125,7 +125,7 @@ def _server(call: Call) -> Lines:
 def _clients(call: Call) -> Lines:
     clients = call.session.clients
     connections = [client.link.stats() for client in clients.values()]
-    blocked = [client.blocked for client in clients.with_remote() if type(client.blocked) is Blocked]
+    blocked = [client.blocked for client in clients.with_remote() if type(client.blocked) is BlockedClient]
     yield "connected_clients", len(clients)
     yield "cluster_connections", sum(bool(client.forwarded_from) for client in clients.values())
     yield "maxclients", call.state.limits.max_clients
@@ -163,11 +163,11 @@ def _memory(call: Call) -> Lines:
     resident = resident_bytes()
     total = total_bytes()
     yield "used_memory", used
-    yield "used_memory_human", human(used)
+    yield "used_memory_human", bytes_to_human(used)
     yield "used_memory_rss", resident
-    yield "used_memory_rss_human", human(resident)
+    yield "used_memory_rss_human", bytes_to_human(resident)
     yield "used_memory_peak", peak
-    yield "used_memory_peak_human", human(peak)
+    yield "used_memory_peak_human", bytes_to_human(peak)
     yield "used_memory_peak_perc", f"{used / max(peak, 1) * 100:.2f}%"
     # `used_memory` counts only data, so there is no overhead.
     yield from _unused("used_memory_overhead used_memory_startup")
@@ -179,10 +179,10 @@ def _memory(call: Call) -> Lines:
     allocated = max(0, resident - lua)
     yield from _unused("allocator_allocated allocator_active allocator_resident", allocated)
     yield "total_system_memory", total
-    yield "total_system_memory_human", human(total)
+    yield "total_system_memory_human", bytes_to_human(total)
     yield "used_memory_lua", lua
     yield "used_memory_vm_eval", lua
-    yield "used_memory_lua_human", human(lua)
+    yield "used_memory_lua_human", bytes_to_human(lua)
     yield "used_memory_scripts_eval", 0
     yield "number_of_cached_scripts", scripts.store.known
     yield "number_of_functions", sum(len(library.functions) for library in scripts.functions.libraries.values())
@@ -191,12 +191,12 @@ def _memory(call: Call) -> Lines:
     code = sum(len(library.code) for library in scripts.functions.libraries.values())
     yield "used_memory_vm_functions", 0
     yield "used_memory_vm_total", lua
-    yield "used_memory_vm_total_human", human(lua)
+    yield "used_memory_vm_total_human", bytes_to_human(lua)
     yield "used_memory_functions", code
     yield "used_memory_scripts", code
-    yield "used_memory_scripts_human", human(code)
+    yield "used_memory_scripts_human", bytes_to_human(code)
     yield "maxmemory", memory.maximum
-    yield "maxmemory_human", human(memory.maximum)
+    yield "maxmemory_human", bytes_to_human(memory.maximum)
     yield "maxmemory_policy", memory.eviction.policy
     yield from _unused("allocator_frag_ratio", "1.00")
     yield from _unused("allocator_frag_bytes")
@@ -376,7 +376,7 @@ def _modules(call: Call) -> Lines:
 
 def _search(call: Call) -> Lines:
     """Yield the fields of the Search section. The first four names are those of Redis 8."""
-    figures, dictionaries = search_figures(call.view), call.view.peek(read_dictionaries)
+    figures, dictionaries = search_stats(call.view), call.view.peek(read_dictionaries)
     if not (call.state.routes.has_modules or figures.indexes or dictionaries):
         return
     yield "search_number_of_indexes", figures.indexes
@@ -423,7 +423,7 @@ def _cluster(call: Call) -> Lines:
     yield "cluster_enabled", int(call.state.settings.cluster_enabled)
 
 
-def counted(call: Call) -> list[Database]:
+def databases_with_sizes(call: Call) -> list[Database]:
     """The databases with their current number of keys."""
     databases = call.databases
     if not call.state.store.serving:
@@ -434,7 +434,7 @@ def counted(call: Call) -> list[Database]:
 
 
 def _keyspace(call: Call) -> Lines:
-    for database in counted(call):
+    for database in databases_with_sizes(call):
         size, expiring = database.sizes()
         if size:
             counts = f"keys={size},expires={expiring},avg_ttl={key_scans.average_ttl(database)}"

@@ -25,7 +25,7 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.modules import HOW_TO_TURN_ON
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, rdb_saving, rdb_values
-from elastickv.redis_api.values.accesses import Frequency, LastUse
+from elastickv.redis_api.values.accesses import LfuAccesses, LruAccesses
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import RecordType
 
@@ -113,7 +113,7 @@ def object_idletime(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
         return None
     accesses = call.databases.eviction.accesses
-    if isinstance(accesses, LastUse):
+    if isinstance(accesses, LruAccesses):
         return accesses.idle_seconds(call.db.physical(call.argv[2]))
     raise _NO_TIMES if accesses is None else RedisError(b"ERR An LFU maxmemory policy is selected, idle time" + _SWITCH)
 
@@ -130,7 +130,7 @@ def object_freq(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
         return None
     accesses = call.databases.eviction.accesses
-    if isinstance(accesses, Frequency):
+    if isinstance(accesses, LfuAccesses):
         return accesses.counter(call.db.physical(call.argv[2]))
     raise RedisError(b"ERR An LFU maxmemory policy is not selected, access frequency" + _SWITCH)
 
@@ -204,9 +204,9 @@ def restore(call: Call) -> Reply:
         with replacing(call.db, name):
             KINDS[type].save(call.db, name, value, deadline)
         accesses = call.databases.eviction.accesses
-        if isinstance(accesses, LastUse) and idle is not None:
+        if isinstance(accesses, LruAccesses) and idle is not None:
             accesses.set_idle(call.db.physical(name), idle)
-        elif isinstance(accesses, Frequency) and frequency is not None:
+        elif isinstance(accesses, LfuAccesses) and frequency is not None:
             accesses.set_counter(call.db.physical(name), frequency)
         call.db.notify(events.GENERIC, b"restore", name)
     return OK

@@ -16,10 +16,10 @@ from elastickv.redis_api.codecs.errors import SYNTAX, UNBLOCKED, RedisError
 from elastickv.redis_api.codecs.replies import OK, Verbatim
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.commands.client_filters import Selection
-from elastickv.redis_api.commands.clients import OF_ADMINS, client_command
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.commands.clients import ADMIN_FLAGS, client_command
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.client_info import describe
-from elastickv.redis_api.execution.session import Call, Clients, Later, Session
+from elastickv.redis_api.execution.session import AsyncReply, Call, Clients, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search.commands.cursors import QUESTION, answer_about_cursor
 from elastickv.redis_api.table.documentation import manual
@@ -42,7 +42,7 @@ _NO_SUCH_CLIENT: Final = RedisError(b"ERR No such client")
     example: CLIENT LIST
     many: CLIENT LIST ID [1{j}] NOT-ID [2{j}]
 """)
-@client_command("list", -2, flags=OF_ADMINS)
+@client_command("list", -2, flags=ADMIN_FLAGS)
 def client_list(call: Call) -> Reply:
     argv, me = call.argv, call.session
     if len(argv) == 3:
@@ -70,7 +70,7 @@ def client_list(call: Call) -> Reply:
     example: CLIENT KILL ID 999999
     many: CLIENT KILL ID [99999{j}] NOT-ID [2{j}]
 """)
-@client_command("kill", -3, flags=OF_ADMINS | Flag.WHEN_KEPT)
+@client_command("kill", -3, flags=ADMIN_FLAGS | Flag.WHEN_KEPT)
 def client_kill(call: Call) -> Reply:
     me, by_address = call.session, len(call.argv) == 3
     selection = _to_kill(call.state, call.argv)
@@ -107,7 +107,7 @@ def _close_after_reply(session: Session) -> None:
     since: 5.0.0, complexity: O(log N) where N is the number of client connections
     example: CLIENT UNBLOCK 999999
 """)
-@client_command("unblock", -3, flags=OF_ADMINS)
+@client_command("unblock", -3, flags=ADMIN_FLAGS)
 def client_unblock(call: Call) -> Reply:
     id, how = _to_unblock(call.argv)
     if not _needs_members(call, [id]):
@@ -132,7 +132,7 @@ def _unblock(session: Session | None, how: bytes) -> int:
     if session.link.waits_at_leader:
         session.link.unblock_at_leader(how)
         return 1
-    if not isinstance(session.blocked, Blocked):
+    if not isinstance(session.blocked, BlockedClient):
         return 0
     session.blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
     return 1
@@ -153,8 +153,8 @@ def _needs_members(call: Call, ids: Collection[int] | None) -> bool:
     return True
 
 
-def _ask_members(call: Call, make_reply: Callable[[list[bytes]], Reply]) -> Later:
-    return Later(_reply_after_answers(call.state, call.argv, make_reply))
+def _ask_members(call: Call, make_reply: Callable[[list[bytes]], Reply]) -> AsyncReply:
+    return AsyncReply(_reply_after_answers(call.state, call.argv, make_reply))
 
 
 async def _reply_after_answers(state: ServerState, argv: Words, make_reply: Callable[[list[bytes]], Reply]) -> Reply:

@@ -26,7 +26,7 @@ from elastickv.redis_api.messages import notifications
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.eviction import POLICIES
 from elastickv.redis_api.values.rdb_saving import DIALECTS
-from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION
+from elastickv.redis_api.values.stream.producers import MAX_DURATION, MAX_SIZE
 
 log = logging.getLogger(__name__)
 
@@ -314,8 +314,8 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         *_limit("list-max-listpack-size", "list_size", _integer(-_INT_MAX - 1, _INT_MAX), "list-max-ziplist-size"),
         *_limit("list-compress-depth", "list_compress_depth", _integer(0, _INT_MAX)),
         *_limit("hll-sparse-max-bytes", "hll_sparse_bytes", _BYTES),
-        *_limit("stream-idmp-duration", "stream_idmp_seconds", _integer(1, LONGEST_DURATION)),
-        *_limit("stream-idmp-maxsize", "stream_idmp_size", _integer(1, LARGEST_SIZE)),
+        *_limit("stream-idmp-duration", "stream_idmp_seconds", _integer(1, MAX_DURATION)),
+        *_limit("stream-idmp-maxsize", "stream_idmp_size", _integer(1, MAX_SIZE)),
         *_limit("stream-node-max-bytes", "stream_node_bytes", _BYTES),
         *_limit("stream-node-max-entries", "stream_node_entries", _COUNT),
         Parameter(

@@ -13,7 +13,7 @@ from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import Push, Raw, encode
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.execution.session import Call, Later, Session
+from elastickv.redis_api.execution.session import AsyncReply, Call, Session
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, ONE_KEY, Flag, Handler, Reply
@@ -48,7 +48,7 @@ def _subscribe(call: Call, what: bytes, kind: Kind) -> Reply:
     if session.in_exec or not (call.state.pubsub.nodes.reachable or len(names) > THRESHOLDS.step_subscriptions):
         return Raw(first)
     session.held_pushes = []
-    return Later(_confirm(session, first, subscribe, names[THRESHOLDS.step_subscriptions :]))
+    return AsyncReply(_confirm(session, first, subscribe, names[THRESHOLDS.step_subscriptions :]))
 
 
 def _add(session: Session, what: bytes, kind: Kind, names: list[bytes]) -> bytes:
@@ -91,7 +91,7 @@ def _unsubscribe(call: Call, what: bytes, kind: Kind) -> Reply:
     unsubscribe = partial(_remove, session, what, kind)
     if session.in_exec or len(names) <= THRESHOLDS.step_subscriptions:
         return Raw(unsubscribe(names))
-    return Later(_in_steps(session, unsubscribe, names))
+    return AsyncReply(_in_steps(session, unsubscribe, names))
 
 
 def _remove(session: Session, what: bytes, kind: Kind, names: list[bytes]) -> bytes:

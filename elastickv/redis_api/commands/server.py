@@ -27,7 +27,7 @@ from elastickv.redis_api.codecs.errors import (
 )
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Simple
 from elastickv.redis_api.codecs.resp import INT_MAX
-from elastickv.redis_api.execution.session import Call, Later, Session
+from elastickv.redis_api.execution.session import AsyncReply, Call, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.tracking import FLUSHED
 from elastickv.redis_api.table.documentation import manual
@@ -183,7 +183,7 @@ def wait(call: Call) -> Reply:
     timeout = timeout_milliseconds(call.argv[2], call.now_ms)
     if call.session.in_exec:
         return _acknowledged(call.state, call.state.control.status().last_log_index)
-    return Later(_wait(call.session, number, _remaining_seconds(call, timeout)))
+    return AsyncReply(_wait(call.session, number, _remaining_seconds(call, timeout)))
 
 
 @manual("""
@@ -210,7 +210,7 @@ def waitaof(call: Call) -> Reply:
     timeout = timeout_milliseconds(call.argv[3], call.now_ms)
     if call.session.in_exec:
         return [1, _acknowledged(call.state, call.state.control.status().last_log_index)]
-    return Later(_wait_synced(call.session, number, _remaining_seconds(call, timeout)))
+    return AsyncReply(_wait_synced(call.session, number, _remaining_seconds(call, timeout)))
 
 
 def _remaining_seconds(call: Call, timeout_ms: int) -> float:
@@ -286,7 +286,7 @@ async def _save_in_background(state: ServerState) -> None:
 def save(call: Call) -> Reply:
     if call.state.saves.running:
         raise RedisError(b"ERR Background save already in progress")
-    return Later(_save(call.state))
+    return AsyncReply(_save(call.state))
 
 
 def _start_background_save(state: ServerState) -> None:
@@ -364,7 +364,7 @@ def shutdown(call: Call) -> Reply:
         raise RedisError(b"ERR No shutdown in progress.")
     if b"SAFE" in options and b"FORCE" not in options and _is_needed(call.state):
         raise RedisError(b"ERR Errors trying to SHUTDOWN: the other voters that are up would not be a majority")
-    return Later(_shut_down(call.session))
+    return AsyncReply(_shut_down(call.session))
 
 
 def _is_needed(state: ServerState) -> bool:

@@ -101,7 +101,7 @@ def _store(call: Call, members: list[bytes], encoding: int, event: bytes) -> Rep
 
 def _encoding_from_intset(limits: EncodingLimits, members: list[bytes]) -> int:
     """The encoding after adding these members to an empty intset."""
-    return sets.grown(limits, INTSET, 0, members, ()) if members else INTSET
+    return sets.encoding_after_add(limits, INTSET, 0, members, ()) if members else INTSET
 
 
 def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, members: list[bytes]) -> int:
@@ -110,7 +110,7 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
         return _encoding_from_intset(limits, members)
     if len(members) <= limits.set_intset_entries and all(string_to_integer(member) is not None for member in members):
         return INTSET
-    return sets.grown(limits, smallest.encoding, 0, members, ()) if members else HASHTABLE
+    return sets.encoding_after_add(limits, smallest.encoding, 0, members, ()) if members else HASHTABLE
 
 
 @manual("""

@@ -10,7 +10,7 @@ from elastickv.redis_api.codecs.arguments import double, positive
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, WRONG_TYPE, RedisError
 from elastickv.redis_api.codecs.options import Options, Syntax
-from elastickv.redis_api.commands.sorted_set_ranges import members_of, scored, store_result
+from elastickv.redis_api.commands.sorted_set_ranges import members_of, reply_with_scores, store_result
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply, counted_keys
@@ -201,7 +201,7 @@ def _entries(call: Call, scores: Scores) -> list[bytes]:
 def _combined(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores], weighted: bool) -> Reply:
     request = _request(call, name, 1, weighted=weighted, store=False)
     entries = _entries(call, combine(call, request))
-    return scored(call, entries) if request.with_scores else members_of(call, entries)
+    return reply_with_scores(call, entries) if request.with_scores else members_of(call, entries)
 
 
 def _stored(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores], weighted: bool) -> Reply:

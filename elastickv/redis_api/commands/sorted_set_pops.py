@@ -8,7 +8,7 @@ from elastickv.redis_api.codecs.arguments import MAX_DRAWS, draw_options, positi
 from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.commands import counted_pops, scan_options
-from elastickv.redis_api.commands.sorted_set_ranges import scored
+from elastickv.redis_api.commands.sorted_set_ranges import reply_with_scores
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -51,7 +51,7 @@ def _pop(highest: bool, call: Call) -> Reply:
     entries = pop(call, argv[1], found, count, highest=highest)
     if len(argv) == 2:
         return [member_of(entries[0]), score_of(entries[0])]
-    return scored(call, entries)
+    return reply_with_scores(call, entries)
 
 
 manual("""
@@ -187,7 +187,7 @@ def zrandmember(call: Call) -> Reply:
         else:
             entries = [found.slice(rank, rank + 1)[0] for rank in call.view.paced(ranks)]
     call.will_reply(sum(map(len, entries)))
-    return scored(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
+    return reply_with_scores(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
 
 
 @manual("""

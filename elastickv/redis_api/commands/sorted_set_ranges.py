@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.options import NO_OPTIONS, Options, Syntax
@@ -95,7 +96,7 @@ def _query(words: list[bytes], *, by: bytes = b"", reverse: bool | None = None, 
     return _Query(bounds, bool(reverse), offset, limit, with_scores)
 
 
-def scored(call: Call, entries: list[bytes]) -> Reply:
+def reply_with_scores(call: Call, entries: list[bytes]) -> Reply:
     """Members with their scores: an array of pairs in RESP3, a flat array in RESP2."""
     if call.protocol == 3:
         return [[member_of(entry), score_of(entry)] for entry in call.view.paced(entries)]
@@ -116,7 +117,7 @@ def _range(by: bytes, reverse: bool | None, call: Call) -> Reply:
     if found is None:
         return []
     entries = query.entries(found)
-    return scored(call, entries) if query.with_scores else members_of(call, entries)
+    return reply_with_scores(call, entries) if query.with_scores else members_of(call, entries)
 
 
 manual("""
@@ -285,3 +286,6 @@ def _remove(call: Call, bounds: Range, event: bytes) -> Reply:
     removed = len(found.cut(start, stop))
     close_set(call, name, found, event)
     return removed
+
+
+add_former_names(globals())

@@ -7,12 +7,12 @@ from itertools import islice
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.arguments import wrapped
+from elastickv.redis_api.codecs.arguments import wrap_int64
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, RedisError, c_string, subcommand_syntax
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.commands.streams import shown
+from elastickv.redis_api.commands.streams import entry_reply
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
@@ -279,19 +279,19 @@ def xinfo_stream(call: Call) -> Reply:
         b"radix-tree-nodes": nodes + 1,
         b"last-generated-id": ids.text(stream.last),
         b"max-deleted-entry-id": ids.text(stream.max_deleted),
-        b"entries-added": wrapped(stream.added),
+        b"entries-added": wrap_int64(stream.added),
         b"recorded-first-entry-id": ids.text(stream.first),
         **_idempotence(Producers(stream)),
     }
     if full:
-        shown_stream[b"entries"] = [shown(entry) for entry in islice(stream.range(0, ids.LAST), count or None)]
+        shown_stream[b"entries"] = [entry_reply(entry) for entry in islice(stream.range(0, ids.LAST), count or None)]
         shown_stream[b"groups"] = [_group_in_full(stream, group, count) for group in all_groups(stream)]
     else:
         first = next(stream.range(0, ids.LAST), None)
         last = next(stream.range(0, ids.LAST, reverse=True), None)
         shown_stream[b"groups"] = stream.groups
-        shown_stream[b"first-entry"] = shown(first) if first is not None else None
-        shown_stream[b"last-entry"] = shown(last) if last is not None else None
+        shown_stream[b"first-entry"] = entry_reply(first) if first is not None else None
+        shown_stream[b"last-entry"] = entry_reply(last) if last is not None else None
     return shown_stream
 
 
@@ -350,7 +350,7 @@ def _lag(stream: Stream, group: Group) -> int | None:
     read = group.entries_read
     if read == UNKNOWN or stream.has_tombstones(group.last):
         read = stream.distance(group.last)
-    return None if read == UNKNOWN else wrapped(stream.added - read)
+    return None if read == UNKNOWN else wrap_int64(stream.added - read)
 
 
 @manual("""

@@ -19,7 +19,7 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.groups import Consumer, Group, Pending, find_group
+from elastickv.redis_api.values.stream.groups import Consumer, Group, PendingEntry, find_group
 from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 from elastickv.thresholds import THRESHOLDS
 
@@ -128,7 +128,7 @@ def xnack(call: Call) -> Reply:
             pending.delivered_ms = 0
             group.change_owner(pending, group.no_owner)
         elif force and stream.has(id):
-            group.add(group.no_owner, Pending(id, 0, 0, retries or 0))
+            group.add(group.no_owner, PendingEntry(id, 0, 0, retries or 0))
         else:
             continue
         released += 1
@@ -194,7 +194,7 @@ def xpending(call: Call) -> Reply:  # noqa: C901
     return found
 
 
-def _pending_of(group: Group, consumer: Consumer, start: int, end: int) -> Iterable[Pending]:
+def _pending_of(group: Group, consumer: Consumer, start: int, end: int) -> Iterable[PendingEntry]:
     for id in group.pending_ids(consumer, start, end):
         pending = group.find(id)
         assert pending is not None, "every entry in the index of a consumer is pending"
@@ -274,7 +274,7 @@ def xclaim(call: Call) -> Reply:  # noqa: C901
         if pending is None:
             if not force:
                 continue
-            pending = Pending(id, consumer.number, delivered, 1)
+            pending = PendingEntry(id, consumer.number, delivered, 1)
             group.add(consumer, pending)
         elif not pending.is_idle(now, min_idle):
             continue
@@ -318,7 +318,7 @@ def xautoclaim(call: Call) -> Reply:
     claimed: list[object] = []
     deleted: list[object] = []
     following = 0
-    chosen: list[tuple[Pending, list[bytes] | None]] = []
+    chosen: list[tuple[PendingEntry, list[bytes] | None]] = []
     for pending in group.all_pending(start, ids.LAST):
         if not attempts or not count:
             following = pending.id

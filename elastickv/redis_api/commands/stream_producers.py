@@ -14,13 +14,13 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers, message_of
+from elastickv.redis_api.values.stream.producers import MAX_DURATION, MAX_SIZE, Producers, message_of
 from elastickv.redis_api.values.stream.streams import Stream, open_stream
 
 command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",), format_version=Since.STREAM_RECORDS)
 
 _SYNTAX: Final = Syntax("IDMP-DURATION seconds", "IDMP-MAXSIZE entries")
-_SETTINGS: Final = {b"IDMP-DURATION": (LONGEST_DURATION, b"seconds"), b"IDMP-MAXSIZE": (LARGEST_SIZE, b"entries")}
+_SETTINGS: Final = {b"IDMP-DURATION": (MAX_DURATION, b"seconds"), b"IDMP-MAXSIZE": (MAX_SIZE, b"entries")}
 
 
 def _stream(call: Call) -> Stream:

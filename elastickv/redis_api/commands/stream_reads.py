@@ -9,18 +9,18 @@ from typing import Final
 
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.arguments import timeout_milliseconds, wrapped
+from elastickv.redis_api.codecs.arguments import timeout_milliseconds, wrap_int64
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
-from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, shown, shown_range
+from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, entry_reply, range_reply
 from elastickv.redis_api.execution.session import Block, Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, Pending, find_group
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, PendingEntry, find_group
 from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 
 _SYNTAX: Final = Syntax("BLOCK ms", "COUNT count", "CLAIM ms", "GROUP group consumer", "NOACK", "STREAMS key")
@@ -166,7 +166,7 @@ def xread(call: Call) -> Reply:
     for name, stream, last in zip(request.keys, streams, after, strict=True):
         if stream is None or last >= stream.last:
             continue
-        entries = shown_range(stream, last + 1, ids.LAST, request.count)
+        entries = range_reply(stream, last + 1, ids.LAST, request.count)
         if entries:
             found.append((name, entries))
     if found:
@@ -287,7 +287,7 @@ def _next_claim(call: Call, group: Group, request: _Request) -> int | None:
 def _claim(call: Call, stream: Stream, group: Group, consumer: Consumer, request: _Request) -> list[object]:
     """Deliver the pending entries that have been idle long enough to this consumer."""
     now = call.now_ms
-    chosen: list[Pending] = []
+    chosen: list[PendingEntry] = []
     for pending in islice(group.longest_idle(), _STEPS if call.resumed else None):
         if pending is None:
             continue
@@ -315,14 +315,16 @@ def _deliver(
     for entry in stream.range(group.last + 1, ids.LAST):
         id = entry[0]
         if group.entries_read != UNKNOWN and group.last >= stream.first and not stream.has_tombstones(group.last):
-            group.entries_read = wrapped(group.entries_read + 1)  # it may overflow, because XGROUP accepts any number
+            group.entries_read = wrap_int64(
+                group.entries_read + 1
+            )  # it may overflow, because XGROUP accepts any number
         elif stream.added:
             group.entries_read = stream.distance(id)
         group.last = id
         if request.acknowledges:
             group.deliver(consumer, id, call.now_ms)
             consumer.active_ms = call.now_ms
-        entries.append(shown(entry) if request.min_idle_ms < 0 else [*shown(entry), 0, 0])
+        entries.append(entry_reply(entry) if request.min_idle_ms < 0 else [*entry_reply(entry), 0, 0])
         if len(entries) == request.count:
             break
 

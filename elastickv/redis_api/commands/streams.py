@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format, wrong_arity
@@ -54,16 +55,16 @@ ELEMENTS_PER_ENTRY: Final = 3
 _SHORT_RANGE: Final = 512
 
 
-def shown(entry: Entry) -> list[object]:
+def entry_reply(entry: Entry) -> list[object]:
     """An entry as in replies: [ID, fields]."""
     return [ids.text(entry[0]), entry[1]]
 
 
-def shown_range(stream: Stream, start: int, end: int, count: int, *, reverse: bool = False) -> list[object]:
+def range_reply(stream: Stream, start: int, end: int, count: int, *, reverse: bool = False) -> list[object]:
     """At most `count` entries (0: all), for a command that only reads."""
     found: list[object] = []
     for entry in stream.range(start, end, reverse=reverse):
-        found.append(shown(entry))
+        found.append(entry_reply(entry))
         if len(found) == count:
             break
         if len(found) == _SHORT_RANGE:
@@ -307,7 +308,7 @@ def _range(call: Call, *, reverse: bool) -> Reply:
         return []
     if count == 0:
         return NULL_ARRAY
-    return shown_range(stream, start, end, count or 0, reverse=reverse)
+    return range_reply(stream, start, end, count or 0, reverse=reverse)
 
 
 @manual("""
@@ -419,3 +420,6 @@ def xsetid(call: Call) -> Reply:
     stream.save()
     call.db.notify(events.STREAM, b"xsetid", argv[1])
     return OK
+
+
+add_former_names(globals())

@@ -34,7 +34,7 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK
 from elastickv.redis_api.commands.unsupported import NO_REPLICAS
 from elastickv.redis_api.execution.rdb_request import RdbRequest
-from elastickv.redis_api.execution.session import Call, Later, Session
+from elastickv.redis_api.execution.session import AsyncReply, Call, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting import functions
 from elastickv.redis_api.table.documentation import manual
@@ -103,7 +103,7 @@ def sync(call: Call) -> Reply:
     session = call.session
     if session.rdb_request.like_replica and not session.rdb_request.file_only:
         raise RedisError(NO_REPLICAS)
-    return Later(_download(session))
+    return AsyncReply(_download(session))
 
 
 async def _download(session: Session) -> Reply:

@@ -29,6 +29,7 @@ from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.kv.ports import Ticket
 from elastickv.kv.replicator import ReadRound
@@ -78,20 +79,20 @@ class Client(Recipient):
     def resumed(self, unfinished: Unfinished, argv: list[bytes], reply: object) -> None:
         """Take the reply of a request that has waited. `argv` is the command with which it can be repeated."""
 
-    def turn_away(self, blocked: Blocked) -> bool:
+    def turn_away(self, blocked: BlockedClient) -> bool:
         """If a reply might not reach the client, end its wait so that it asks again, and return True."""
         return False
 
     @abstractmethod
-    def ask_again(self, blocked: Blocked, argv: list[bytes]) -> None:
+    def ask_again(self, blocked: BlockedClient, argv: list[bytes]) -> None:
         """Have this command executed instead of the one whose wait has ended."""
 
     @abstractmethod
-    def leader_lost(self, blocked: Blocked) -> None:
+    def leader_lost(self, blocked: BlockedClient) -> None:
         """End the wait on this node, which is no longer the leader."""
 
 
-class Blocked:
+class BlockedClient:
     """A blocked client, until `Blocking.remove` is called."""
 
     __slots__ = ("_blocking", "again", "argv", "block", "client", "first", "key_set", "kind", "queues", "timer")
@@ -134,7 +135,7 @@ class _Queue:
 
     def __init__(self, blocking: Blocking, database: Database, key: bytes) -> None:
         self._blocking = blocking
-        self.clients: OrderedDict[Blocked, None] = OrderedDict()
+        self.clients: OrderedDict[BlockedClient, None] = OrderedDict()
         """The client that has waited longest comes first."""
         self.database = database
         self.key = key
@@ -146,7 +147,7 @@ class _Queue:
         """The key has changed."""
         self._blocking.key_changed(self)
 
-    def each(self) -> Iterator[Blocked]:
+    def each(self) -> Iterator[BlockedClient]:
         """Iterate over the clients that are in the queue now.
 
         Clients usually leave the queue when they are served. As long as they do, only its head is read, so that a long
@@ -173,8 +174,8 @@ class Blocking:
         self._databases = state.databases
         self._loop = loop
         self._queues: dict[tuple[Database, bytes], _Queue] = {}
-        self._clients: dict[Blocked, None] = {}
-        self._with_key_sets: dict[Blocked, None] = {}
+        self._clients: dict[BlockedClient, None] = {}
+        self._with_key_sets: dict[BlockedClient, None] = {}
         self.ready: OrderedDict[_Queue, None] = OrderedDict()
         """Queues whose key has changed, in this order. It is never replaced, so that hot loops can keep it."""
         self._served: deque[Client] = deque()
@@ -188,7 +189,7 @@ class Blocking:
 
     def add(self, client: Client, block: Block) -> None:
         """Append a client to the queues of its keys."""
-        blocked = Blocked(self, client, block)
+        blocked = BlockedClient(self, client, block)
         database = client.session.call.db
         if block.names is not None:
             reached("a client waits for so many keys that they are one set")
@@ -209,23 +210,23 @@ class Blocking:
             blocked.timer = self._loop.call_later(max(0, block.timeout_ms - waited_ms) / 1000, blocked.unblock, None)
         self._set_again(blocked, block.again_ms)
 
-    def _set_again(self, blocked: Blocked, after_ms: int) -> None:
+    def _set_again(self, blocked: BlockedClient, after_ms: int) -> None:
         if blocked.again is not None:
             blocked.again.cancel()
             blocked.again = None
         if 0 < after_ms < _MAX_TIMER_SECONDS * 1000:
             blocked.again = self._loop.call_later(after_ms / 1000, self._time_to_look, blocked)
 
-    def _time_to_look(self, blocked: Blocked) -> None:
+    def _time_to_look(self, blocked: BlockedClient) -> None:
         if blocked.key_set is None:
             self.key_changed(blocked.queues[0])
         else:
             self._start_again(blocked)
 
-    def _start_again_soon(self, blocked: Blocked) -> None:
+    def _start_again_soon(self, blocked: BlockedClient) -> None:
         self._loop.call_soon(self._start_again, blocked)
 
-    def _start_again(self, blocked: Blocked) -> None:
+    def _start_again(self, blocked: BlockedClient) -> None:
         if blocked in self._with_key_sets:
             self.remove(blocked)
             blocked.client.session.waiting_in = blocked.argv
@@ -239,7 +240,7 @@ class Blocking:
             if database.watch_name(database.physical(key)) in (blocked.block.names or ()):
                 self._start_again_soon(blocked)
 
-    def remove(self, blocked: Blocked) -> None:
+    def remove(self, blocked: BlockedClient) -> None:
         """Remove a client from all queues."""
         client = blocked.client
         if client.session.blocked is blocked:
@@ -352,7 +353,7 @@ class Blocking:
         self._answer(blocked, [key, element])
         return True
 
-    def _answer(self, blocked: Blocked, reply: object) -> None:
+    def _answer(self, blocked: BlockedClient, reply: object) -> None:
         self.remove(blocked)
         blocked.client.resumed(blocked.block, blocked.to_repeat(), reply)
         blocked.client.record()
@@ -364,14 +365,14 @@ class Blocking:
     def serve(self) -> None:
         """Run the commands of clients in the ready queues. Call this between requests, and `conclude` in the end."""
         ready = self.ready
-        in_vain: set[Blocked] = set()
+        in_vain: set[BlockedClient] = set()
         while ready and not self._databases.in_job and not self._must_conclude():
             queue = ready.popitem(last=False)[0]
             if queue.clients:
                 queue.name = self._databases.watch(queue.database, queue.key, queue)
                 self._serve_queue(queue, in_vain)
 
-    def _serve_queue(self, queue: _Queue, in_vain: set[Blocked]) -> None:
+    def _serve_queue(self, queue: _Queue, in_vain: set[BlockedClient]) -> None:
         """Run the commands of the clients in one queue.
 
         `in_vain` has the clients that have found nothing since the last change. A command reads all its keys, so it
@@ -399,7 +400,7 @@ class Blocking:
                 in_vain.clear()
                 self._answer(blocked, reply)
 
-    def _run_again(self, blocked: Blocked) -> object:
+    def _run_again(self, blocked: BlockedClient) -> object:
         """Run the command of a blocked client again; return its reply, or `Block` if there is still nothing.
 
         As in Redis 7.2 the command is checked again first, because the permissions of the user may have changed, or
@@ -415,3 +416,6 @@ class Blocking:
             blocked.block = reply
             self._set_again(blocked, reply.again_ms)
         return reply
+
+
+add_former_names(globals())

@@ -13,7 +13,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted, NotReady, TooLong
-from elastickv.kv.view import NO_ATTEMPT, SHARED, WRITING, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT, WRITE_ATTEMPT, View
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import (
@@ -50,7 +50,7 @@ _MANY_VALUES: Final[int] = Flag.MANY_VALUES.value
 
 def is_large(view: View, size: int) -> bool:
     """Return whether a write whose arguments have this size must be a job."""
-    return size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // SHARED
+    return size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // BATCH_SIZE_DIVISOR
 
 
 def attempt(call: Call, route: Route) -> object:
@@ -63,7 +63,7 @@ def attempt(call: Call, route: Route) -> object:
     view, argv = call.view, call.argv
     if len(argv) > THRESHOLDS.many_arguments or argv is call.too_long:
         raise TooLong
-    if mode == WRITING:
+    if mode == WRITE_ATTEMPT:
         if is_large(view, length_of(argv)):
             raise TooLong
         if route.edits_documents and call.databases.indexing.prefixes:
@@ -79,7 +79,7 @@ def attempt(call: Call, route: Route) -> object:
         raise
     finally:
         view.attempt = NO_ATTEMPT
-        if mode == WRITING and call.databases.unindexed:
+        if mode == WRITE_ATTEMPT and call.databases.unindexed:
             call.databases.update_indexes()
 
 
@@ -147,7 +147,7 @@ def _begin(call: Call, route: Route) -> object:
     if route.searches:
         return run_search(call, lambda call: _in_job(route, call), None)
     # No key may change between the reads of a blocking command and the registration of its `KeySet`.
-    exclusive = route.attempt == WRITING or (route.blocking and len(call.argv) > THRESHOLDS.watched_singly)
+    exclusive = route.attempt == WRITE_ATTEMPT or (route.blocking and len(call.argv) > THRESHOLDS.watched_singly)
     return run_job(call, lambda call: _in_job(route, call), exclusive)
 
 

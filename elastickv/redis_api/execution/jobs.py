@@ -21,6 +21,7 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.jobs import Job
@@ -48,7 +49,7 @@ class Suspended(Unfinished):
 
 def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> object:
     """Return or raise what the handler does, or return `Suspended`. As in Redis, writes before an error stay."""
-    job = Writing(call, handler) if writes else Reading(call, handler)
+    job = WriteJob(call, handler) if writes else ReadJob(call, handler)
     job.jobs.start(job)
     if not job.done:
         return Suspended(job)
@@ -61,7 +62,7 @@ def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> obje
 def run_search(call: Call, handler: Callable[[Call], object], is_ready: Callable[[], bool] | None) -> Suspended:
     """Queue a search as a job. With `is_ready`, the job first waits for that condition, for at most half of the request
     timeout."""
-    job = Searching(call, handler)
+    job = SearchJob(call, handler)
     if is_ready is None:
         job.jobs.add(job)
     else:
@@ -148,7 +149,7 @@ class RequestJob(Job):
             on_end(self.outcome())
 
 
-class Reading(RequestJob):
+class ReadJob(RequestJob):
     def __init__(self, call: Call, handler: Callable[[Call], object], writes: bool = False) -> None:
         super().__init__(call, handler, writes)
         self.restartable = True
@@ -176,7 +177,7 @@ class Reading(RequestJob):
         return super().work(view)
 
 
-class Searching(Reading):
+class SearchJob(ReadJob):
     def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
         super().__init__(call, partial(self._search, handler))
         self.searches = True
@@ -210,7 +211,7 @@ class Searching(Reading):
         return store.follower_snapshot(self.pause, self._now_ms)
 
 
-class Writing(RequestJob):
+class WriteJob(RequestJob):
     """A job that writes. It has the databases to itself: other clients, expiry and eviction wait."""
 
     def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
@@ -265,3 +266,6 @@ class Writing(RequestJob):
             log.exception("the changes of client %d could not be undone in memory", self.call.session.id)
             self.state.view.spoil_all()
         self.call.session.restore(self._before)
+
+
+add_former_names(globals())

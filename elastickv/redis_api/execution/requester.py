@@ -10,10 +10,10 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import Blocked, Blocking, Client
+from elastickv.redis_api.execution.blocking import BlockedClient, Blocking, Client
 from elastickv.redis_api.execution.dispatch import failure, finish
 from elastickv.redis_api.execution.jobs import Suspended
-from elastickv.redis_api.execution.session import Again, Block, Later, Session, Unfinished
+from elastickv.redis_api.execution.session import AsyncReply, Block, RetryCommand, Session, Unfinished
 
 READ_CANCELLED: Final = "the read was cancelled, because the client has closed its side of the connection"
 
@@ -42,15 +42,15 @@ class Requester(Client):
         self.blocking.conclude(self)
         if isinstance(unfinished, Suspended):
             unfinished.job.on_end = partial(self._resume, unfinished)
-        elif isinstance(unfinished, Later):
+        elif isinstance(unfinished, AsyncReply):
             self.task = asyncio.get_running_loop().create_task(self._await(unfinished))
-        elif isinstance(unfinished, Again):
+        elif isinstance(unfinished, RetryCommand):
             self.task = asyncio.get_running_loop().create_task(self._prepare(unfinished))
         else:
             assert isinstance(unfinished, Block)
             self.block(unfinished)
 
-    async def _await(self, later: Later) -> None:
+    async def _await(self, later: AsyncReply) -> None:
         try:
             outcome = await later.coroutine
         except Exception as error:
@@ -60,7 +60,7 @@ class Requester(Client):
             raise
         self._resume(later, outcome)
 
-    async def _prepare(self, again: Again) -> None:
+    async def _prepare(self, again: RetryCommand) -> None:
         try:
             await again.prepare()
         except Exception as error:
@@ -85,7 +85,7 @@ class Requester(Client):
             if isinstance(outcome, Block):
                 self._block_after_job(unfinished, outcome)
                 return
-            if isinstance(outcome, Again):
+            if isinstance(outcome, RetryCommand):
                 outcome.route, outcome.original, outcome.spent_ns = unfinished.route, argv, unfinished.spent_ns
                 self.wait(outcome)
                 return
@@ -114,7 +114,7 @@ class Requester(Client):
     def cancel(self) -> None:
         """End the request that waits, without a reply or an effect."""
         blocked = self.session.blocked
-        if isinstance(blocked, Blocked):
+        if isinstance(blocked, BlockedClient):
             self.blocking.remove(blocked)
         elif isinstance(blocked, Suspended):
             reached("the client of a job has gone")

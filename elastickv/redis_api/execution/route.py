@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import cache
 from typing import Final
 
-from elastickv.kv.view import NO_ATTEMPT, READING, WRITING
+from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT
 from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unknown_subcommand
 from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.table.absent import why_absent
@@ -146,8 +146,8 @@ def _attempt(flags: Flag) -> int:
     if Flag.LOCAL in flags:
         return NO_ATTEMPT
     if flags & (Flag.WRITE | Flag.MAY_REPLICATE | Flag.SCRIPT | Flag.AT_ONCE):
-        return WRITING
-    return READING if flags & (Flag.READONLY | Flag.READS_DATA) else NO_ATTEMPT
+        return WRITE_ATTEMPT
+    return READ_ATTEMPT if flags & (Flag.READONLY | Flag.READS_DATA) else NO_ATTEMPT
 
 
 def with_reason(unknown: RedisError, name: bytes, separator: bytes = b"") -> RedisError:

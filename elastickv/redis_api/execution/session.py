@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any, Final, Protocol
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import NO_MEMORY
 from elastickv.kv.ports import Ticket
@@ -187,7 +188,7 @@ class Block(Unfinished):
         self.confirmed = False
 
 
-class Later(Unfinished):
+class AsyncReply(Unfinished):
     """The reply is the result of a coroutine. The session executes no other command until then.
 
     Only commands with Flag.SESSION or Flag.BLOCKING may return it, and not while `session.in_exec`.
@@ -199,7 +200,7 @@ class Later(Unfinished):
         self.coroutine = coroutine
 
 
-class Again(Unfinished):
+class RetryCommand(Unfinished):
     """The command has changed nothing, and is executed again after background work. Not while `session.in_exec`."""
 
     __slots__ = ("prepare",)
@@ -367,7 +368,7 @@ class Session:
 
         # Blocking commands
         self.blocked: object = None
-        """What the present request waits for: `Unfinished`, or `blocking.Blocked`."""
+        """What the present request waits for: `Unfinished`, or `blocking.BlockedClient`."""
         self.blocked_bytes = 0
         """The memory of the blocked client's entries in the queues of its keys."""
         self.waiting_in: list[bytes] | None = None
@@ -601,3 +602,6 @@ class Session:
         if self.watched or self.remote_watch:
             self.unwatch()
             self.dirty = True
+
+
+add_former_names(globals())

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
@@ -22,7 +23,7 @@ from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
 
 
-class Incomplete:
+class PartialReplies:
     """The replies of a transaction, with b"" for each postponed command."""
 
     def __init__(self, queue: list[Words], replies: list[bytes]) -> None:
@@ -55,7 +56,7 @@ class Incomplete:
 
 
 def run_queue(call: Call, queue: list[Words], watched: Watches | None) -> object:
-    """Return the reply, `Incomplete` or `Suspended`. The reply is nil if one of the watched keys has expired."""
+    """Return the reply, `PartialReplies` or `Suspended`. The reply is nil if one of the watched keys has expired."""
     return run_job(call, lambda call: _run_all(call, queue, watched), True) if queue or watched else _joined([])
 
 
@@ -63,7 +64,7 @@ def _run_all(call: Call, queue: list[Words], watched: Watches | None) -> object:
     if watched is not None and watched.have_expired():
         return NULL_ARRAY
     session = call.session
-    result = Incomplete(queue, [])
+    result = PartialReplies(queue, [])
     families: set[str] = set()
     size = 0
     session.in_exec = True
@@ -112,3 +113,6 @@ def _execute(call: Call, argv: Words, earlier_bytes: int = 0) -> bytes:
 
 def _joined(replies: list[bytes]) -> Raw:
     return Raw(b"*%d\r\n%b" % (len(replies), b"".join(replies)))
+
+
+add_former_names(globals())

@@ -22,7 +22,7 @@ from itertools import islice, starmap
 from typing import Final, cast
 
 from elastickv.marks import reached
-from elastickv.network.nodes import Watched
+from elastickv.network.nodes import MonitoredLink
 from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
@@ -53,8 +53,8 @@ class Streams:
         self.lost = lost
         """Called with the ID of a node whose messages were lost."""
         self.congested = congested
-        self.outgoing: dict[str, Outgoing] = {}
-        self.incoming: dict[str, Incoming] = {}
+        self.outgoing: dict[str, OutgoingStream] = {}
+        self.incoming: dict[str, IncomingStream] = {}
         self.arrived: dict[str, int] = {}
         """For each node, the number of its messages (M and S) so far. A higher number in the command N shows a loss."""
         pubsub.links = self.outgoing
@@ -65,7 +65,7 @@ class _Stream(asyncio.Protocol):
         self.streams = streams
         self.node = node
         self.transport: asyncio.Transport
-        self._link: Watched | None = None
+        self._link: MonitoredLink | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)  # uvloop's has the methods but not the base class
@@ -79,7 +79,7 @@ class _Stream(asyncio.Protocol):
         self.transport.abort()
 
 
-class Outgoing(_Stream):
+class OutgoingStream(_Stream):
     """The stream to another node. Implements `pubsub.NodeLink` and `process.budget.Holder`."""
 
     def __init__(self, streams: Streams, node: str) -> None:
@@ -258,7 +258,7 @@ def _count(kind: Kind, name: bytes, count: int) -> bytes:
     return encode_command([b"I", kind.value, name, b"%d" % count])
 
 
-class Incoming(_Stream):
+class IncomingStream(_Stream):
     def __init__(self, streams: Streams, node: str) -> None:
         super().__init__(streams, node)
         self.subscribers = RemoteSubscribers()

@@ -13,6 +13,7 @@ import math
 from collections.abc import Callable
 from typing import Any, Final
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
@@ -54,7 +55,7 @@ _REASONS: Final = {
 _LEVELS: Final = (logging.DEBUG, logging.INFO, logging.INFO, logging.WARNING)
 
 
-class Running:
+class RunningScript:
     """The script or function that is being executed."""
 
     def __init__(self, name: bytes, argv: list[bytes], is_function: bool, stopwatch_ns: Callable[[], int]) -> None:
@@ -78,7 +79,7 @@ class Engine:
     def __init__(self, state: ServerState, router: Router) -> None:
         self._state = state
         self._bridge = Bridge(state, router)
-        self.running: Running | None = None
+        self.running: RunningScript | None = None
         self._lua: LuaState | None = None
         self._format_version = 0
         """The cluster's format version for which the constants in Lua were set."""
@@ -143,7 +144,7 @@ class Engine:
         allow_oom: bool = False,
     ) -> Reply:
         """Run a script and return its reply. RedisError when it fails, with the same text as Redis."""
-        running = Running(name, call.argv, is_function, self._state.stopwatch_ns)
+        running = RunningScript(name, call.argv, is_function, self._state.stopwatch_ns)
         lua = self.lua
         lua.begin(call.protocol)  # before the script counts as running, because the hook may end it from then on
         session = call.session
@@ -252,3 +253,6 @@ def _error(
     if isinstance(source, bool):
         return kind(text)
     return kind(b"%b script: %b, on %b:%d." % (text, name, source, line))
+
+
+add_former_names(globals())

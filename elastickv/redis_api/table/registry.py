@@ -48,7 +48,7 @@ class Flag(BitFlag):
     LOCAL = auto()
     """Ours: answered by the node that the client is connected to, never forwarded to the leader."""
     SESSION = auto()
-    """Ours: uses the state of the session, or may reply later (`session.Later`)."""
+    """Ours: uses the state of the session, or may reply later (`session.AsyncReply`)."""
     IMMEDIATE = auto()
     """Ours: executed at once after MULTI instead of being queued."""
     WHILE_SUBSCRIBED = auto()

@@ -19,7 +19,7 @@ from typing import Final
 
 from elastickv.kv.view import View
 
-FEWEST_SLOTS: Final = 1 << 16
+MIN_SLOTS: Final = 1 << 16
 MAX_SLOTS: Final = 1 << 24
 """A table of this size takes 64 MB of memory."""
 _WORD: Final = (1 << 32) - 1
@@ -31,7 +31,7 @@ Get = Callable[[bytes], bytes | None]
 class Accesses(ABC):
     def __init__(self, view: View) -> None:
         self._view = view
-        self.slots = array("I", (self._fresh(),)) * FEWEST_SLOTS
+        self.slots = array("I", (self._fresh(),)) * MIN_SLOTS
 
     def fit(self, keys: int) -> bool:
         """Grow the table for this many keys. Returns whether the caller must call `recording` again."""
@@ -56,7 +56,7 @@ class Accesses(ABC):
         """The eviction rank of each record: the highest rank is evicted first. Only using a key lowers its rank."""
 
 
-class LastUse(Accesses):
+class LruAccesses(Accesses):
     """Slots hold the time of the last use in tenths of a second (Redis: seconds). They wrap around after 13 years."""
 
     def _now(self) -> int:
@@ -93,7 +93,7 @@ _NEW: Final = 5
 _MAX_COUNTER: Final = 255
 
 
-class Frequency(Accesses):
+class LfuAccesses(Accesses):
     """Slots hold what Redis keeps: the minute of the last use in 16 bits, and a logarithmic counter in 8 bits."""
 
     def __init__(self, view: View, rng: random.Random, log_factor: int, decay_minutes: int) -> None:

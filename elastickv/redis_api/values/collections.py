@@ -25,6 +25,7 @@ from typing import Final
 
 from xxhash import xxh3_64_digest
 
+from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, u32
 from elastickv.kv.view import View
 from elastickv.redis_api.values.records import (
@@ -180,7 +181,7 @@ INTSET: Final = 2
 ENCODINGS: Final = {LISTPACK: b"listpack", HASHTABLE: b"hashtable", INTSET: b"intset"}
 """The encoding that Redis would use. It is stored, because Redis does not convert back when a collection shrinks."""
 
-LONGEST_ITEM: Final = (1 << 16) - 1
+MAX_ITEM_BYTES: Final = (1 << 16) - 1
 """In bytes. A collection with a longer element is split whatever `THRESHOLDS.inline_bytes` says."""
 _LENGTH: Final = Struct("<H")
 _SHORT_LENGTHS: Final = [_LENGTH.pack(length) for length in range(256)]
@@ -213,3 +214,6 @@ def encoding_of(record: Record) -> int:
     """The encoding of a hash or set in either layout: LISTPACK, HASHTABLE or INTSET."""
     raw, start = record.raw, record.start
     return raw[start + 1] if raw[start] == INLINE else raw[start + _HEADER.size]
+
+
+add_former_names(globals())

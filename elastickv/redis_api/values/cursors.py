@@ -34,7 +34,7 @@ def bucket_of(physical: bytes, hash_at: int) -> int:
     return read_u32(physical, hash_at) >> 1
 
 
-def following(view: View, cursor: int, bucket: int) -> int:
+def next_cursor(view: View, cursor: int, bucket: int) -> int:
     """Return the cursor that continues at `bucket`, for the reply to `cursor`."""
     if cursor >= _BUCKETS and view.format_version < Since.ONLY_SHORT_CURSORS:
         return bucket << _OMITTED_BITS

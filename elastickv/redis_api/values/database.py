@@ -44,7 +44,7 @@ from elastickv.kv.keyspace import (
     u32,
     u64,
 )
-from elastickv.kv.view import SHARED, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events, string_chunks
@@ -801,7 +801,7 @@ class Databases:
         due, clearing.due_from = due_entries(view, EXPIRY, clearing.due_from, end, limit)
         by_prefix = {database.prefix: database for database in self.numbered}
         size_bytes = 0
-        full_at = view.forming.size_bytes + view.most_bytes // SHARED  # search indexes add rows
+        full_at = view.forming.size_bytes + view.most_bytes // BATCH_SIZE_DIVISOR  # search indexes add rows
         for removed, index_key in enumerate(due):
             if size_bytes >= THRESHOLDS.cleared_bytes or view.forming.size_bytes > full_at:
                 clearing.due_from = index_key

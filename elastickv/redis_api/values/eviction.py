@@ -18,7 +18,7 @@ from typing import Final, Protocol
 
 from elastickv.kv.keyspace import EXPIRY, prefix_end, u64
 from elastickv.kv.view import View
-from elastickv.redis_api.values.accesses import Accesses, Frequency, Get, LastUse
+from elastickv.redis_api.values.accesses import Accesses, Get, LfuAccesses, LruAccesses
 from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing
 from elastickv.redis_api.values.records import PREFIX_LENGTH
 
@@ -88,9 +88,9 @@ class Eviction:
         if self.policy == NO_EVICTION:
             self.accesses = None
         elif self.policy.endswith("lfu"):
-            self.accesses = Frequency(self._view, self._rng, self.log_factor, self.decay_minutes)
+            self.accesses = LfuAccesses(self._view, self._rng, self.log_factor, self.decay_minutes)
         else:
-            self.accesses = LastUse(self._view)
+            self.accesses = LruAccesses(self._view)
         self._record()
 
     def tune(
@@ -99,7 +99,7 @@ class Eviction:
         self.samples = self.samples if samples is None else samples
         self.log_factor = self.log_factor if log_factor is None else log_factor
         self.decay_minutes = self.decay_minutes if decay_minutes is None else decay_minutes
-        if isinstance(self.accesses, Frequency):
+        if isinstance(self.accesses, LfuAccesses):
             self.accesses.log_factor, self.accesses.decay_minutes = self.log_factor, self.decay_minutes
             self._record()
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from elastickv.kv.keyspace import FIELD_EXPIRY, u64
-from elastickv.kv.view import SHARED
+from elastickv.kv.view import BATCH_SIZE_DIVISOR
 from elastickv.redis_api.values.clearing import due_entries
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.kinds import KINDS
@@ -43,7 +43,7 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
     due, clearing.fields_due_from = due_entries(view, FIELD_EXPIRY, clearing.fields_due_from, end, most_hashes)
     by_prefix = {database.prefix: database for database in databases.numbered}
     removed = 0
-    full_at = view.forming.size_bytes + view.most_bytes // SHARED  # search indexes add rows
+    full_at = view.forming.size_bytes + view.most_bytes // BATCH_SIZE_DIVISOR  # search indexes add rows
     for index_key in due:
         if removed >= most_fields or view.forming.size_bytes > full_at:
             clearing.fields_due_from = min(clearing.fields_due_from, index_key)

@@ -17,7 +17,7 @@ from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.pieces import Encoded, Following, Piece
+from elastickv.redis_api.values.pieces import Piece, RdbValue, ReplicationRules
 from elastickv.redis_api.values.rdb_forms import Forms, Part, Pause, skip
 from elastickv.redis_api.values.records import TYPE_NAMES, Record, RecordType
 
@@ -39,7 +39,7 @@ class Kind:
         commands: tuple[bytes, bytes, bytes],
         forms: Forms,
         valkey_forms: Forms | None = None,
-        following: Following | None = None,
+        following: ReplicationRules | None = None,
         format_version: int = 1,
         module: str = "",
         browsing: tuple[bytes, ...] = (),
@@ -54,7 +54,7 @@ class Kind:
         """
         self.add_command, self.length_command, read = commands
         self.read_command = read.split(b" ")
-        self.following = following or Following()
+        self.following = following or ReplicationRules()
         self.format_version = format_version
         self.module = module
         self.browsing = browsing
@@ -80,7 +80,7 @@ class Kind:
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         """The bytes of the elements of a split record for MEMORY USAGE, estimated from `samples` (0: from all)."""
-        return estimated(db, record, samples) if samples else measured(db, record)
+        return estimate_memory(db, record, samples) if samples else measure_memory(db, record)
 
     def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
         """The elements for SORT, and whether their order means something."""
@@ -167,7 +167,7 @@ class Kind:
         """The arguments of `add_command` for one element."""
         return [element]
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         """The commands that write the value to a key that does not exist."""
         return _pieces(self, value)
 
@@ -175,7 +175,7 @@ class Kind:
         """The command that returns how many elements the `pieces` have added."""
         return [self.length_command, key]
 
-    def rounded_number(self, value: Encoded) -> str:
+    def rounded_number(self, value: RdbValue) -> str:
         """Return a number in the value that this server would round, or "". Only types with `edits` are asked."""
         return ""
 
@@ -195,20 +195,20 @@ class Kind:
         return iter(())
 
 
-def _pieces(kind: Kind, value: Encoded) -> Iterator[Piece]:
+def _pieces(kind: Kind, value: RdbValue) -> Iterator[Piece]:
     for batch in value.batches(partial(kind.elements, value.kind), kind.words):
         yield Piece([kind.add_command, value.name, *[word for _, words in batch for word in words]], len(batch))
 
 
-def measured(db: Database, record: Record, start: bytes = b"", end: bytes = b"") -> int:
+def measure_memory(db: Database, record: Record, start: bytes = b"", end: bytes = b"") -> int:
     """The memory of the elements of a split record: of all, or of those whose subkeys are from `start` to `end`."""
     prefix = elements(read_split(record.payload)[0])
     records, size = size_between(db.view, prefix + start, prefix + end if end else prefix_end(prefix))
     return size + records * RECORD_OVERHEAD
 
 
-def estimated(db: Database, record: Record, samples: int, each: int = 1) -> int:
-    """Like `measured`, but estimated from the first `samples` records. Each element has `each` records."""
+def estimate_memory(db: Database, record: Record, samples: int, each: int = 1) -> int:
+    """Like `measure_memory`, but estimated from the first `samples` records. Each element has `each` records."""
     incarnation, count, _ = read_split(record.payload)
     sampled, size = size_between(db.view, elements(incarnation), prefix_end(elements(incarnation)), samples)
     return (size + sampled * RECORD_OVERHEAD) * count * each // max(sampled, 1)

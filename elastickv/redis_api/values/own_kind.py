@@ -49,7 +49,7 @@ class OwnKind(Kind):
         return self.rdb_type, self._parts(self.strings(db, record))
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
-        return rdb.framed(self.rdb_type, self._parts(value))
+        return rdb.dump_payload(self.rdb_type, self._parts(value))
 
     def _parts(self, strings: Iterable[bytes]) -> Iterator[bytes]:
         yield rdb.length(rdb_foreign.module_id(self.name, 0))

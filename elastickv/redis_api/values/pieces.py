@@ -36,7 +36,7 @@ class Edit(NamedTuple):
     """If the command may create the key: a command that creates it with any value, unless it exists."""
 
 
-class Following(NamedTuple):
+class ReplicationRules(NamedTuple):
     """The commands of a type that cannot simply be taken from the replication stream of another server."""
 
     rewritten: Mapping[bytes, Callable[[list[bytes]], list[list[bytes]]]] = {}
@@ -57,7 +57,7 @@ class Following(NamedTuple):
     """Command that ends the import -> what its key holds."""
 
 
-class Encoded(NamedTuple):
+class RdbValue(NamedTuple):
     """The value of the key `name` in the RDB format. Its strings have `size` bytes."""
 
     name: bytes

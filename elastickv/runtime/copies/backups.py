@@ -17,7 +17,7 @@ from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.process.tasks import on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.copies.past_state import PastState, on_disk
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
@@ -30,7 +30,7 @@ _GUARD_SECONDS: Final = 0.1
 _LOG_PART_BYTES: Final = 128 << 10
 
 
-async def backup(replica: Replica, flushing: Flushing, reserve: Reserve) -> AsyncGenerator[bytes, None]:
+async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> AsyncGenerator[bytes, None]:
     """Yield a backup of the present state in parts. Raises the errors of `PastState`, and KvError(DISK_FULL)."""
     state = PastState(replica, flushing, replica.machine.index)
     guard = replica.loop.create_task(_end_when_space_is_needed(replica, reserve, state), name="backup guard")

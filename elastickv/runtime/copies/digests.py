@@ -11,12 +11,12 @@ from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
 from elastickv.kv.ports import Digest
 from elastickv.process.tasks import on_thread
 from elastickv.runtime.copies.past_state import PastState, on_disk
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import encode_lengths
 
 
-async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
+async def digest_at(replica: Replica, flushing: Flusher, index: int) -> Digest:
     """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`."""
     return await digest_of(replica, PastState(replica, flushing, index))
 

@@ -22,7 +22,7 @@ from elastickv.kv.merging import Pair, merged
 from elastickv.kv.state_machine import merge_entries
 from elastickv.problems import Code
 from elastickv.raft.storage import StorageError
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.storage.disk_log import DiskLog
@@ -45,7 +45,7 @@ class PastState:
     """The state after the log entry `index`, which this node has applied. Must be closed, which may wait for a
     snapshot that is being created."""
 
-    def __init__(self, replica: Replica, flushing: Flushing, index: int) -> None:
+    def __init__(self, replica: Replica, flushing: Flusher, index: int) -> None:
         """Raises KvError(COMPACTED) when the state on disk is newer. Call this on the event loop's thread."""
         if replica.data_dir.lost:
             # The lost entries may have been needed to complete a flush.

@@ -15,7 +15,7 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Defragmented
 from elastickv.process.tasks import on_thread
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.durable import disk_faults
@@ -28,7 +28,7 @@ _LEAST_BYTES: Final = 1 << 20
 _GUARD_SECONDS: Final = 0.05
 
 
-async def defragment(replica: Replica, flushing: Flushing, min_percent: int, *, dry_run: bool) -> Defragmented:
+async def defragment(replica: Replica, flushing: Flusher, min_percent: int, *, dry_run: bool) -> Defragmented:
     """See `ClusterControl.defragment`."""
     with suppress(KvError):  # a full disk fails the flush, but needs the defragmentation all the more
         await flushing.flush()

@@ -14,7 +14,7 @@ from typing import Final
 from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.log_writer import LogWriter
@@ -32,7 +32,7 @@ class DiskFaults:
         self,
         replica: Replica,
         writer: LogWriter,
-        flushing: Flushing,
+        flushing: Flusher,
         reserve: Reserve,
         hand_over: Callable[[str], bool],
         has_fit_successor: Callable[[], bool],

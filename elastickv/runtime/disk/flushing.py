@@ -63,7 +63,7 @@ class _TimeToStop(Exception):
     """The node stops, and has written to its state for `stop_flush_seconds`."""
 
 
-class Flushing:
+class Flusher:
     def __init__(
         self, replica: Replica, executor: Executor, reserve: Reserve, truncation: Truncation, threads: Threads
     ) -> None:

@@ -11,7 +11,7 @@ from typing import Final
 from elastickv.errors import KvError
 from elastickv.formats import Since
 from elastickv.marks import reached
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import WriteBatch
@@ -22,7 +22,7 @@ _RETRY_SECONDS: Final = 1.0
 
 
 class OldRecords:
-    def __init__(self, replica: Replica, flushing: Flushing, reserve: Reserve) -> None:
+    def __init__(self, replica: Replica, flushing: Flusher, reserve: Reserve) -> None:
         self._replica = replica
         self._flushing = flushing
         self._reserve = reserve

@@ -19,7 +19,7 @@ _HOLD: Final = 6
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class FollowerReport:
     fit: bool
     """Whether the follower could lead now."""
     holds: bool
@@ -33,16 +33,16 @@ class Standing:
         return _ENCODED.pack(self.fit, self.holds, self.majority_seconds)
 
     @staticmethod
-    def decode(data: bytes) -> Standing:
-        return Standing(*_ENCODED.unpack_from(data))
+    def decode(data: bytes) -> FollowerReport:
+        return FollowerReport(*_ENCODED.unpack_from(data))
 
 
-class OwnStanding:
+class FollowerReporter:
     def __init__(self, replica: Replica, transport: PeerTransport, disk_faults: DiskFaults) -> None:
         self._replica = replica
         self._transport = transport
         self._disk_faults = disk_faults
-        self.encoded = Standing(False, False, inf).encode()
+        self.encoded = FollowerReport(False, False, inf).encode()
         self.tasks = 0
         """How many `occupied` blocks are running."""
         self._ready = True
@@ -80,4 +80,4 @@ class OwnStanding:
         fit = self._ready and not (broken or self.tasks) and sum(map(transport.connected, others)) >= needed
         term, until = self._hold
         holds = replica.node.term == term and replica.clock.monotonic() < until
-        self.encoded = Standing(fit, holds, sorted([0.0, *map(transport.round_trip, others)])[needed]).encode()
+        self.encoded = FollowerReport(fit, holds, sorted([0.0, *map(transport.round_trip, others)])[needed]).encode()

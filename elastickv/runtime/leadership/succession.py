@@ -16,7 +16,7 @@ from typing import Final
 from elastickv.marks import reached
 from elastickv.raft.types import NodeId, Role
 from elastickv.runtime.leadership.lags import Lags
-from elastickv.runtime.leadership.standing import Standing
+from elastickv.runtime.leadership.standing import FollowerReport
 from elastickv.runtime.leadership.transfers import Transfers
 from elastickv.runtime.replica import Replica
 
@@ -42,7 +42,7 @@ class Succession:
         self._transfers = transfers
         self.obstacle = ""
         """Why this leader does not transfer the leadership to a voter in a better zone; empty if there is none."""
-        self._standings: dict[NodeId, Standing] = {}
+        self._standings: dict[NodeId, FollowerReport] = {}
         """The standings that members have sent in this term. Earlier releases send none."""
         self._fit_since: dict[NodeId, float] = {}
         self._configuration = 0
@@ -55,7 +55,7 @@ class Succession:
     # what the members say
 
     def heard(self, member: NodeId, encoded: bytes) -> None:
-        standing = self._standings[member] = Standing.decode(encoded)
+        standing = self._standings[member] = FollowerReport.decode(encoded)
         if not standing.fit:
             self._fit_since.pop(member, None)
         if standing.holds:

@@ -28,7 +28,7 @@ SECONDS: Final = 2.0
 """Interval between two records. Nothing is written when nothing was committed since the last one."""
 
 
-class Acknowledged:
+class AcknowledgedIndexes:
     def __init__(self, replica: Replica, executor: Executor) -> None:
         self._replica = replica
         self._executor = executor

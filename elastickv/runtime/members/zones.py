@@ -12,19 +12,19 @@ import orjson
 
 from elastickv.kv.executor import Executor
 from elastickv.kv.keyspace import META
-from elastickv.observability.status import Place
+from elastickv.observability.status import Placement
 from elastickv.raft.types import NodeId
 from elastickv.runtime.replica import Replica
 
 KEY: Final = META + b"zones"
-"""The key of a JSON object: a `Place` by node ID."""
+"""The key of a JSON object: a `Placement` by node ID."""
 
 
 class Zones:
     def __init__(self, replica: Replica, executor: Executor) -> None:
         self._replica = replica
         self._executor = executor
-        self.recorded: dict[NodeId, Place] = {}
+        self.recorded: dict[NodeId, Placement] = {}
         replica.machine.observe(KEY, self._use)
 
     def _use(self, record: bytes | None) -> None:
@@ -38,7 +38,7 @@ class Zones:
         # What a silent member has once told this node may be older than the record.
         heard = {node_id: hello for node_id, hello in replica.peers.identities.items() if replica.answers(node_id)}
         heard[replica.settings.node_id] = replica.hello()
-        places: dict[NodeId, Place] = {}
+        places: dict[NodeId, Placement] = {}
         for node_id in replica.peers.members:
             hello = heard.get(node_id)
             if hello is None and node_id in self.recorded:

@@ -1,4 +1,4 @@
-"""How a member gets sound and current data again after a fault, or after a long absence.
+"""How a member gets intact and current data again after a fault, or after a long absence.
 
 snapshots          sends snapshots, and installs received ones
 outgoing_snapshot  reads a snapshot from the state while it is sent

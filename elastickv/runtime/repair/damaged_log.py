@@ -16,7 +16,7 @@ from contextlib import suppress
 
 from elastickv.errors import KvError
 from elastickv.marks import reached
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import Corruption
 from elastickv.storage.log_writer import LogWriter
@@ -25,12 +25,12 @@ _log = logging.getLogger(__name__)
 
 
 class DamagedLog:
-    def __init__(self, replica: Replica, writer: LogWriter, flushing: Flushing) -> None:
+    def __init__(self, replica: Replica, writer: LogWriter, flushing: Flusher) -> None:
         self._replica = replica
         self._writer = writer
         self._flushing = flushing
         self.reason = ""
-        """Which record cannot be read; empty when the log is sound, as far as this node knows."""
+        """Which record cannot be read; empty when the log is intact, as far as this node knows."""
         self._flush: asyncio.Task[None] | None = None
 
     def check(self) -> None:

@@ -1,7 +1,7 @@
 """Stops this node after an error that has interrupted a change in its memory, such as a MemoryError or a bug.
 
 An entry may be applied halfway then, or the Raft core may have handed out entries that nobody has written. The log and
-the state on disk are sound, so a restart repairs the node. Until the process has ended, nothing may leave its memory:
+the state on disk are intact, so a restart repairs the node. Until the process has ended, nothing may leave its memory:
 the node does no work of the Raft core, flushes nothing, and answers no request from its data.
 """
 

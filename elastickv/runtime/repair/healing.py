@@ -18,7 +18,7 @@ from elastickv.raft.types import Role
 from elastickv.runtime.replica import Replica
 
 
-class Healing:
+class StateRepair:
     def __init__(
         self, replica: Replica, executor: Executor, hand_over: Callable[[str], bool], process_soon: Callable[[], None]
     ) -> None:

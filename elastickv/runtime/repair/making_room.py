@@ -16,13 +16,13 @@ from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
 from elastickv.raft.types import Message, SnapshotMeta
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 
 _log = logging.getLogger(__name__)
 
 
-async def make_room(replica: Replica, flushing: Flushing, offer: Message, lacking_bytes: int) -> str:
+async def make_room(replica: Replica, flushing: Flusher, offer: Message, lacking_bytes: int) -> str:
     """Delete the state for the snapshot of this message. Return why it was not deleted; empty when it was."""
     meta = offer.snapshot or SnapshotMeta()
     try:
@@ -52,7 +52,7 @@ def _obstacle(replica: Replica, offer: Message, meta: SnapshotMeta, lacking_byte
     if replica.paused or replica.stopping:
         return "its state is in use"
     if replica.damage:
-        return "it keeps its damaged state until it has a sound one"
+        return "it keeps its damaged state until it has an intact one"
     if lacking_bytes > replica.engine.size_bytes():
         return "deleting its old state would not be enough"
     if meta.conf_state.format_version < Since.SNAPSHOT_WITHOUT_ROOM:

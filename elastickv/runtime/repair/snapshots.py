@@ -23,7 +23,7 @@ from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
-from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reader, Reserve
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
@@ -80,7 +80,7 @@ class Snapshots:
     def __init__(
         self,
         replica: Replica,
-        flushing: Flushing,
+        flushing: Flusher,
         reserve: Reserve,
         transport: PeerTransport,
         process: Callable[[], None],

@@ -10,7 +10,7 @@ from elastickv.kv.keyspace import prefix_end, u32, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.rows import layout
-from elastickv.redis_api.search.rows.catalog import Listing, open_index, read_catalog
+from elastickv.redis_api.search.rows.catalog import CatalogEntry, open_index, read_catalog
 from elastickv.redis_api.search.rows.dictionaries import read_dictionaries
 from elastickv.storage.codec import Corruption
 from elastickv.tools.migration.errors import key_text
@@ -54,7 +54,7 @@ def _require(holds: bool, what: str) -> None:
         raise ValueError(f"{what} is wrong")
 
 
-def _check_index(view: View, listing: Listing) -> None:
+def _check_index(view: View, listing: CatalogEntry) -> None:
     prefix = layout.prefix_of(listing.incarnation)
     definition = _record(view, prefix + layout.DEFINITION, "its definition")
     _require(xxh3_64_intdigest(definition) == listing.digest, "the digest of its definition")

@@ -13,7 +13,7 @@ from elastickv.tools.migration.rdb_file import Key
 
 SAMPLE_KEYS: Final = 1000
 """How many values are compared."""
-LARGEST_SAMPLED: Final = 1 << 20
+MAX_SAMPLED_BYTES: Final = 1 << 20
 """Larger values are not compared, because DUMP would block a server that an application still uses."""
 SAMPLE_BYTES: Final = 64 << 20
 
@@ -115,7 +115,7 @@ def sample(client: redis.Redis, counts: Mapping[int, Count], parts: int = 1) -> 
         sorted(counts.items(), key=lambda database_and_count: database_and_count[1])
     ):
         wanted = max((SAMPLE_KEYS // parts - len(chosen)) // (len(counts) - done), 10)
-        bytes_left = max(SAMPLE_BYTES // parts // len(counts), LARGEST_SAMPLED)
+        bytes_left = max(SAMPLE_BYTES // parts // len(counts), MAX_SAMPLED_BYTES)
         if count.keys > wanted:
             names = set(ask(client, database, [("RANDOMKEY",)] * wanted)) - {None}
         else:
@@ -123,7 +123,7 @@ def sample(client: redis.Redis, counts: Mapping[int, Count], parts: int = 1) -> 
         sizes = ask(client, database, [("MEMORY", "USAGE", name) for name in names], strict=False)
         for name, answer in zip(names, sizes, strict=True):
             size = answer if isinstance(answer, int) else 0
-            if size <= min(bytes_left, LARGEST_SAMPLED):
+            if size <= min(bytes_left, MAX_SAMPLED_BYTES):
                 bytes_left -= size
                 chosen.append((database, name))
     return chosen

@@ -21,7 +21,7 @@ from elastickv.tools.migration.rdb_file import Function, Key, LargeKey, RdbReade
 from elastickv.tools.migration.rounding import Rounding
 from elastickv.tools.migration.source import Server, Shards
 from elastickv.tools.migration.source_indexes import SourceIndexes
-from elastickv.tools.migration.turned_off import TurnedOff
+from elastickv.tools.migration.turned_off import DisabledTypes
 from elastickv.tools.migration.writing import cause_of
 
 _DEFAULT_MAX_BYTES: Final = 32 << 20
@@ -92,7 +92,7 @@ class _Examination:
         self._names: list[bytes] = []
         self._database = 0
         self._libraries: set[bytes] = set()
-        self._turned_off = TurnedOff(cluster)
+        self._turned_off = DisabledTypes(cluster)
         self._types: set[RecordType] = set()
         """The data types that were found so far."""
 

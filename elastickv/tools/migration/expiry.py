@@ -28,7 +28,7 @@ _MS_PER_UNIT: Final = {
     **dict.fromkeys((b"SET", b"MSETEX"), 0),
     **{name: unit for kind in KINDS.values() for name, unit in kind.following.times.items()},
 }
-"""The commands that have a time (`Following.times`). Redis 7 sends only the absolute ones to its replicas."""
+"""The commands that have a time (`ReplicationRules.times`). Redis 7 sends only the absolute ones to its replicas."""
 _MS_PER_UNIT_OF_SET: Final = {b"EX": 1000, b"EXAT": 1000, b"PX": 1, b"PXAT": 1}
 
 _RESUME: Final = """

@@ -18,7 +18,7 @@ from elastickv.tools.frame import Show
 from elastickv.tools.migration import rdb_file
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError
-from elastickv.tools.migration.forwarding import Forwarding
+from elastickv.tools.migration.forwarding import CommandReplayer
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Key, LargeKey
 from elastickv.tools.migration.source import Server, Shards, ShardsChanged
@@ -34,7 +34,7 @@ class Follower:
     def __init__(self, server: Server, cluster: redis.Redis, writer: KeyWriter, *, one_of_several: bool) -> None:
         self.server = server
         self.primary = server.primary()
-        self.forwarding = Forwarding(cluster, 0, one_of_several=one_of_several)
+        self.forwarding = CommandReplayer(cluster, 0, one_of_several=one_of_several)
         self.keys = 0
         self.warnings: Callable[[bool], list[str]] = lambda _: []
         """Returns the warnings about the RDB file (`RdbReader.warnings`)."""
@@ -99,7 +99,7 @@ class Follower:
             self.primary.close()
 
 
-class Following:
+class ShardFollowers:
     """The followers of all shards. Methods raise TransferError as soon as one of them has failed."""
 
     def __init__(

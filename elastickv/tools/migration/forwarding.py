@@ -44,7 +44,7 @@ class IndexChange(NamedTuple):
     arguments: list[bytes]
 
 
-class Forwarding:
+class CommandReplayer:
     """Sends commands to the cluster, with postponed expiry times. Other threads may watch it and set its limit."""
 
     def __init__(self, cluster: redis.Redis, offset: int, *, one_of_several: bool) -> None:

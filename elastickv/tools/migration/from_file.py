@@ -17,10 +17,10 @@ from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.comparison import Comparison, libraries
-from elastickv.tools.migration.databases import LARGEST_SAMPLED, SAMPLE_BYTES, SAMPLE_KEYS, ask, census, read
+from elastickv.tools.migration.databases import MAX_SAMPLED_BYTES, SAMPLE_BYTES, SAMPLE_KEYS, ask, census, read
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Item, Key, LargeKey, RdbReader
-from elastickv.tools.migration.turned_off import TurnedOff
+from elastickv.tools.migration.turned_off import DisabledTypes
 from elastickv.tools.migration.writing import KeyWriter
 
 
@@ -28,7 +28,7 @@ def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) 
     """Import an RDB file and check the copy. Raises TransferError, redis.RedisError, OSError and ValueError."""
     progress, contents, writer = Progress(show), _Contents(), KeyWriter(cluster, replace=replace)
     with _opened(path) as file:
-        TurnedOff(cluster).check_file(file)
+        DisabledTypes(cluster).check_file(file)
         reader = RdbReader(file)
         for done in writer.write(contents.noting(reader.items())):
             progress(f"{done} keys copied")
@@ -121,6 +121,6 @@ class _Contents:
         """Reservoir sampling: all keys of a database have the same chance."""
         keys = self.sample[key.database]
         at = len(keys) if len(keys) < SAMPLE_KEYS else random.randrange(self.counts[key.database])
-        if at < SAMPLE_KEYS and len(key.payload) <= min(self._room, LARGEST_SAMPLED):
+        if at < SAMPLE_KEYS and len(key.payload) <= min(self._room, MAX_SAMPLED_BYTES):
             self._room += sum(len(former.payload) for former in keys[at : at + 1]) - len(key.payload)
             keys[at : at + 1] = [key]

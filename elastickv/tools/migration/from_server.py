@@ -15,12 +15,12 @@ from elastickv.tools.migration.comparison import Comparison, libraries
 from elastickv.tools.migration.databases import Census, census, counts_in, read, sample
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.expiry import postponed, resume_expiry, with_postponed_fields
-from elastickv.tools.migration.following import Follower, Following
+from elastickv.tools.migration.following import Follower, ShardFollowers
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Key
 from elastickv.tools.migration.source import Server, Shards
 from elastickv.tools.migration.source_indexes import SourceIndexes
-from elastickv.tools.migration.turned_off import TurnedOff
+from elastickv.tools.migration.turned_off import DisabledTypes
 
 StopRequests = Callable[[], Callable[[], bool]]
 """Starts to accept the operator's request to stop. Returns a function that tells whether the request has come."""
@@ -43,7 +43,7 @@ def import_server(
         for server in shards.servers:
             stack.callback(server.close)
         shards.check()
-        turned_off = TurnedOff(cluster)
+        turned_off = DisabledTypes(cluster)
         for server in shards.servers:
             turned_off.check_server(server)
         indexes = SourceIndexes(cluster, shards.servers if with_indexes else (), show, replace=replace)
@@ -51,7 +51,7 @@ def import_server(
         if len(shards.servers) > 1:
             show(f"copying {len(shards.servers)} shards of a Redis Cluster: {', '.join(map(str, shards.servers))}")
         before = census(cluster)
-        following = Following(shards, cluster, indexes, show, replace=replace)
+        following = ShardFollowers(shards, cluster, indexes, show, replace=replace)
         try:
             with closing(following):
                 _run(cluster, following, before, show, requests)
@@ -63,7 +63,7 @@ def import_server(
             raise
 
 
-def _run(cluster: redis.Redis, following: Following, before: Census, show: Show, requests: StopRequests) -> None:
+def _run(cluster: redis.Redis, following: ShardFollowers, before: Census, show: Show, requests: StopRequests) -> None:
     comparison = Comparison("the source", "the cluster")
     for follower in following.followers:
         if follower.primary is None:
@@ -102,7 +102,7 @@ def _run(cluster: redis.Redis, following: Following, before: Census, show: Show,
 
 
 def _compare_values(
-    cluster: redis.Redis, following: Following, follower: Follower, comparison: Comparison, progress: Progress
+    cluster: redis.Redis, following: ShardFollowers, follower: Follower, comparison: Comparison, progress: Progress
 ) -> None:
     server = follower.server
     info = server.info()
@@ -130,7 +130,7 @@ def _compare_values(
             comparison.keys(key._replace(payload=with_postponed_fields(key.payload), expires_ms=expires_ms), copy)
 
 
-def _compare_counts(cluster: redis.Redis, following: Following, before: Census, comparison: Comparison) -> None:
+def _compare_counts(cluster: redis.Redis, following: ShardFollowers, before: Census, comparison: Comparison) -> None:
     code: list[bytes] = []
     for follower in following.followers:
         with follower.server.asking("FUNCTION LIST") as client, suppress(redis.ResponseError):  # only since Redis 7

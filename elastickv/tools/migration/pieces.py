@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from elastickv._moved import keep_moved_names
 from elastickv.redis_api.values.kinds import KINDS
-from elastickv.redis_api.values.pieces import Encoded
+from elastickv.redis_api.values.pieces import RdbValue
 from elastickv.tools.migration.expiry import with_postponed_expiry
 from elastickv.tools.migration.rdb_file import LargeKey
 
@@ -21,7 +21,7 @@ class Pieces:
 
     def __init__(self, key: LargeKey, most_bytes: int, *, postpone_expiry: bool = False) -> None:
         self._kind = KINDS[key.type]
-        self._value = Encoded(key.name, key.kind, key.size, key.reader, 2 * most_bytes)
+        self._value = RdbValue(key.name, key.kind, key.size, key.reader, 2 * most_bytes)
         self._postpone_expiry = postpone_expiry
         self.length_command = self._kind.count_request(key.name)
         self.elements = 0

@@ -283,7 +283,7 @@ def _payload(kind: int, value: bytes, version: int) -> bytes:
 
     Nodes of older releases accept only the types and versions that Redis and Valkey have in common.
     """
-    return rdb.framed(kind, [value], version if kind >= rdb_values.FIRST_OF_DIALECTS else rdb.COMMON_VERSION)
+    return rdb.dump_payload(kind, [value], version if kind >= rdb_values.FIRST_OF_DIALECTS else rdb.COMMON_VERSION)
 
 
 def _is_empty(payload: bytes) -> bool:

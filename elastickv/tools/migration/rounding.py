@@ -7,7 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values.kinds import KINDS
-from elastickv.redis_api.values.pieces import Encoded
+from elastickv.redis_api.values.pieces import RdbValue
 from elastickv.tools.migration.errors import key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey
 
@@ -25,7 +25,9 @@ class Rounding:
             return
         large = LargeKey.of(key) if isinstance(key, Key) else key
         with suppress(rdb.BadFormat):  # writing the key will say so
-            if number := kind.rounded_number(Encoded(large.name, large.kind, large.size, large.reader, rdb.MAX_STRING)):
+            if number := kind.rounded_number(
+                RdbValue(large.name, large.kind, large.size, large.reader, rdb.MAX_STRING)
+            ):
                 self._examples[key.database, key.name] = number[:_SHOWN_DIGITS]
 
     def warnings(self) -> list[str]:

@@ -1,6 +1,6 @@
 """The keys that the source has changed with a command that may have another effect in the cluster.
 
-Such a command is not replayed, and neither are later edits of its key. `Following.copy_again` fetches the value.
+Such a command is not replayed, and neither are later edits of its key. `ShardFollowers.copy_again` fetches the value.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ _CHUNK_BYTES: Final = 4 << 20
 _NOTHING_WRITTEN: Final = "; nothing was written"
 
 
-class TurnedOff:
+class DisabledTypes:
     """The types that the cluster refuses at present. The methods that check raise TransferError."""
 
     def __init__(self, cluster: redis.Redis) -> None:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from elastickv.tools.object_storage.encryption import KEY, Encrypted
+from elastickv.tools.object_storage.encryption import KEY, EncryptedObjects
 from elastickv.tools.object_storage.key_history import KeyHistory
 from elastickv.tools.object_storage.object_lock import (
     COMPLIANCE,
@@ -100,7 +100,7 @@ def _refuses(objects: Objects, name: str, replaces: str) -> bool:
     return False
 
 
-def examine(bucket: Encrypted) -> Findings:
+def examine(bucket: EncryptedObjects) -> Findings:
     """Check the bucket's versioning, Object Lock and lifecycle rules.
 
     Call this after `try_conditions`. Raises PermissionError if a lifecycle rule would destroy the archive.
@@ -165,7 +165,7 @@ def examine(bucket: Encrypted) -> Findings:
     return found
 
 
-def _examine_locks(bucket: Encrypted, retention: Retention, trial: Trial, found: Findings) -> None:
+def _examine_locks(bucket: EncryptedObjects, retention: Retention, trial: Trial, found: Findings) -> None:
     """Add the findings about Object Lock to `found`.
 
     The trial object has a new lock, so only the archive's own objects tell whether the archive is protected.

@@ -25,7 +25,7 @@ from elastickv.tools.object_storage.bucket_timeline import (
     timeline_numbers,
 )
 from elastickv.tools.object_storage.bucket_writer import BucketWriter
-from elastickv.tools.object_storage.encryption import KEY, DamagedKey, Encrypted, WrongPassword
+from elastickv.tools.object_storage.encryption import KEY, DamagedKey, EncryptedObjects, WrongPassword
 from elastickv.tools.object_storage.key_history import KeyHistory
 from elastickv.tools.object_storage.object_lock import Renewals
 from elastickv.tools.object_storage.s3 import Location, Objects
@@ -58,7 +58,7 @@ class BucketStore:
         self._objects = (
             Objects(parsed, root, environment) if as_of_ms is None else PastObjects(parsed, root, environment, as_of_ms)
         )
-        self._opened: Encrypted | None = None
+        self._opened: EncryptedObjects | None = None
         self._renewals = Renewals()
         self._name = secrets.token_hex(16)
         self._seen = ("", 0.0)
@@ -133,10 +133,10 @@ class BucketStore:
     def close(self) -> None:
         self._objects.close()
 
-    def _open(self) -> Encrypted:
+    def _open(self) -> EncryptedObjects:
         if self._opened is None:
             try:
-                self._opened = Encrypted(self._objects, self._passwords)
+                self._opened = EncryptedObjects(self._objects, self._passwords)
             except FileNotFoundError:
                 raise FileNotFoundError(self._why_no_key()) from None
             except (DamagedKey, WrongPassword) as error:

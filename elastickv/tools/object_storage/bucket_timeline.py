@@ -28,8 +28,8 @@ import orjson
 
 from elastickv.storage.codec import Corruption, load_object
 from elastickv.tools.archives.archive import BACKUP, InColdStorage, Status, Timeline
-from elastickv.tools.object_storage.encryption import Encrypted
-from elastickv.tools.object_storage.s3 import Listed
+from elastickv.tools.object_storage.encryption import EncryptedObjects
+from elastickv.tools.object_storage.s3 import ListedObject
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
@@ -55,7 +55,7 @@ class Head:
         return orjson.dumps(record, option=orjson.OPT_NON_STR_KEYS)
 
 
-def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
+def read_head(bucket: EncryptedObjects, cluster_id: str) -> tuple[Head, str]:
     """Return the head and its version, which is empty if there is none. Raises NewerFormat."""
     name = f"{CLUSTERS}{cluster_id}/head"
     try:
@@ -69,15 +69,15 @@ def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
     return Head(record["writer"], statuses, record["version"]), version
 
 
-def timeline_numbers(bucket: Encrypted, cluster_id: str) -> list[int]:
+def timeline_numbers(bucket: EncryptedObjects, cluster_id: str) -> list[int]:
     """Return the numbers of the cluster's timelines that have objects."""
     return sorted(int(name) for name in bucket.objects.folders(f"{CLUSTERS}{cluster_id}/") if name.isdecimal())
 
 
 @dataclass(frozen=True, slots=True)
 class Entries:
-    bucket: Encrypted
-    listed: Listed
+    bucket: EncryptedObjects
+    listed: ListedObject
     after: int
     last: int
     """The index of the last entry; 0 unless the object was merged or has a pointer."""
@@ -102,7 +102,7 @@ class Entries:
 
 @dataclass(frozen=True, slots=True)
 class Backup:
-    bucket: Encrypted
+    bucket: EncryptedObjects
     name: str
     parts: str
     """The folder of its parts."""
@@ -118,7 +118,7 @@ class Backup:
         try:
             count, _, beginning = self.bucket.read(self.name).partition(b"\n")
             yield beginning
-            parts = (Listed(f"{self.parts}{number:08}", PART_BYTES, 0) for number in range(int(count)))
+            parts = (ListedObject(f"{self.parts}{number:08}", PART_BYTES, 0) for number in range(int(count)))
             with closing(self.bucket.get_all(parts)) as contents:
                 for content in contents:
                     if content is None:
@@ -155,7 +155,7 @@ class _Joined(io.RawIOBase):
 
 
 class BucketTimeline(Timeline):
-    def __init__(self, bucket: Encrypted, cluster_id: str, number: int, head: Callable[[], Head]) -> None:
+    def __init__(self, bucket: EncryptedObjects, cluster_id: str, number: int, head: Callable[[], Head]) -> None:
         cluster_location = f"{bucket.objects.text}/{CLUSTERS}{cluster_id}"
         super().__init__(cluster_id, f"{cluster_location}/{number}", cluster_location)
         self.number = number
@@ -211,13 +211,13 @@ class BucketTimeline(Timeline):
         if content is None:
             raise Corruption(f"{files[-1]} is damaged: it cannot be decrypted")
 
-    def _merged(self, listed: Listed, name: re.Match[str]) -> Entries:
+    def _merged(self, listed: ListedObject, name: re.Match[str]) -> Entries:
         if not name[3]:
             return Entries(self._bucket, listed, int(name[1]), int(name[2]))
-        target = Listed(f"{self.folder}entries/{name[3]}", PART_BYTES, listed.modified)
+        target = ListedObject(f"{self.folder}entries/{name[3]}", PART_BYTES, listed.modified)
         return Entries(self._bucket, target, int(name[1]), int(name[2]), listed.name)
 
-    def _named(self, folder: str, pattern: str, after: str = "") -> list[tuple[Listed, re.Match[str]]]:
+    def _named(self, folder: str, pattern: str, after: str = "") -> list[tuple[ListedObject, re.Match[str]]]:
         folder = self.folder + folder
         listed = sorted(self._bucket.objects.below(folder, after and folder + after), key=lambda stored: stored.name)
         return [

@@ -38,7 +38,7 @@ from elastickv.tools.object_storage.bucket_timeline import (
     read_head,
     timeline_numbers,
 )
-from elastickv.tools.object_storage.encryption import Encrypted, with_retry
+from elastickv.tools.object_storage.encryption import EncryptedObjects, with_retry
 from elastickv.tools.object_storage.s3 import Conflict
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ class BucketWriter(Writer):
     save_seconds = 1.0
     note_seconds = 5.0
 
-    def __init__(self, bucket: Encrypted, cluster_id: str, head: Head, version: str) -> None:
+    def __init__(self, bucket: EncryptedObjects, cluster_id: str, head: Head, version: str) -> None:
         """Take the lock by replacing this version of the head. Raises Displaced."""
         self._bucket, self._cluster_id = bucket, cluster_id
         self._head, self._version = head, version
@@ -286,7 +286,7 @@ class _Draft(io.RawIOBase):
     A multipart upload would need the name of the backup before the backup is complete.
     """
 
-    def __init__(self, bucket: Encrypted, folder: str, ended: threading.Event) -> None:
+    def __init__(self, bucket: EncryptedObjects, folder: str, ended: threading.Event) -> None:
         self._bucket, self._folder, self._ended = bucket, folder, ended
         self._name = f"{time.time_ns():016x}{secrets.token_hex(4)}"
         self._beginning = b""

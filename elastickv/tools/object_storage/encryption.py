@@ -25,7 +25,7 @@ import pyrage
 from elastickv.config import UsageError, secret_files
 from elastickv.config.text_files import unquoted
 from elastickv.storage.codec import Corruption
-from elastickv.tools.object_storage.s3 import CONNECTIONS, Conflict, Listed, Objects
+from elastickv.tools.object_storage.s3 import CONNECTIONS, Conflict, ListedObject, Objects
 
 _log = logging.getLogger(__name__)
 
@@ -129,7 +129,7 @@ def _open_key(objects: Objects, data: bytes, passwords: Sequence[str]) -> tuple[
     raise WrongPassword(f"the password does not open the archive {objects.text}")
 
 
-class Encrypted:
+class EncryptedObjects:
     """The objects of a bucket in plain text. Threads may share this."""
 
     def __init__(self, objects: Objects, passwords: Sequence[str]) -> None:
@@ -173,7 +173,7 @@ class Encrypted:
         """See `Objects.put`."""
         return self.objects.put(name, pyrage.encrypt(b"%s\n%s" % (name.encode(), content), [self._recipient]), replaces)
 
-    def get_all(self, wanted: Iterable[Listed]) -> Generator[bytes | None, None, None]:
+    def get_all(self, wanted: Iterable[ListedObject]) -> Generator[bytes | None, None, None]:
         """Yield the contents in order, and fetch the next ones meanwhile."""
         ahead: deque[tuple[Future[tuple[bytes | None, str]], int]] = deque()
         pool, ended = ThreadPoolExecutor(CONNECTIONS), threading.Event()

@@ -18,8 +18,8 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from elastickv.tools.object_storage.bucket_timeline import CLUSTERS, BucketTimeline, Head, timeline_numbers
-from elastickv.tools.object_storage.encryption import KEY, Encrypted
-from elastickv.tools.object_storage.s3 import CONNECTIONS, Listed, Objects, Refused
+from elastickv.tools.object_storage.encryption import KEY, EncryptedObjects
+from elastickv.tools.object_storage.s3 import CONNECTIONS, ListedObject, Objects, Refused
 
 COMPLIANCE: Final = "COMPLIANCE"
 _DAY_SECONDS: Final = 86_400
@@ -115,7 +115,7 @@ def _exists(objects: Objects, name: str, version: str = "") -> bool:
     return True
 
 
-def needed_objects(bucket: Encrypted) -> Iterator[Listed]:
+def needed_objects(bucket: EncryptedObjects) -> Iterator[ListedObject]:
     """Yield the objects of all clusters, without listing the delete markers of merged entries."""
     objects = bucket.objects
     yield from objects.below(KEY)
@@ -128,10 +128,10 @@ def needed_objects(bucket: Encrypted) -> Iterator[Listed]:
             for entries in timeline.entries()[0]:
                 yield entries.listed
                 if entries.pointer:
-                    yield Listed(entries.pointer, 0, entries.listed.modified)
+                    yield ListedObject(entries.pointer, 0, entries.listed.modified)
 
 
-def weakly_locked(bucket: Encrypted, retention: Retention) -> list[str]:
+def weakly_locked(bucket: EncryptedObjects, retention: Retention) -> list[str]:
     """Return the names of the needed objects whose locks are missing, weaker than the default, or end too soon."""
 
     def is_weak(name: str) -> bool:
@@ -176,10 +176,10 @@ def _extend(objects: Objects, name: str, lock: Lock, retention: Retention) -> Lo
 
 class Renewals:
     def __init__(self) -> None:
-        self._locks: dict[Listed, Lock] = {}
+        self._locks: dict[ListedObject, Lock] = {}
         """The locks after the last round, so that a round asks only for those of new objects."""
 
-    def renew(self, bucket: Encrypted) -> str:
+    def renew(self, bucket: EncryptedObjects) -> str:
         """Extend the locks that are due. Return why Object Lock does not protect the archive, if the bucket has it."""
         objects = bucket.objects
         try:
@@ -209,7 +209,7 @@ class Renewals:
             return f"the access keys can override the mode {retention.mode}; use the mode COMPLIANCE"
         return ""
 
-    def _renewed(self, objects: Objects, retention: Retention, listed: Listed) -> Lock | Refused:
+    def _renewed(self, objects: Objects, retention: Retention, listed: ListedObject) -> Lock | Refused:
         """Extend an object's lock if it is due. A refusal is returned, so that the other objects are still renewed."""
         lock = self._locks.get(listed, _UNLOCKED)
         try:

@@ -100,7 +100,7 @@ class Location:
 
 
 @dataclass(frozen=True, slots=True)
-class Listed:
+class ListedObject:
     name: str
     size: int
     modified: float
@@ -167,11 +167,11 @@ class Objects:
         with suppress(FileNotFoundError):
             self.request("DeleteObject", name)
 
-    def below(self, folder: str, after: str = "") -> list[Listed]:
+    def below(self, folder: str, after: str = "") -> list[ListedObject]:
         """Return all objects whose names begin with `folder`, and come after the name `after`."""
         pages = self._pages("ListObjectsV2", folder, **({"StartAfter": self.prefix + after} if after else {}))
         return [
-            Listed(listed["Key"].removeprefix(self.prefix), listed["Size"], listed["LastModified"].timestamp())
+            ListedObject(listed["Key"].removeprefix(self.prefix), listed["Size"], listed["LastModified"].timestamp())
             for page in pages
             for listed in page.get("Contents", ())
         ]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from elastickv.tools.object_storage.s3 import Listed, Location, Objects
+from elastickv.tools.object_storage.s3 import ListedObject, Location, Objects
 
 
 class PastObjects(Objects):
@@ -16,7 +16,7 @@ class PastObjects(Objects):
         self._time = unix_ms / 1000
         self._versions: dict[str, str] = {}
         """The ID of the version that each listed object had."""
-        self._lists: dict[tuple[str, str], list[Listed]] = {}
+        self._lists: dict[tuple[str, str], list[ListedObject]] = {}
 
     def get(self, name: str, version_id: str = "") -> tuple[bytes, str]:
         if name not in self._versions:
@@ -25,7 +25,7 @@ class PastObjects(Objects):
             raise FileNotFoundError(f"{self.text}/{name} did not exist at that time")
         return super().get(name, version_id or self._versions[name])
 
-    def below(self, folder: str, after: str = "") -> list[Listed]:
+    def below(self, folder: str, after: str = "") -> list[ListedObject]:
         if (folder, after) not in self._lists:
             self._lists[folder, after] = list(self._existing(folder, after))
         return self._lists[folder, after]
@@ -39,7 +39,7 @@ class PastObjects(Objects):
             )
         )
 
-    def _existing(self, folder: str, after: str) -> Iterator[Listed]:
+    def _existing(self, folder: str, after: str) -> Iterator[ListedObject]:
         newest: dict[str, Mapping[str, Any]] = {}
         # The newest version of a name comes first. Of a version and a deletion in one second, the version counts.
         for version in self.versions(folder, after):
@@ -50,7 +50,7 @@ class PastObjects(Objects):
             if "Size" in version:
                 name = key.removeprefix(self.prefix)
                 self._versions[name] = version["VersionId"]
-                yield Listed(name, version["Size"], version["LastModified"].timestamp())
+                yield ListedObject(name, version["Size"], version["LastModified"].timestamp())
 
 
 def _order(version: Mapping[str, Any]) -> tuple[float, bool]:

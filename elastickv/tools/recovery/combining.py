@@ -1,4 +1,4 @@
-"""Begins a new cluster with the sound state of one node and the newer log of another.
+"""Begins a new cluster with the intact state of one node and the newer log of another.
 
 Opening a log or a state writes to it. So their files are copied first, and both directories stay as they are.
 """
@@ -37,25 +37,25 @@ def combine(state_from: Path, log_from: Path, path: Path, address: str) -> direc
     if state_from.resolve() == log_from.resolve():
         raise DataDirectoryError(f"the state and the log must come from two nodes, but both are {state_from}")
     with ExitStack() as stack:
-        sound, newer = stack.enter_context(_source(state_from)), stack.enter_context(_source(log_from))
-        if not sound.cluster_id or sound.cluster_id != newer.cluster_id:
+        intact, newer = stack.enter_context(_source(state_from)), stack.enter_context(_source(log_from))
+        if not intact.cluster_id or intact.cluster_id != newer.cluster_id:
             raise DataDirectoryError(
-                f"{state_from} belongs to cluster {sound.cluster_id or 'none'}, "
+                f"{state_from} belongs to cluster {intact.cluster_id or 'none'}, "
                 f"but {log_from} to cluster {newer.cluster_id or 'none'}"
             )
-        made = stack.enter_context(directories.drafted(path, sound.node_id))
-        own_log, log = stack.enter_context(_log_of(sound, made)), stack.enter_context(_log_of(newer, made))
-        _copy_state(sound, made)
+        made = stack.enter_context(directories.draft_directory(path, intact.node_id))
+        own_log, log = stack.enter_context(_log_of(intact, made)), stack.enter_context(_log_of(newer, made))
+        _copy_state(intact, made)
         engine = stack.enter_context(closing(LmdbEngine(made.state_dir)))
         # A state may have parts of later entries (`runtime.disk.flushing`), and only its own log tells how late.
-        if lost := sound.lost or directories.what_is_lost(sound, engine, own_log):
+        if lost := intact.lost or directories.what_is_lost(intact, engine, own_log):
             raise DataDirectoryError(f"{state_from} cannot be used, because a part of it is lost: {lost}")
         mark = engine.applied()
         if reason := _mismatch(mark, own_log, log):
             raise DataDirectoryError(f"the log of {log_from} does not continue the state of {state_from}: {reason}")
         for entries in directories.entries_after(mark, log):
             mark = directories.apply(engine, mark, entries)
-        directories.begin_cluster(made, engine, mark, address, sound.cluster_id)
+        directories.begin_cluster(made, engine, mark, address, intact.cluster_id)
     return directories.inspect(path)
 
 

@@ -75,7 +75,7 @@ class Contents:
     first_index: int = 0
     """The log has the entries from this one to `last_index`. Earlier ones are only in the state."""
     damage: str = ""
-    """Why the state is damaged; empty when it is sound."""
+    """Why the state is damaged; empty when it is intact."""
 
 
 class DamagedDirectory(DataDirectoryError):
@@ -105,7 +105,7 @@ def restore(
     `newest_timestamp`, which the old cluster may have issued later, with these `corrections` of its time. Raises
     DataDirectoryError when `path` contains data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
     """
-    with drafted(path, node_id) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
+    with draft_directory(path, node_id) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
         header = reader.header
         for puts in _batches(reader.pairs()):
             engine.write(WriteBatch(Applied(), puts, format_version=header.format_version))
@@ -140,7 +140,7 @@ def _clock_records(engine: Engine, mark: Applied, newest_timestamp: int, record:
 
 
 @contextmanager
-def drafted(path: Path, node_id: str) -> Iterator[DataDirectory]:
+def draft_directory(path: Path, node_id: str) -> Iterator[DataDirectory]:
     """Provide a new data directory, whose content is moved to `path` unless there is an error."""
     _require_empty(path)
     draft = path / _DRAFT
@@ -244,9 +244,9 @@ def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory,
             # The code lets recover.yml go on with the other nodes. Earlier playbooks look for the word "damaged".
             raise DamagedDirectory(
                 f"{path} cannot be used, because its state is damaged: {reason}; if its log is the newest, "
-                f"`elastickv recover {directory.cluster_id} --stateFrom DIR --logFrom DIR` combines it with the sound "
+                f"`elastickv recover {directory.cluster_id} --stateFrom DIR --logFrom DIR` combines it with the intact "
                 "state of another node; if there is neither another copy nor a backup, "
-                f"`elastickv recover {directory.cluster_id} --discardDamaged` keeps the sound records",
+                f"`elastickv recover {directory.cluster_id} --discardDamaged` keeps the intact records",
                 _beside_damaged_state(directory, log, reason),
             )
         with closing(LmdbEngine(directory.state_dir)) as engine:
@@ -314,7 +314,7 @@ def cluster_of(path: Path) -> str:
 
 
 def discard_damaged(path: Path) -> int:
-    """If the state is damaged, replace it with its sound records, and return how many others it had.
+    """If the state is damaged, replace it with its intact records, and return how many others it had.
 
     The damaged file is put aside. Only `recover` can use the directory afterwards. Raises DataDirectoryError.
     """

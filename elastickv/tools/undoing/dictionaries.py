@@ -12,8 +12,8 @@ from elastickv.redis_api.search.rows.dictionaries import Dictionary, read_dictio
 from elastickv.redis_api.values import rdb_saving
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import key_text
-from elastickv.tools.undoing.patience import is_temporary, with_retry
 from elastickv.tools.undoing.report import Outcome, Report
+from elastickv.tools.undoing.retry import is_temporary, with_retry
 
 _TERMS_AT_ONCE: Final = 100
 

@@ -16,7 +16,7 @@ from elastickv.dynamodb_api.model.signature import sign
 from elastickv.tools.frame import error_text
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.source import Tls
-from elastickv.tools.undoing.patience import with_retry
+from elastickv.tools.undoing.retry import with_retry
 
 _TEMPORARY: Final = ("InternalServerError", "ServiceUnavailable", "ProvisionedThroughputExceededException")
 _CONNECTION_ERRORS: Final = (OSError, http.client.HTTPException)

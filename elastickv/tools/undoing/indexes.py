@@ -16,8 +16,8 @@ from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.index_definitions import SearchIndex, index_of
 from elastickv.tools.migration.indexes import add_synonyms, create, read_indexes, wait_until_filled
-from elastickv.tools.undoing.patience import is_temporary, with_retry
 from elastickv.tools.undoing.report import Outcome, Report
+from elastickv.tools.undoing.retry import is_temporary, with_retry
 
 
 def selected_indexes(view: View, database: int | None, matches: Matcher | None) -> list[SearchIndex]:

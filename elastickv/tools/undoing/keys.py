@@ -26,13 +26,13 @@ from elastickv.redis_api.values.string import strings
 from elastickv.tools.migration.databases import ask, counts_in
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey
-from elastickv.tools.migration.turned_off import TurnedOff
+from elastickv.tools.migration.turned_off import DisabledTypes
 from elastickv.tools.migration.writing import KeyWriter, not_written
 from elastickv.tools.undoing.dictionaries import selected_dictionaries, undo_dictionary
 from elastickv.tools.undoing.indexes import selected_indexes, undo_indexes
 from elastickv.tools.undoing.past import Past
-from elastickv.tools.undoing.patience import is_temporary, with_retry
 from elastickv.tools.undoing.report import Outcome, Report
+from elastickv.tools.undoing.retry import is_temporary, with_retry
 
 KEYS_AT_ONCE: Final = 100
 LARGE_BYTES: Final = 32 << 10
@@ -72,7 +72,7 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
         what = "" if selection.pattern == b"*" else f" that matches {key_text(selection.pattern)}"
         others = ", ".join(map(str, then)) or "none"
         raise TransferError(f"{past} had no key{where}{what}; the databases with keys were: {others}")
-    with_retry(partial(TurnedOff, cluster), is_temporary).check_keys(
+    with_retry(partial(DisabledTypes, cluster), is_temporary).check_keys(
         (number, name, record.type)
         for number in chosen
         for name, record in key_scans.records(then[number], matches=matches)

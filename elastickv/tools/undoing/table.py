@@ -39,7 +39,7 @@ def undo_table(ask: DynamoClient, past: Past, name: str, into: str, report: Repo
         raise TransferError(f"in {past}, the table {name} was being restored from a backup; choose a later time")
     target = _Target(ask, past, old, into, report, replace=replace)
     target.prepare()
-    target.for_each((records.decode(record) for _, record in items.every(past.view, old)), target.write)
+    target.for_each((records.decode(record) for _, record in items.all_items(past.view, old)), target.write)
     if replace and target.exists:
         target.for_each(target.others(), target.delete)
 

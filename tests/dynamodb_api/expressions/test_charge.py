@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from elastickv.dynamodb_api.expressions import resolve
-from elastickv.dynamodb_api.expressions.charge import charge
+from elastickv.dynamodb_api.expressions.charge import update_size
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 TEN = S("y" * 10)
@@ -14,7 +14,7 @@ TOO_LARGE = "ValidationException: Item size to update has exceeded the maximum a
 
 
 def charged(expression: str, values: dict[str, Any] | None = None) -> int:
-    return charge(resolve.update(expression, None, values or {}).tree, values or {})
+    return update_size(resolve.update(expression, None, values or {}).tree, values or {})
 
 
 @pytest.mark.parametrize(

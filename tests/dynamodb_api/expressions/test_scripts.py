@@ -12,14 +12,14 @@ import pytest
 
 from elastickv.dynamodb_api.expressions import resolve
 from elastickv.dynamodb_api.expressions.nodes import (
+    And,
     Arithmetic,
     Between,
-    Both,
     Comparison,
-    Either,
     Function,
     In,
     Not,
+    Or,
     Projection,
     RemoveAction,
     Update,
@@ -65,8 +65,8 @@ def show(node: Any) -> str:
         return f"({' '.join(['in', show(node.operand), *map(show, node.options)])})"
     if isinstance(node, Not):
         return f"(not {show(node.condition)})"
-    if isinstance(node, Both | Either):
-        return f"({' '.join(['and' if isinstance(node, Both) else 'or', *map(show, node.conditions)])})"
+    if isinstance(node, And | Or):
+        return f"({' '.join(['and' if isinstance(node, And) else 'or', *map(show, node.conditions)])})"
     if isinstance(node, Update):
         return "\n".join(map(show, node.actions))
     if isinstance(node, Projection):

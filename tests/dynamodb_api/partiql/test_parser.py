@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from elastickv.dynamodb_api.expressions.nodes import Both, Comparison, Either, Function, Not, Path
+from elastickv.dynamodb_api.expressions.nodes import And, Comparison, Function, Not, Or, Path
 from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.partiql.parser import parse
 from elastickv.dynamodb_api.partiql.statements import Change, Select
@@ -222,10 +222,10 @@ def test_conditions_can_be_compared_with_booleans() -> None:
     assert condition("attribute_exists(a) <> true") == Not(A)
     assert condition("NOT attribute_exists(a) = true") == Not(A)
     assert condition("(attribute_exists(a) = true) = false") == Not(A)
-    assert condition("attribute_exists(a) = attribute_exists(b)") == Either((Both((A, B)), Both((Not(A), Not(B)))))
-    assert condition("attribute_exists(a) IN [true, false]") == Either((A, Not(A)))
+    assert condition("attribute_exists(a) = attribute_exists(b)") == Or((And((A, B)), And((Not(A), Not(B)))))
+    assert condition("attribute_exists(a) IN [true, false]") == Or((A, Not(A)))
     compared = condition("attribute_exists(a) = c")
-    assert isinstance(compared, Either)
+    assert isinstance(compared, Or)
     assert refused(KEY + "attribute_exists(a) > false") == (
         "Incorrect operand type for operator or function; operator or function: >, operand type: BOOL"
     )

@@ -14,7 +14,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.execution.dispatch import failure
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.session import Block
-from elastickv.redis_api.execution.transaction import Incomplete
+from elastickv.redis_api.execution.transaction import PartialReplies
 from tests.kit.clients.resp import Word, decode, pipeline, words
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -84,7 +84,7 @@ class DirectClient:
             outcome = reply.job.outcome()
             failed = isinstance(outcome, Exception)
             reply = failure(self.state, self.call.session, reply.route, argv, outcome) if failed else outcome
-        if isinstance(reply, Incomplete):
+        if isinstance(reply, PartialReplies):
             reply = reply.complete(self.call.session)
         if isinstance(reply, Pieces):
             reply = Raw(encode(reply))

@@ -41,9 +41,9 @@ def saved_by(server: Server, directory: Path, *, foreign: bool = False) -> Path:
 
 _ZIPLIST = struct.pack("<IIH", 16, 13, 2) + b"\x00\x01a\x03\xf3\xff"
 OLD_FORMS = [
-    rdb.framed(1, [b"\x02\x01a\xc0\x02"], 6),
-    rdb.framed(3, [b"\x02\x01a\x031.5\x01b\xfe"], 6),
-    rdb.framed(9, rdb.string(b"\x01\x01a\x01\x02x??\xff"), 3),
-    *(rdb.framed(kind, rdb.string(_ZIPLIST), 6) for kind in (10, 12, 13)),
-    rdb.framed(14, [b"\x01", *rdb.string(_ZIPLIST)], 7),
+    rdb.dump_payload(1, [b"\x02\x01a\xc0\x02"], 6),
+    rdb.dump_payload(3, [b"\x02\x01a\x031.5\x01b\xfe"], 6),
+    rdb.dump_payload(9, rdb.string(b"\x01\x01a\x01\x02x??\xff"), 3),
+    *(rdb.dump_payload(kind, rdb.string(_ZIPLIST), 6) for kind in (10, 12, 13)),
+    rdb.dump_payload(14, [b"\x01", *rdb.string(_ZIPLIST)], 7),
 ]

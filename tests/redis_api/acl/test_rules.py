@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from elastickv.redis_api.acl.permissions import Denied, denial
+from elastickv.redis_api.acl.permissions import DenialReason, denial
 from elastickv.redis_api.acl.rules import RuleError, UnmatchedParenthesis, User, hash_password, merge_selectors
 from elastickv.redis_api.acl.users import Users, hash_passwords
 from elastickv.redis_api.commands import COMMANDS
@@ -15,7 +15,7 @@ def user(*words: str) -> User:
     return User(b"u").changed(merge_selectors([word.encode() for word in words]))
 
 
-def reason(user: User, line: str) -> Denied | None:
+def reason(user: User, line: str) -> DenialReason | None:
     argv = [word.encode() for word in line.split()]
     command = COMMANDS[argv[0].decode()]
     if command.subcommands:
@@ -92,25 +92,25 @@ def test_passwords() -> None:
 def test_what_is_allowed() -> None:
     one = user("+@all", "-@dangerous", "%R~in*", "~both*", "&news*", "(+del ~tmp*)", "(+flushall)")
     assert reason(one, "get in1") is None
-    assert reason(one, "set in1 x") is Denied.KEY
+    assert reason(one, "set in1 x") is DenialReason.KEY
     assert reason(one, "set both1 x") is None
-    assert reason(one, "rename both1 in1") is Denied.KEY
+    assert reason(one, "rename both1 in1") is DenialReason.KEY
     assert reason(one, "exists in1") is None
     assert reason(one, "del tmp1") is None
-    assert reason(one, "del other") is Denied.KEY
-    assert reason(one, "keys *") is Denied.COMMAND
+    assert reason(one, "del other") is DenialReason.KEY
+    assert reason(one, "keys *") is DenialReason.COMMAND
     assert reason(one, "flushall") is None
     assert reason(one, "publish news1 x") is None
-    assert reason(one, "publish other x") is Denied.CHANNEL
-    assert reason(one, "subscribe news1 other") is Denied.CHANNEL
+    assert reason(one, "publish other x") is DenialReason.CHANNEL
+    assert reason(one, "subscribe news1 other") is DenialReason.CHANNEL
     assert reason(one, "psubscribe news*") is None
-    assert reason(one, "psubscribe news1*") is Denied.CHANNEL
+    assert reason(one, "psubscribe news1*") is DenialReason.CHANNEL
     assert reason(one, "unsubscribe other") is None
     assert reason(user("+select|0"), "select 0") is None
-    assert reason(user("+select|0"), "select 1") is Denied.COMMAND
+    assert reason(user("+select|0"), "select 1") is DenialReason.COMMAND
     assert reason(user(), "auth x") is None
     assert reason(user("+config|get"), "config get x") is None
-    assert reason(user("+config|get"), "config set x y") is Denied.COMMAND
+    assert reason(user("+config|get"), "config set x y") is DenialReason.COMMAND
 
 
 PATTERNS = st.binary(min_size=1, max_size=12).filter(

@@ -3,7 +3,7 @@
 import re
 from dataclasses import replace
 
-from elastickv.redis_api.execution.session import Later
+from elastickv.redis_api.execution.session import AsyncReply
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import words
 from tests.kit.clients.socket_client import SocketClient, connected
@@ -98,7 +98,7 @@ async def test_shutdown_safe_keeps_a_majority(client: DirectClient, node: RedisN
     for options, connected_too in ((["SAFE", "FORCE"], False), (["SAFE", "FAILOVER"], True)):
         node.control.become(members=(me, replace(second, connected=True), replace(third, connected=connected_too)))
         stopping = client.reply(words("SHUTDOWN", *options))
-        assert isinstance(stopping, Later)
+        assert isinstance(stopping, AsyncReply)
         stopping.coroutine.close()
 
 

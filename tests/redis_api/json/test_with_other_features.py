@@ -83,9 +83,9 @@ def test_edits_keep_the_ttl(redis):
 def test_dump_has_the_module_type_of_redis(redis):
     redis.run("JSON.SET", "key", "$", "[1]")
     head = bytes.fromhex("8145e25238df912c")  # the nine letters ReJSON-RL
-    assert redis.run("DUMP", "key") == rdb.framed(7, [head, b"\x03\x05\x03[1]\x00"])
-    assert b"invalid JSON" in redis.error("RESTORE", "new", 0, rdb.framed(7, [head, b"\x03\x05\x02[1\x00"]))
-    assert b"in version 0" in redis.error("RESTORE", "new", 0, rdb.framed(7, [head, b"\x00\x02\x01\x00"]))
+    assert redis.run("DUMP", "key") == rdb.dump_payload(7, [head, b"\x03\x05\x03[1]\x00"])
+    assert b"invalid JSON" in redis.error("RESTORE", "new", 0, rdb.dump_payload(7, [head, b"\x03\x05\x02[1\x00"]))
+    assert b"in version 0" in redis.error("RESTORE", "new", 0, rdb.dump_payload(7, [head, b"\x00\x02\x01\x00"]))
 
 
 @pytest.mark.usefixtures("any_layout")

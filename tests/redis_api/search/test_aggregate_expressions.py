@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation.replies import flattened
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.expressions.functions import FUNCTIONS
 from elastickv.redis_api.search.expressions.operators import OPERATORS
 from elastickv.redis_api.search.expressions.parser import Expression
@@ -26,7 +26,7 @@ ROW = {
 
 def value_of(text, work=lambda steps: None):
     """As a reply has it."""
-    effort = Effort(work, lambda size: None)
+    effort = ResourceMeter(work, lambda size: None)
     expression = Expression(text.encode() if isinstance(text, str) else text, {b"p": b"7"}, effort)
     return flattened({b"": expression.evaluate(ROW)}, effort)[0][1]
 

@@ -18,7 +18,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, prefix_end
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import NO_ATTEMPT, READING, View
+from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT, View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, field_expiry, key_scans
 from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, members_header, read_split
@@ -846,7 +846,7 @@ def test_randomkey_becomes_a_long_read_among_many_expired_keys(world: World, mon
     for number in range(100):
         world[0].set_string(b"%d" % number, b"", START + 1)
     world.view.now_ms += 1
-    world.view.attempt, world.view.steps_left = READING, 50
+    world.view.attempt, world.view.steps_left = READ_ATTEMPT, 50
     with pytest.raises(TooLong):
         key_scans.random_key(world[0])
     world.view.attempt = NO_ATTEMPT

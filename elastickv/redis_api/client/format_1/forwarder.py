@@ -34,7 +34,7 @@ from elastickv.redis_api.client.forwarding.forwarder import (
     executed_commands,
 )
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import Packed
+from elastickv.redis_api.client.forwarding.transactions import PackedTransaction
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -227,8 +227,8 @@ class Format1Forwarder(Forwarder):
         if upstream.unanswered:
             return False
         argv = self.take_alone()
-        upstream.watching = upstream.watching and type(argv) is not Packed  # EXEC ends the watches
-        hold = argv.needs_this_node if type(argv) is Packed else self.rules.awaits_copy(argv)
+        upstream.watching = upstream.watching and type(argv) is not PackedTransaction  # EXEC ends the watches
+        hold = argv.needs_this_node if type(argv) is PackedTransaction else self.rules.awaits_copy(argv)
         self._held_command = argv if hold else None
         writes, may_wait = not self.rules.only_reads(argv), self.rules.may_wait(argv)
         self._send(upstream, encode_command(argv), [argv], writes=writes, may_wait=may_wait)

@@ -14,7 +14,7 @@ from mypy_extensions import mypyc_attr
 from elastickv.errors import KvError
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
 from elastickv.redis_api.client.forwarding.transactions import (
-    Packed,
+    PackedTransaction,
     Queued,
     answered,
     queued_replies,
@@ -125,12 +125,12 @@ class Forwarder:
     def to_repeat(self, argv: Words) -> Entry:
         """Return the entry of the backlog for a command that was sent, but not executed."""
         session = self.session
-        if type(argv) is Packed and argv.depends_on_watch:
+        if type(argv) is PackedTransaction and argv.depends_on_watch:
             return Answered(b"" if self.drop_replies else encode(NULL_ARRAY, session.call.protocol), wrote=True)
         if self.drop_replies and not session.muted:
             session.skipping = True
             session.update_mode()
-        return Transaction(argv.queue) if type(argv) is Packed else argv
+        return Transaction(argv.queue) if type(argv) is PackedTransaction else argv
 
     def track(self, commands: list[Words]) -> None:
         """Remember the keys that a client with a cache reads, before its commands are sent."""
@@ -155,7 +155,7 @@ class Forwarder:
 
     def completed(self, argv: Words, parts: list[bytes]) -> list[bytes]:
         """Return the reply for the client, given the leader's reply. Executes what a transaction has postponed."""
-        if type(argv) is Packed and argv.needs_this_node:
+        if type(argv) is PackedTransaction and argv.needs_this_node:
             parts = [answered(self.session, argv, b"".join(parts))]
         return [] if self.drop_replies else parts
 
@@ -191,7 +191,7 @@ def executed_commands(commands: list[Words]) -> list[Words]:
     """Return the commands, with each transaction replaced by its queued commands."""
     executed: list[Words] = []
     for argv in commands:
-        if type(argv) is Packed:
+        if type(argv) is PackedTransaction:
             executed += argv.queue
         elif type(argv) is not Queued:
             executed.append(argv)

@@ -19,13 +19,14 @@ import logging
 from collections import deque
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.marks import reached
 from elastickv.problems import Code
 from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import Packed, Queued
+from elastickv.redis_api.client.forwarding.transactions import PackedTransaction, Queued
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -56,7 +57,7 @@ USES_VALKEY_CLIENT: Final = 32
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 
-FEWEST_COMMANDS: Final = 16
+MIN_COMMANDS: Final = 16
 OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
 """Like `DROPPED`, this message must not change yet. After a failure with either code, the client is disconnected."""
 
@@ -173,7 +174,7 @@ class RelayForwarder(Forwarder):
         if commands:
             return commands
         argv = self.take_alone()
-        if type(argv) is Packed and not argv.needs_this_node and session.ordinary and not self.drop_replies:
+        if type(argv) is PackedTransaction and not argv.needs_this_node and session.ordinary and not self.drop_replies:
             commands, request.write, _ = rules.take_run(
                 self.backlog, self._max_commands - 1, follows=True, transactions=transactions
             )
@@ -186,7 +187,11 @@ class RelayForwarder(Forwarder):
         parts: list[bytes] = []
         size = 0
         for argv in commands:
-            if parts and len(argv) > THRESHOLDS.step_command_words and not isinstance(argv, (Packed, Queued)):
+            if (
+                parts
+                and len(argv) > THRESHOLDS.step_command_words
+                and not isinstance(argv, (PackedTransaction, Queued))
+            ):
                 break
             parts.append(self._encoding_of(argv) or encode_command(argv))
             size += len(parts[-1])
@@ -271,7 +276,7 @@ class RelayForwarder(Forwarder):
         self._unblock = b""
         if done < len(commands) or self._max_commands < THRESHOLDS.forwarded_commands:
             self._max_commands = min(
-                max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._max_commands)),
+                max(MIN_COMMANDS, 2 * (done if done < len(commands) else self._max_commands)),
                 THRESHOLDS.forwarded_commands,
             )
             self._put_back(commands, done)
@@ -378,3 +383,6 @@ class RelayForwarder(Forwarder):
     def _continue_with(self, commands: list[Entry]) -> None:
         self.backlog.extendleft(reversed(commands))
         self.owner.advance()
+
+
+add_former_names(globals())

@@ -6,7 +6,7 @@ from collections import deque
 from itertools import islice
 
 from elastickv.marks import reached
-from elastickv.redis_api.client.forwarding.transactions import Packed, Queued
+from elastickv.redis_api.client.forwarding.transactions import PackedTransaction, Queued
 from elastickv.redis_api.client.pending import Entry
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Router
@@ -105,7 +105,7 @@ class ForwardingRules:
                 reached("a transaction is forwarded with the commands before it")
                 for _ in original:
                     backlog.popleft()
-                return [Queued(original), Packed(self._router, original[1:-1])]
+                return [Queued(original), PackedTransaction(self._router, original[1:-1])]
             if len(original) == 1:
                 if route.name != "multi":
                     break
@@ -127,14 +127,14 @@ class ForwardingRules:
     def awaits_copy(self, argv: Words) -> bool:
         """Whether the command changes data of which each node has a copy, for example users. The client gets the reply
         when this node has applied the change, so that its next command is executed with it."""
-        if type(argv) is Packed:
+        if type(argv) is PackedTransaction:
             return argv.awaits_copy
         route = self._router.get(argv)
         return route is not None and route.awaits_copy
 
     def only_reads(self, argv: Words) -> bool:
         """Whether the command may be sent again when its reply was lost."""
-        if type(argv) is Packed:
+        if type(argv) is PackedTransaction:
             return all(self.only_reads(queued) for queued in argv.queue)
         if type(argv) is Queued:
             return True

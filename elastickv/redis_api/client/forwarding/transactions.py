@@ -13,17 +13,18 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.route import Routes
 from elastickv.redis_api.execution.session import Session
-from elastickv.redis_api.execution.transaction import Incomplete
+from elastickv.redis_api.execution.transaction import PartialReplies
 
 QUEUED_COMMAND: Final = b"ELASTICKV.QUEUED"
 
 
 @mypyc_attr(native_class=False)
-class Packed(Words):
+class PackedTransaction(Words):
     """The command ELASTICKV.EXEC."""
 
     def __init__(self, routes: Routes, queue: list[Words], *, depends_on_watch: bool = False) -> None:
@@ -70,16 +71,16 @@ def queued_replies(commands: int) -> bytes:
     return b"+OK\r\n" + b"+QUEUED\r\n" * commands
 
 
-def take_transaction(session: Session) -> Packed:
+def take_transaction(session: Session) -> PackedTransaction:
     """Take the open transaction out of the session."""
     assert session.queue is not None
-    packed = Packed(session.state.routes, session.queue, depends_on_watch=session.remote_watch)
+    packed = PackedTransaction(session.state.routes, session.queue, depends_on_watch=session.remote_watch)
     session.remote_watch = False
     session.end_transaction()
     return packed
 
 
-def answered(session: Session, transaction: Packed, data: bytes) -> bytes:
+def answered(session: Session, transaction: PackedTransaction, data: bytes) -> bytes:
     """Return the reply for the client; `data` is the leader's reply. If the transaction has selected a database, the
     session uses it from now on."""
     if not data.startswith(b"*") or data.startswith(b"*-1"):
@@ -91,4 +92,7 @@ def answered(session: Session, transaction: Packed, data: bytes) -> bytes:
         replies.append(data[start:at])
         if place in transaction.selects and not data.startswith(b"-", start):
             session.call.db = session.state.databases.numbered[int(argv[1])]
-    return Incomplete(transaction.queue, replies).complete(session).encoded
+    return PartialReplies(transaction.queue, replies).complete(session).encoded
+
+
+add_former_names(globals())

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from elastickv.redis_api.search.aggregation.syntax import Load
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.expressions.values import Row, Value, stored_number
 from elastickv.redis_api.search.query.options import SCORE
 from elastickv.redis_api.search.rows.content import Content
@@ -34,7 +34,7 @@ def rows_of(searcher: Searcher, hits: Iterable[Hit], with_scores: bool) -> Itera
         yield row
 
 
-def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: Effort) -> Iterator[Row]:
+def loaded(rows: Iterable[Row], load: Load, searcher: Searcher, effort: ResourceMeter) -> Iterator[Row]:
     """Add the properties of a LOAD step to rows that come from `rows_of`."""
     yielded = searcher.yielded_names
     readers = {

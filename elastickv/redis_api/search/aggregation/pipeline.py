@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.aggregation import steps
 from elastickv.redis_api.search.aggregation.documents import loaded, ordered_field, rows_of, with_all_values
-from elastickv.redis_api.search.aggregation.reducers import Tools
+from elastickv.redis_api.search.aggregation.reducers import ReducerContext
 from elastickv.redis_api.search.aggregation.syntax import Apply, Filter, Group, Limit, Load, Request, Sort, Step
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.expressions.parser import Evaluate, Expression
 from elastickv.redis_api.search.expressions.values import Row
 from elastickv.redis_api.search.query.options import MAX_RESULTS, SCORE
@@ -33,13 +33,13 @@ SORTED_BY_DEFAULT: Final = 10
 class Pipeline:
     """The chained steps of an aggregation. Iterating over `rows` executes them, and only then is `total` final."""
 
-    def __init__(self, request: Request, searcher: Searcher, effort: Effort, random: Random) -> None:
+    def __init__(self, request: Request, searcher: Searcher, effort: ResourceMeter, random: Random) -> None:
         self.total = steps.Total(searcher.total)
         self._request = request
         self._searcher = searcher
         self._definition = searcher.context.definition
         self._effort = effort
-        self._tools = Tools(effort, random, partial(paced_sorted, searcher.context.view))
+        self._tools = ReducerContext(effort, random, partial(paced_sorted, searcher.context.view))
         self._hits = partial(searcher.each, request.adds_scores)
         self._stages: list[Load | Callable[[Iterable[Row]], Iterator[Row]]] = []
         self._names: dict[bytes, Field | None] = dict.fromkeys(searcher.yielded_names)
@@ -68,18 +68,18 @@ class Pipeline:
                 self._load(step)
             case Apply():
                 evaluate = self._compile(step.expression)
-                self._stages.append(partial(steps.applied, name=step.name, evaluate=evaluate, effort=effort))
+                self._stages.append(partial(steps.apply_rows, name=step.name, evaluate=evaluate, effort=effort))
                 self._names[step.name] = None
                 self._sources.pop(step.name, None)
             case Filter():
                 evaluate = self._compile(step.expression)
-                self._stages.append(partial(steps.filtered, evaluate=evaluate, total=self.total, effort=effort))
+                self._stages.append(partial(steps.filter_rows, evaluate=evaluate, total=self.total, effort=effort))
             case Group():
                 self._group(step)
             case Sort():
                 self._sort(step)
             case Limit():
-                self._stages.append(partial(steps.limited, offset=step.offset, count=step.count))
+                self._stages.append(partial(steps.limit_rows, offset=step.offset, count=step.count))
 
     def _load(self, load: Load) -> None:
         if not self._has_documents:
@@ -132,7 +132,7 @@ class Pipeline:
     def _group(self, group: Group) -> None:
         reduced = [name for reducer in group.reductions for name in (reducer.property, reducer.by) if name is not None]
         self._need([*group.names, *reduced])
-        self._stages.append(partial(steps.grouped, group=group, total=self.total, tools=self._tools))
+        self._stages.append(partial(steps.group_rows, group=group, total=self.total, tools=self._tools))
         self._names = {name: self._names.get(name) for name in group.names}
         self._names |= dict.fromkeys([reduction.name for reduction in group.reductions])
         self._has_documents = False
@@ -153,7 +153,7 @@ class Pipeline:
             for name, field in zip(names, fields, strict=True)
         }
         view = self._searcher.context.view
-        self._stages.append(partial(steps.ordered, sort=sort, values=values, view=view, effort=self._effort))
+        self._stages.append(partial(steps.sort_rows, sort=sort, values=values, view=view, effort=self._effort))
 
     def _index_can_sort(self, field: Field) -> bool:
         """Whether the searcher can sort, so that only the first documents are read.

@@ -11,7 +11,7 @@ from random import Random
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.expressions.effort import VALUE_BYTES, Effort
+from elastickv.redis_api.search.expressions.effort import VALUE_BYTES, ResourceMeter
 from elastickv.redis_api.search.expressions.values import Row, Single, Value, as_number, elements_of, property_name
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported, shown
 
@@ -22,7 +22,7 @@ MAX_SAMPLED: Final = 1000
 class Reduction:
     """One REDUCE."""
 
-    make: Callable[[Reduction, Tools], Reducer]
+    make: Callable[[Reduction, ReducerContext], Reducer]
     name: bytes
     """The name of the property that gets the result."""
     property: bytes | None = None
@@ -33,14 +33,14 @@ class Reduction:
 
 
 @dataclass(frozen=True, slots=True)
-class Tools:
-    effort: Effort
+class ReducerContext:
+    effort: ResourceMeter
     random: Random
     sorted: Callable[[list[float]], list[float]]
 
 
 class Reducer(ABC):
-    def __init__(self, reduction: Reduction, tools: Tools) -> None:
+    def __init__(self, reduction: Reduction, tools: ReducerContext) -> None:
         self.reduction = reduction
         self.tools = tools
 
@@ -83,14 +83,14 @@ class _Count(Reducer):
 
 
 class _ToList(_OfValues):
-    def __init__(self, reduction: Reduction, tools: Tools) -> None:
+    def __init__(self, reduction: Reduction, tools: ReducerContext) -> None:
         super().__init__(reduction, tools)
         self.distinct: dict[Single, None] = {}
 
     def add_value(self, value: Single) -> None:
         effort = self.tools.effort
         effort.use(value)
-        value = grouped_as(value)
+        value = grouping_key(value)
         if value not in self.distinct:
             effort.hold(effort.size_of(value))
             self.distinct[value] = None
@@ -161,7 +161,7 @@ class _Extreme(_OfValues):
 class _Quantile(_OfValues):
     """The least number that is at least as large as this share of all numbers."""
 
-    def __init__(self, reduction: Reduction, tools: Tools) -> None:
+    def __init__(self, reduction: Reduction, tools: ReducerContext) -> None:
         super().__init__(reduction, tools)
         self.numbers: list[float] = []
 
@@ -184,7 +184,7 @@ class _First(Reducer):
     def add(self, row: Row) -> None:
         reduction = self.reduction
         assert reduction.property is not None
-        rank = None if reduction.by is None else ordered_as(self.tools.effort.use(row.get(reduction.by)))
+        rank = None if reduction.by is None else ordering_key(self.tools.effort.use(row.get(reduction.by)))
         if self.is_empty or (
             rank is not None and (self.rank is None or _precedes(rank, self.rank, reduction.descending))
         ):
@@ -198,7 +198,7 @@ class _First(Reducer):
 
 
 class _Sample(_OfValues):
-    def __init__(self, reduction: Reduction, tools: Tools) -> None:
+    def __init__(self, reduction: Reduction, tools: ReducerContext) -> None:
         super().__init__(reduction, tools)
         self.count = 0
         self.sample: list[Single] = []
@@ -216,12 +216,12 @@ class _Sample(_OfValues):
         return tuple(self.sample)
 
 
-def grouped_as(value: Single) -> Single:
+def grouping_key(value: Single) -> Single:
     """Return a dict key for a value. Each nan becomes the same object, which a dict finds by its identity."""
     return value if value == value else math.nan
 
 
-def ordered_as(value: Value) -> Single | None:
+def ordering_key(value: Value) -> Single | None:
     """Return the sort key of a value: for an array its first element, and None for null, nan or an empty array."""
     first = next(iter(elements_of(value)), None)
     return first if first == first else None

@@ -8,7 +8,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.search.aggregation.cursors import Cursor, EncodedRow
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.expressions.values import Row, as_text
 from elastickv.thresholds import THRESHOLDS
 
@@ -18,7 +18,7 @@ _FRAME_BYTES: Final = 8
 _RESULT: Final = b"%%2\r\n$16\r\nextra_attributes\r\n%%%d\r\n%b$6\r\nvalues\r\n*0\r\n"
 
 
-def flattened(row: Row, effort: Effort) -> tuple[list[object], int]:
+def flattened(row: Row, effort: ResourceMeter) -> tuple[list[object], int]:
     """Return the names and values in turn, with numbers as texts, and about their size in a reply."""
     flat: list[object] = []
     size = _FRAME_BYTES
@@ -36,7 +36,7 @@ def flattened(row: Row, effort: Effort) -> tuple[list[object], int]:
     return flat, size
 
 
-def as_result(flat: list[object], effort: Effort) -> dict[bytes, object]:
+def as_result(flat: list[object], effort: ResourceMeter) -> dict[bytes, object]:
     """Return a row in the form that a RESP3 reply has."""
     attributes = {flat[at]: flat[at + 1] for at in effort.paced(range(0, len(flat), 2))}
     return {b"extra_attributes": attributes, b"values": []}
@@ -46,7 +46,7 @@ def as_map(total: int, results: object) -> dict[bytes, object]:
     return {b"attributes": [], b"format": b"STRING", b"results": results, b"total_results": total, b"warning": []}
 
 
-def encoded_row(row: Row, effort: Effort) -> EncodedRow:
+def encoded_row(row: Row, effort: ResourceMeter) -> EncodedRow:
     flat, size = flattened(row, effort)
     if size > MAX_CURSOR_ROW_BYTES:
         raise RedisError(b"ERR a row of a cursor may have at most %d bytes; LOAD less" % MAX_CURSOR_ROW_BYTES)

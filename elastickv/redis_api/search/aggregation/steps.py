@@ -10,9 +10,9 @@ from operator import itemgetter
 from typing import Any, Final
 
 from elastickv.kv.view import View
-from elastickv.redis_api.search.aggregation.reducers import Reducer, Tools, grouped_as, ordered_as
+from elastickv.redis_api.search.aggregation.reducers import Reducer, ReducerContext, grouping_key, ordering_key
 from elastickv.redis_api.search.aggregation.syntax import Group, Sort
-from elastickv.redis_api.search.expressions.effort import ROW_BYTES, Effort
+from elastickv.redis_api.search.expressions.effort import ROW_BYTES, ResourceMeter
 from elastickv.redis_api.search.expressions.parser import Evaluate
 from elastickv.redis_api.search.expressions.values import Row, Single, elements_of
 from elastickv.redis_api.values.paced_sorting import paced_sorted
@@ -30,14 +30,14 @@ class Total:
         self.count = count
 
 
-def applied(rows: Iterable[Row], name: bytes, evaluate: Evaluate, effort: Effort) -> Iterator[Row]:
+def apply_rows(rows: Iterable[Row], name: bytes, evaluate: Evaluate, effort: ResourceMeter) -> Iterator[Row]:
     for row in rows:
         effort.work(1)
         row[name] = evaluate(row)
         yield row
 
 
-def filtered(rows: Iterable[Row], evaluate: Evaluate, total: Total, effort: Effort) -> Iterator[Row]:
+def filter_rows(rows: Iterable[Row], evaluate: Evaluate, total: Total, effort: ResourceMeter) -> Iterator[Row]:
     for row in rows:
         effort.work(1)
         if evaluate(row):
@@ -46,7 +46,7 @@ def filtered(rows: Iterable[Row], evaluate: Evaluate, total: Total, effort: Effo
             total.count -= 1
 
 
-def limited(rows: Iterable[Row], offset: int, count: int) -> Iterator[Row]:
+def limit_rows(rows: Iterable[Row], offset: int, count: int) -> Iterator[Row]:
     """Even `LIMIT 0 0` asks for a row, because it is sent to learn the number of groups."""
     for number, row in enumerate(rows, 1):
         if offset < number <= offset + count:
@@ -55,7 +55,7 @@ def limited(rows: Iterable[Row], offset: int, count: int) -> Iterator[Row]:
             return
 
 
-def grouped(rows: Iterable[Row], group: Group, total: Total, tools: Tools) -> Iterator[Row]:
+def group_rows(rows: Iterable[Row], group: Group, total: Total, tools: ReducerContext) -> Iterator[Row]:
     """The groups are in the order of their first rows. A row is in one group for each element of an array."""
     effort, reductions = tools.effort, group.reductions
     groups: dict[tuple[Single | None, ...], list[Reducer]] = {}
@@ -79,15 +79,15 @@ def grouped(rows: Iterable[Row], group: Group, total: Total, tools: Tools) -> It
         yield row
 
 
-def _group_values(row: Row, name: bytes, effort: Effort) -> Collection[Single | None]:
+def _group_values(row: Row, name: bytes, effort: ResourceMeter) -> Collection[Single | None]:
     value = effort.use(row.get(name))
     if value is None or isinstance(value, bytes):
         return (value,)
-    return dict.fromkeys(map(grouped_as, effort.paced(elements_of(value)))) or (None,)
+    return dict.fromkeys(map(grouping_key, effort.paced(elements_of(value)))) or (None,)
 
 
-def ordered(
-    rows: Iterable[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: Effort
+def sort_rows(
+    rows: Iterable[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: ResourceMeter
 ) -> Iterator[Row]:
     """Sort the rows stably. `values` has the function that returns the sort key for each property."""
     kept: list[Row] = []
@@ -108,7 +108,9 @@ def ordered(
         yield kept.pop()
 
 
-def _first_rows(rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: Effort) -> list[Row]:
+def _first_rows(
+    rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view: View, effort: ResourceMeter
+) -> list[Row]:
     """In both directions, numbers come first, then texts, and then the rows without a value."""
     for name, descending in reversed(sort.keys):
         numbers: list[tuple[Single, Row]] = []
@@ -117,7 +119,7 @@ def _first_rows(rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view
         text_bytes = 0
         for row in rows:
             effort.work(1)
-            value = ordered_as(values[name](row))
+            value = ordering_key(values[name](row))
             if isinstance(value, bytes):
                 effort.use(value)
                 texts.append((value, row))
@@ -136,7 +138,7 @@ def _first_rows(rows: list[Row], sort: Sort, values: dict[bytes, Evaluate], view
     return rows
 
 
-def _counting_comparisons(effort: Effort) -> Callable[[Any], Any]:
+def _counting_comparisons(effort: ResourceMeter) -> Callable[[Any], Any]:
     """A key for texts that are so long that the sorting itself must pause."""
 
     def compare(pair: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:

@@ -14,7 +14,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import Denial, refused_prefix
 from elastickv.redis_api.acl.rules import READ
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.execution.jobs import Searching
+from elastickv.redis_api.execution.jobs import SearchJob
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search import loading
@@ -22,7 +22,7 @@ from elastickv.redis_api.search.query.nodes import Query
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.parser import parse_query
 from elastickv.redis_api.search.rows.backfill import backfilled_share
-from elastickv.redis_api.search.rows.catalog import Index, Listing, open_index, read_catalog
+from elastickv.redis_api.search.rows.catalog import CatalogEntry, Index, open_index, read_catalog
 from elastickv.redis_api.search.rows.layout import HEAD, Manifest, prefix_of, read_manifest
 from elastickv.redis_api.search.rows.synonyms import synonyms_of
 from elastickv.redis_api.search.schema.arguments import shown
@@ -35,9 +35,9 @@ if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.searcher import Searcher
 
 command = partial(COMMANDS.command, group="search", keys=NO_KEYS, module=modules.SEARCH, format_version=Since.SEARCH)
-reading = partial(command, flags=Flag.READONLY | Flag.SEARCH)
+read_command = partial(command, flags=Flag.READONLY | Flag.SEARCH)
 extended_command = partial(command, format_version=Since.EXTENDED_SEARCH)
-extended_reading = partial(reading, format_version=Since.EXTENDED_SEARCH)
+extended_read_command = partial(read_command, format_version=Since.EXTENDED_SEARCH)
 
 RunQuery = Callable[[Call, Index, bytes, QueryOptions], "Searcher"]
 
@@ -131,7 +131,7 @@ def begin_search(call: Call, index: Index, options: QueryOptions) -> tuple[Searc
             b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
             % (shown(index.listing.name), 100 * backfilled_share(manifest))
         )
-    if view.writable and (view.attempt or isinstance(state.jobs.current, Searching)):
+    if view.writable and (view.attempt or isinstance(state.jobs.current, SearchJob)):
         state.view.peek(partial(_go_before_load, call, index))
     loading.load()
     from elastickv.redis_api.search.execution.context import SearchContext
@@ -149,14 +149,14 @@ def _end_of_timeout(call: Call, timeout_ms: int) -> int:
     if not timeout_ms:
         return 0
     job = call.state.jobs.current
-    if not isinstance(job, Searching):
+    if not isinstance(job, SearchJob):
         return call.state.stopwatch_ns() + timeout_ms * 1_000_000
     ends_at = job.arrived_at + timeout_ms * 1_000_000
     job.time_out_at(ends_at)
     return ends_at
 
 
-def _is_filled(listing: Listing, view: View) -> bool:
+def _is_filled(listing: CatalogEntry, view: View) -> bool:
     """Whether a search can stop waiting: the index is filled, changed or dropped, or the node no longer serves."""
     try:
         if read_catalog(view).find(listing.generation, listing.name) != listing:

@@ -13,11 +13,11 @@ from elastickv.redis_api.search.commands.access import (
     RunQuery,
     default_options,
     find_index,
-    reading,
+    read_command,
     run_query,
     wants_maps,
 )
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.schema.arguments import Arguments
 from elastickv.redis_api.table.documentation import manual
@@ -39,7 +39,7 @@ from elastickv.redis_api.table.registry import Reply
     large: FT.AGGREGATE index * LOAD * WITHCURSOR COUNT 100 MAXIDLE 1000
     many: FT.CREATE many SCHEMA tag TAG => FT.AGGREGATE many * INKEYS {n} [k{j}]
 """)
-@reading("ft.aggregate", arity=-3)
+@read_command("ft.aggregate", arity=-3)
 def ft_aggregate(call: Call) -> Reply:
     index = find_index(call, call.argv[1])
     request = read_request(Arguments(call.argv, 3), call.view.step, default_options(call))
@@ -48,7 +48,7 @@ def ft_aggregate(call: Call) -> Reply:
 
 def aggregate(call: Call, index: Index, query: bytes, request: Request, run: RunQuery) -> Reply:
     searcher = run(call, index, query, request.options)
-    effort = Effort(searcher.context.work, partial(will_hold, call))
+    effort = ResourceMeter(searcher.context.work, partial(will_hold, call))
     pipeline = Pipeline(request, searcher, effort, call.databases.rng)
     if request.paging is not None:
         return _first_page(call, index, request.paging, pipeline, effort)
@@ -73,7 +73,7 @@ def will_hold(call: Call, size: int) -> None:
         job.will_hold(size)
 
 
-def _first_page(call: Call, index: Index, paging: Paging, pipeline: Pipeline, effort: Effort) -> Reply:
+def _first_page(call: Call, index: Index, paging: Paging, pipeline: Pipeline, effort: ResourceMeter) -> Reply:
     names = (index.listing.name, *index.listing.aliases)
     cursor = Cursor(call.session.user.name, call.db.number, names, index.definition.prefixes, paging)
     for row in pipeline.rows():

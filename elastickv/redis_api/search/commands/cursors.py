@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import OK, Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.execution.session import AsyncReply, Call
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search.aggregation.cursors import Cursor, Paging
 from elastickv.redis_api.search.aggregation.replies import page_reply
@@ -110,7 +110,7 @@ def _here_or_at_members(call: Call, missing: RedisError) -> Reply:
     id = whole_number(call.argv[3], b"the ID of a cursor")
     cursor = state.cursors.find(id)
     if cursor is None and id:
-        return Later(_ask_members(state, request, missing))
+        return AsyncReply(_ask_members(state, request, missing))
     reply = None if cursor is None else _execute(state, cursor, request)
     if reply is None:
         raise missing

@@ -10,7 +10,7 @@ from elastickv.redis_api.search.rows.layout import prefix_of, read_head, read_ma
 
 
 @dataclass(slots=True)
-class SearchFigures:
+class SearchStats:
     indexes: int = 0
     filling: int = 0
     documents: int = 0
@@ -22,13 +22,13 @@ class SearchFigures:
     """The highest number of closed blocks in one index. A backfill makes many on purpose, so it does not count."""
 
 
-def search_figures(view: View) -> SearchFigures:
+def search_stats(view: View) -> SearchStats:
     """Read the figures from this node's data, without making the reply wait for uncommitted writes."""
     return view.peek(_read_figures)
 
 
-def _read_figures(view: View) -> SearchFigures:
-    figures = SearchFigures()
+def _read_figures(view: View) -> SearchStats:
+    figures = SearchStats()
     for listing in read_catalog(view).listings:
         prefix = prefix_of(listing.incarnation)
         head, manifest = read_head(view, prefix), read_manifest(view, prefix)

@@ -14,14 +14,14 @@ from elastickv.redis_api.search.aggregation.syntax import Group, Limit, Load, re
 from elastickv.redis_api.search.commands.access import (
     begin_search,
     default_options,
-    extended_reading,
+    extended_read_command,
     find_index,
     parse,
 )
 from elastickv.redis_api.search.commands.aggregates import will_hold
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.query.hybrid import Hybrid, read_hybrid
-from elastickv.redis_api.search.query.nodes import Near, Query, nodes_in
+from elastickv.redis_api.search.query.nodes import Query, VectorQuery, nodes_in
 from elastickv.redis_api.search.query.options import SCORE, QueryOptions
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.properties import KEY
@@ -51,7 +51,7 @@ _DEFAULT_LIMIT: Final = 10
     many (varies): FT.CREATE many SCHEMA v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2 =>
         FT.HYBRID many SEARCH * VSIM @v a INKEYS {n} [k{j}]
 """)
-@extended_reading("ft.hybrid", arity=-7)
+@extended_read_command("ft.hybrid", arity=-7)
 def ft_hybrid(call: Call) -> Reply:
     began_ns, index = call.state.stopwatch_ns(), find_index(call, call.argv[1])
     arguments = Arguments(call.argv, 2)
@@ -78,7 +78,7 @@ def ft_hybrid(call: Call) -> Reply:
     # A LIMIT cuts the final results, wherever it stands.
     limits = [step for step in request.steps if isinstance(step, Limit)] or [Limit(0, _DEFAULT_LIMIT)]
     request.steps = [*[step for step in request.steps if not isinstance(step, Limit)], limits[-1]]
-    effort = Effort(context.work, partial(will_hold, call))
+    effort = ResourceMeter(context.work, partial(will_hold, call))
     pipeline, results, reply_bytes = Pipeline(request, searcher, effort, call.databases.rng), [], 0
     for row in pipeline.rows():
         if not shows_score:
@@ -102,6 +102,6 @@ def _check_score_names(index: Index, hybrid: Hybrid) -> None:
 
 def _parse_without_vectors(call: Call, index: Index, text: bytes, options: QueryOptions) -> Query:
     query = parse(call, index, text, options)
-    if query.nearest is not None or any(isinstance(node, Near) for node in nodes_in(query.root)):
+    if query.nearest is not None or any(isinstance(node, VectorQuery) for node in nodes_in(query.root)):
         raise RedisError(b"ERR in FT.HYBRID, KNN and vector ranges belong into VSIM, and not into SEARCH or FILTER")
     return query

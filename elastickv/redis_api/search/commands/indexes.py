@@ -10,7 +10,7 @@ from elastickv.formats import Since
 from elastickv.redis_api.acl.rules import READ, WRITE
 from elastickv.redis_api.codecs.errors import RedisError, require_format
 from elastickv.redis_api.codecs.replies import OK
-from elastickv.redis_api.execution.session import Again, Call
+from elastickv.redis_api.execution.session import Call, RetryCommand
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.commands.access import UNKNOWN_INDEX, check_permissions, command, find_index
 from elastickv.redis_api.search.rows.backfill import backfilled_share, begin_backfill
@@ -122,7 +122,7 @@ def ft_dropindex(call: Call) -> Reply:
         _check_filled(call, index)
         documents = read_head(call.view, index.prefix).documents
         if documents > call.state.indexes.max_atomic_drop and not call.session.in_exec:
-            return Again(partial(call.state.shrink_index, index.prefix))
+            return RetryCommand(partial(call.state.shrink_index, index.prefix))
         call.view.check_size(documents * _LEAST_DELETION_BYTES)
     call.state.indexes.drop([index.listing])
     if deletes:

@@ -7,7 +7,7 @@ from typing import Final
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.aggregation.cursors import MAX_CURSORS
-from elastickv.redis_api.search.commands.access import find_index, reading, wants_maps
+from elastickv.redis_api.search.commands.access import find_index, read_command, wants_maps
 from elastickv.redis_api.search.rows.backfill import backfilled_share
 from elastickv.redis_api.search.rows.catalog import read_catalog
 from elastickv.redis_api.search.rows.layout import read_head, read_manifest, segment_version
@@ -46,7 +46,7 @@ _GC_STATISTICS: Final = (
     example: FT._LIST
     large: none
 """)
-@reading("ft._list", arity=1)
+@read_command("ft._list", arity=1)
 def ft_list(call: Call) -> Reply:
     return Members(
         [listing.name for listing in read_catalog(call.view).of_generation(call.db.generation) if listing.name]
@@ -60,7 +60,7 @@ def ft_list(call: Call) -> Reply:
     example: FT.ALIASLIST index
     large: none
 """)
-@reading("ft.aliaslist", arity=2)
+@read_command("ft.aliaslist", arity=2)
 def ft_aliaslist(call: Call) -> Reply:
     return Members(find_index(call, call.argv[1]).listing.aliases)
 
@@ -72,7 +72,7 @@ def ft_aliaslist(call: Call) -> Reply:
     example: FT.INFO index
     large: FT.INFO index
 """)
-@reading("ft.info", arity=2)
+@read_command("ft.info", arity=2)
 def ft_info(call: Call) -> Reply:
     index = find_index(call, call.argv[1])
     definition, head = index.definition, read_head(call.view, index.prefix)

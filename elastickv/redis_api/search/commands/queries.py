@@ -13,7 +13,7 @@ from elastickv.redis_api.search.commands.access import (
     RunQuery,
     default_options,
     find_index,
-    reading,
+    read_command,
     run_query,
     wants_maps,
 )
@@ -109,7 +109,7 @@ def _returned(arguments: Arguments) -> dict[bytes, bytes]:
     large: FT.SEARCH index m* SORTBY text DESC
     large: FT.SEARCH index * INKEYS {n} [indexed:{j}]
 """)
-@reading("ft.search", arity=-3)
+@read_command("ft.search", arity=-3)
 def ft_search(call: Call) -> Reply:
     return search(call, find_index(call, call.argv[1]), call.argv[2], Arguments(call.argv, 3), run_query)
 

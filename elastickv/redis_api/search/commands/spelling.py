@@ -11,13 +11,13 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.commands.access import (
     default_options,
     extended_command,
-    extended_reading,
+    extended_read_command,
     find_index,
     parse,
     run_query,
 )
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
-from elastickv.redis_api.search.query.nodes import Form, Query, Word, nodes_in
+from elastickv.redis_api.search.query.nodes import PatternKind, Query, Word, nodes_in
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.scanner import MAX_PATTERN_BYTES, MAX_WALKS
 from elastickv.redis_api.search.rows.dictionaries import Dictionary, add_terms, delete_terms, find_dictionary
@@ -61,7 +61,12 @@ def _read_request(call: Call, arguments: Arguments) -> _Request:
 def _checked_words(query: Query) -> dict[bytes, Word]:
     words: dict[bytes, Word] = {}
     for node in nodes_in(query.root):
-        if isinstance(node, Word) and node.pattern.form is Form.EXACT and node.pattern.text and not node.is_implied:
+        if (
+            isinstance(node, Word)
+            and node.pattern.form is PatternKind.EXACT
+            and node.pattern.text
+            and not node.is_implied
+        ):
             words.setdefault(node.pattern.text, node)
             if len(words) > MAX_WALKS or len(node.pattern.text) > MAX_PATTERN_BYTES:
                 raise RedisError(
@@ -78,7 +83,7 @@ def _checked_words(query: Query) -> dict[bytes, Word]:
     example (linear): FT.SPELLCHECK index x{i}
     large: FT.DICTADD checked [d{j}] ; FT.SPELLCHECK index x1 DISTANCE 4 [TERMS INCLUDE checked]*2
 """)
-@extended_reading("ft.spellcheck", arity=-3)
+@extended_read_command("ft.spellcheck", arity=-3)
 def ft_spellcheck(call: Call) -> Reply:
     index, request = find_index(call, call.argv[1]), _read_request(call, Arguments(call.argv, 3))
     words = _checked_words(parse(call, index, call.argv[2], request.options))
@@ -130,7 +135,7 @@ def ft_dictdel(call: Call) -> Reply:
     example: FT.DICTADD small a b => FT.DICTDUMP small
     large: FT.DICTADD dumped [d{j}] ; FT.DICTDUMP dumped
 """)
-@extended_reading("ft.dictdump", arity=2)
+@extended_read_command("ft.dictdump", arity=2)
 def ft_dictdump(call: Call) -> Reply:
     dictionary, terms, size = find_dictionary(call.db, call.argv[1]), [], 0
     for term in () if dictionary is None else dictionary.terms(call.view):

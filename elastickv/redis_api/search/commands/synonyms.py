@@ -6,7 +6,7 @@ from elastickv.redis_api.acl.rules import READ, WRITE
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.search.commands.access import extended_command, extended_reading, find_index
+from elastickv.redis_api.search.commands.access import extended_command, extended_read_command, find_index
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
 from elastickv.redis_api.search.rows.synonyms import add_synonyms, all_synonyms
 from elastickv.redis_api.search.schema.arguments import Arguments
@@ -39,7 +39,7 @@ def ft_synupdate(call: Call) -> Reply:
     example: FT.SYNDUMP index
     large: [FT.SYNUPDATE index g{j} s{j}] ; FT.SYNDUMP index
 """)
-@extended_reading("ft.syndump", arity=2)
+@extended_read_command("ft.syndump", arity=2)
 def ft_syndump(call: Call) -> Reply:
     groups_by_term, size = {}, 0
     for term, groups in all_synonyms(call.view, find_index(call, call.argv[1])):

@@ -17,9 +17,9 @@ import numpy as np
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.execution.context import Matches, SearchContext
-from elastickv.redis_api.search.query.nodes import Near
+from elastickv.redis_api.search.query.nodes import VectorQuery
 from elastickv.redis_api.search.schema.definition import COSINE, L2
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of, mask_of, steps_for
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, cached_arange, mask_of, run_starts, steps_for
 from elastickv.redis_api.search.segments.segment import Column, Component, Segment
 from elastickv.redis_api.search.segments.vectors import (
     CENTRE,
@@ -47,12 +47,12 @@ def rows_of(column: Column, doc_ids: Array, size: int) -> Array:
     return doc_ids if column.is_dense else mask_of(doc_ids, size)[column.doc_ids].nonzero()[0]
 
 
-def least_of_each(column: Column, rows: Array, *values: Array) -> tuple[Array, ...]:
+def min_per_document(column: Column, rows: Array, *values: Array) -> tuple[Array, ...]:
     """Reduce values of rows to one for each document. Returns the doc IDs, and then the values."""
     if column.is_dense or not len(rows):
         return (rows, *values)
     doc_ids = column.doc_ids[rows]
-    firsts = firsts_of(doc_ids)
+    firsts = run_starts(doc_ids)
     return (doc_ids[firsts], *[np.minimum.reduceat(array, firsts) for array in values])
 
 
@@ -66,7 +66,7 @@ class Bounds(NamedTuple):
 
 
 class Distances:
-    def __init__(self, context: SearchContext, near: Near) -> None:
+    def __init__(self, context: SearchContext, near: VectorQuery) -> None:
         self._context = context
         self.near = near
         self._field = field = near.field
@@ -125,12 +125,12 @@ class Distances:
         column = segment.column(Component.VALUES, self._field)
         rows = rows_of(column, doc_ids, segment.size)
         if not len(rows):
-            return Bounds(segment, NOTHING, NOTHING, NOTHING)
+            return Bounds(segment, EMPTY_ARRAY, EMPTY_ARRAY, EMPTY_ARRAY)
         factors = column.values if len(rows) == len(column.values) else column.values.take(rows, axis=0)
         centres = segment.centres(self._field)
         indexes = factors[:, CENTRE].astype(np.intp) if len(centres) > 1 else np.zeros(1, np.intp)
         if len(centres) > len(rows):
-            centres, indexes = centres[indexes], counting(len(rows))
+            centres, indexes = centres[indexes], cached_arange(len(rows))
         self._context.work(32 + 8 * steps_for(rows) + steps_for(centres))
         if self._field.metric == L2:
             middles, errors = self._squared_distances(segment, rows, factors, centres, indexes)
@@ -141,7 +141,7 @@ class Distances:
             products, errors = self._products(segment, rows, factors, np.float32)
             middles = 1 - products - (centres @ self.query)[indexes]
             errors += factors[:, ERROR] * self._length + self._rounding * (2 + np.abs(middles))
-        return Bounds(segment, *least_of_each(column, rows, middles - errors, middles + errors))
+        return Bounds(segment, *min_per_document(column, rows, middles - errors, middles + errors))
 
     def _squared_distances(
         self, segment: Segment, rows: Array, factors: Array, centres: Array, indexes: Array

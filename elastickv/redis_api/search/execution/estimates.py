@@ -17,9 +17,9 @@ import numpy as np
 
 from elastickv.marks import reached
 from elastickv.redis_api.search.execution.context import Matches, SearchContext
-from elastickv.redis_api.search.execution.distances import Bounds, Distances, least_of_each, rows_of
+from elastickv.redis_api.search.execution.distances import Bounds, Distances, min_per_document, rows_of
 from elastickv.redis_api.search.schema.definition import L2, Field
-from elastickv.redis_api.search.segments.arrays import Array, counting, steps_for
+from elastickv.redis_api.search.segments.arrays import Array, cached_arange, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.redis_api.search.segments.vectors import Signs, packed_bits, rotated
 from elastickv.thresholds import THRESHOLDS
@@ -74,7 +74,7 @@ def _estimate_all(
             rows = rows_of(column, doc_ids, segment.size)
             with np.errstate(all="ignore"):  # doubles may be too large for floats
                 query = rotated(distances.query[None])[0] if query is None else query
-                with_vector, estimates = least_of_each(column, rows, _estimates(context, field, signs, rows, query))
+                with_vector, estimates = min_per_document(column, rows, _estimates(context, field, signs, rows, query))
             yield segment, (with_vector, estimates)
 
 
@@ -82,7 +82,7 @@ def _choose(context: SearchContext, estimated: dict[Segment, Estimates], count: 
     """Return the documents with the least estimates of all segments together."""
     best = {}
     for segment, (_, estimates) in estimated.items():
-        best[segment] = counting(len(estimates))[_least(estimates, count)]
+        best[segment] = cached_arange(len(estimates))[_least(estimates, count)]
         context.work(steps_for(estimates))
     of_all = np.concatenate([estimated[segment][1][indexes] for segment, indexes in best.items()])
     is_chosen = np.zeros(len(of_all), bool)
@@ -102,7 +102,7 @@ def _are_enough(bounds: dict[Segment, Bounds], chosen: dict[Segment, Estimates],
         return True
     in_order = [*chosen, *[segment for segment in bounds if segment not in chosen]]
     nearest = _least(np.concatenate([bounds[segment].lows + bounds[segment].highs for segment in in_order]), witnesses)
-    nearest = counting(len(estimates)) if isinstance(nearest, slice) else nearest[nearest < len(estimates)]
+    nearest = cached_arange(len(estimates)) if isinstance(nearest, slice) else nearest[nearest < len(estimates)]
     median = np.partition(estimates, len(estimates) // 2)[len(estimates) // 2]
     misses = int(np.count_nonzero(estimates[nearest] > median))
     return bool(np.isfinite(median)) and misses <= witnesses // _WITNESSES_PER_MISS

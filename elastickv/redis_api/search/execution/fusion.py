@@ -10,7 +10,7 @@ from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.ordering import DocAddress
 from elastickv.redis_api.search.execution.searcher import Hit, Searcher
 from elastickv.redis_api.search.query.hybrid import Hybrid
-from elastickv.redis_api.search.query.nodes import And, Near, Query
+from elastickv.redis_api.search.query.nodes import And, Query, VectorQuery
 from elastickv.redis_api.search.rows.layout import Manifest
 from elastickv.redis_api.search.schema.definition import L2
 
@@ -21,7 +21,13 @@ class HybridSearcher(Searcher):
     """Gives an aggregation the fused results and their named scores."""
 
     def __init__(
-        self, context: SearchContext, manifest: Manifest, hybrid: Hybrid, text: Query, vector_filter: Query, near: Near
+        self,
+        context: SearchContext,
+        manifest: Manifest,
+        hybrid: Hybrid,
+        text: Query,
+        vector_filter: Query,
+        near: VectorQuery,
     ) -> None:
         super().__init__(context, manifest, text)
         self._hybrid = hybrid
@@ -32,7 +38,7 @@ class HybridSearcher(Searcher):
         self._add(self._most_similar(manifest, vector_filter, near), hybrid.beta, hybrid.vectors.score_name)
         self.total = len(self._fused)
 
-    def _most_similar(self, manifest: Manifest, vector_filter: Query, near: Near) -> Iterator[Hit]:
+    def _most_similar(self, manifest: Manifest, vector_filter: Query, near: VectorQuery) -> Iterator[Hit]:
         """The score of each hit is its similarity, which is 1 for the distance 0."""
         clause, window = self._hybrid.vectors, self._hybrid.window
         query = replace(vector_filter, distances={_DISTANCE: near})

@@ -14,7 +14,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.shapes import parse_shape
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.query.nodes import Spatial
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, steps_for
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.thresholds import THRESHOLDS
 
@@ -41,7 +41,7 @@ class ShapeMatcher:
     def matches(self, segment: Segment, doc_ids: Array) -> Array:
         has_shape, boxes = segment.column(Component.VALUES, self._node.field).first_values(doc_ids)
         if not len(boxes):
-            return NOTHING
+            return EMPTY_ARRAY
         doc_ids, holds = doc_ids[has_shape], self._boxes_allow(boxes)
         self._context.work(4 * steps_for(boxes))
         candidates = holds.nonzero()[0]

@@ -15,7 +15,7 @@ from elastickv.redis_api.search.analysis.tokenizer import unescaped, word_spans
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.terms import TermLookup, selector
 from elastickv.redis_api.search.query.excerpts import Excerpts, Highlight, Summary
-from elastickv.redis_api.search.query.nodes import Form, Node, Pattern, StopPhrase, Word, nodes_in
+from elastickv.redis_api.search.query.nodes import Node, Pattern, PatternKind, StopPhrase, Word, nodes_in
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.schema.definition import Field
 from elastickv.redis_api.search.schema.letters import folded, lowered
@@ -40,14 +40,14 @@ class _WantedWords:
             elif isinstance(node, StopPhrase) and field in node.fields:
                 self._stop_words.update(map(folded, node.words))
 
-    def _add(self, form: Form, word: bytes, distance: int) -> None:
-        if form is Form.EXACT:
+    def _add(self, form: PatternKind, word: bytes, distance: int) -> None:
+        if form is PatternKind.EXACT:
             self._exact.add(word)
-        elif form is Form.STEM:
+        elif form is PatternKind.STEM:
             [stem] = stems_of(self._context.options.language or self._context.definition.language, [word])
             self._exact |= {word, stem}
             self._stems.add(stem)
-        elif form is Form.PHONETIC:
+        elif form is PatternKind.PHONETIC:
             self._sounds.update(filter(None, _phonetic_codes([word])))
         else:
             self._patterns.add(Pattern(form, word, distance))

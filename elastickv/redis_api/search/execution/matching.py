@@ -11,15 +11,14 @@ import numpy as np
 from elastickv.redis_api.codecs.geohash import EARTH_RADIUS
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.distances import Distances
-from elastickv.redis_api.search.execution.proximity import close_together
-from elastickv.redis_api.search.execution.stop_phrases import having_phrase
+from elastickv.redis_api.search.execution.proximity import within_slop
+from elastickv.redis_api.search.execution.stop_phrases import docs_with_phrase
 from elastickv.redis_api.search.execution.terms import TermLookup
 from elastickv.redis_api.search.query.nodes import (
     And,
     Circle,
     Keys,
     Missing,
-    Near,
     Node,
     Not,
     Or,
@@ -27,11 +26,12 @@ from elastickv.redis_api.search.query.nodes import (
     Spatial,
     StopPhrase,
     Tags,
+    VectorQuery,
     Word,
 )
 from elastickv.redis_api.search.rows.layout import KEY_FORMAT
 from elastickv.redis_api.search.rows.writing import key_record
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of, mask_of, steps_for
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, cached_arange, mask_of, run_starts, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.thresholds import THRESHOLDS
 
@@ -43,7 +43,7 @@ _COSTS: Final[dict[type, int]] = {
     Or: 2,
     Range: 3,
     Circle: 4,
-    Near: 6,
+    VectorQuery: 6,
     Spatial: 6,
     StopPhrase: 7,
 }
@@ -81,12 +81,12 @@ class Matcher:
     def __init__(self, context: SearchContext) -> None:
         self._context = context
         self.terms = TermLookup(context)
-        self._distances: dict[Near, Distances] = {}
+        self._distances: dict[VectorQuery, Distances] = {}
         self._shapes: dict[Spatial, Callable[[Segment, Array], Array]] = {}
         self._numbers: dict[Keys, Array] = {}
         self._in_order: dict[And, list[Node]] = {}
 
-    def distances(self, near: Near) -> Distances:
+    def distances(self, near: VectorQuery) -> Distances:
         if near not in self._distances:
             self._distances[near] = Distances(self._context, near)
         return self._distances[near]
@@ -117,13 +117,13 @@ class Matcher:
             return _without(within, segment.column(Component.PRESENT, node.field).doc_ids, segment.size)
         if isinstance(node, Keys):
             return _common(within, segment.doc_ids_of(self._numbers_of(node)), segment.size)
-        if isinstance(node, Near):
+        if isinstance(node, VectorQuery):
             return self.distances(node).within_radius(segment, segment.live(within))
         if isinstance(node, Spatial):
             return self._shapes[node](segment, segment.live(within))
         if isinstance(node, StopPhrase):
-            return having_phrase(self._context, segment, node, segment.live(within))
-        return counting(segment.size) if within is None else within
+            return docs_with_phrase(self._context, segment, node, segment.live(within))
+        return cached_arange(segment.size) if within is None else within
 
     def _all(self, node: And, segment: Segment, within: Array | None) -> Array:
         if node not in self._in_order:
@@ -132,12 +132,12 @@ class Matcher:
         for child in self._in_order[node]:
             within = self.matches(child, segment, within)
             if not len(within):
-                return NOTHING
+                return EMPTY_ARRAY
         if within is None:
-            return counting(segment.size)
+            return cached_arange(segment.size)
         if node.slop is None and not node.in_order:
             return within
-        return close_together(self._context, self.terms, segment, node, within)
+        return within_slop(self._context, self.terms, segment, node, within)
 
     def _any(self, node: Or, segment: Segment, within: Array | None) -> Array:
         mask = np.zeros(segment.size, bool)
@@ -149,7 +149,7 @@ class Matcher:
     def _by_values(self, node: Range | Circle, segment: Segment, within: Array | None) -> Array:
         column = segment.column(Component.VALUES, node.field)
         if not len(column.values):
-            return NOTHING
+            return EMPTY_ARRAY
         picks = within is not None and column.is_dense
         values = column.values.take(within, axis=0) if within is not None and picks else column.values
         if isinstance(node, Range):
@@ -162,7 +162,7 @@ class Matcher:
         if column.is_dense:
             return inside.nonzero()[0]
         doc_ids = column.doc_ids[inside]
-        return _common(within, doc_ids[firsts_of(doc_ids)], segment.size)
+        return _common(within, doc_ids[run_starts(doc_ids)], segment.size)
 
     def _in_circle(self, node: Circle, points: Array) -> Array:
         """Return a mask of the points in the circle. Only points at a near latitude need the haversine formula."""

@@ -14,7 +14,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.execution.context import Matches, SearchContext
 from elastickv.redis_api.search.rows.sort_values import sort_value
 from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Field
-from elastickv.redis_api.search.segments.arrays import Array, counting, steps_for
+from elastickv.redis_api.search.segments.arrays import Array, cached_arange, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.thresholds import THRESHOLDS
@@ -118,7 +118,7 @@ def _first(
             context.work(2 * steps_for(rows))
     if not all_ids:
         return [], np.empty((0, 1))
-    order = counting(len(all_ids[0]))
+    order = cached_arange(len(all_ids[0]))
     for column in all_rows[0].T[::-1]:
         order = order[column[order].argsort(kind="stable")]
         context.work(len(order) // 8)
@@ -128,7 +128,7 @@ def _first(
 
 def _best(rows: Array, count: int, ends_early: int | None) -> Array:
     """The ascending indexes of the least rows."""
-    tied = counting(len(rows))
+    tied = cached_arange(len(rows))
     if len(rows) <= count:
         return tied
     chosen = []

@@ -16,17 +16,17 @@ from elastickv.redis_api.search.execution.vocabulary import doc_freqs
 from elastickv.redis_api.search.query.nodes import (
     And,
     Circle,
-    Form,
     Keys,
     Missing,
-    Near,
     Node,
     Or,
+    PatternKind,
     Query,
     Range,
     Spatial,
     StopPhrase,
     Tags,
+    VectorQuery,
     Word,
     children_of,
 )
@@ -49,7 +49,7 @@ _LEAVES: Final[dict[type, bytes]] = {
     Spatial: b"GEOSHAPE",
     Missing: b"MISSING",
     Keys: b"ID-LIST",
-    Near: b"VECTOR",
+    VectorQuery: b"VECTOR",
     StopPhrase: b"SCAN",
 }
 
@@ -105,7 +105,7 @@ class ProfilingSearcher(Searcher):
         self._of_nodes, self._matcher.measures = self._matcher.measures, defaultdict(Measure)
         return matches
 
-    def _find_nearest(self, near: Near) -> list[DocAddress]:
+    def _find_nearest(self, near: VectorQuery) -> list[DocAddress]:
         with self.phases[b"Nearest"].running(self.context.stopwatch_ns) as measure:
             nearest = super()._find_nearest(near)
         measure.documents = len(nearest)
@@ -152,7 +152,7 @@ class ProfilingSearcher(Searcher):
         if not isinstance(node, Word):
             return {b"Type": _LEAVES[type(node)], b"Term": _shortened(condition_text(node)), **figures}
         term = _shortened(pattern_text(node.pattern))
-        if node.pattern.form in (Form.EXACT, Form.STEM, Form.PHONETIC):
+        if node.pattern.form in (PatternKind.EXACT, PatternKind.STEM, PatternKind.PHONETIC):
             return {b"Type": b"TEXT", b"Term": term, **figures}
         return {b"Type": b"UNION", b"Query type": term, **figures, CHILDREN: self._expansions(node, is_limited)}
 

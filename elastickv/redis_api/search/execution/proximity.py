@@ -17,7 +17,7 @@ from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.terms import TermLookup
 from elastickv.redis_api.search.query.nodes import And, Node, Optional, Or, Word
 from elastickv.redis_api.search.schema.definition import Field
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, mask_of, runs, steps_for
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, cached_arange, mask_of, runs, steps_for
 from elastickv.redis_api.search.segments.segment import Segment
 from elastickv.redis_api.search.segments.statistics import field_ends
 
@@ -27,7 +27,7 @@ _ANY_SLOP: Final = 1 << 30
 _AFTER_ALL: Final[Array] = np.array([1 << 62])
 
 
-def close_together(context: SearchContext, terms: TermLookup, segment: Segment, node: And, within: Array) -> Array:
+def within_slop(context: SearchContext, terms: TermLookup, segment: Segment, node: And, within: Array) -> Array:
     """Keep the documents that satisfy the slop and the order of the node.
 
     `within` has the documents that match all children. Children without words are ignored, and so is a child such as
@@ -112,7 +112,7 @@ def spread_of_words(context: SearchContext, terms: TermLookup, segment: Segment,
     children = [words for part in parts if (words := _words_in(part))]
     if len(children) < 2:
         return np.ones(len(doc_ids))
-    wanted, squares, previous = mask_of(doc_ids, segment.size), np.zeros(segment.size), NOTHING
+    wanted, squares, previous = mask_of(doc_ids, segment.size), np.zeros(segment.size), EMPTY_ARRAY
     for words in children:
         fields = context.definition.text_fields
         by_field = {field: _occurrences(context, terms, segment, field, words, wanted) for field in fields}
@@ -131,7 +131,7 @@ def spread_of_words(context: SearchContext, terms: TermLookup, segment: Segment,
 
 def _joined(context: SearchContext, segment: Segment, by_field: dict[Field, Array]) -> Array:
     """Join results of `_occurrences`, unsorted, with positions that count from the start of the first given field."""
-    found, field_starts = [NOTHING], np.zeros(segment.size, np.intp)
+    found, field_starts = [EMPTY_ARRAY], np.zeros(segment.size, np.intp)
     first, last = next(iter(by_field)), next(reversed(by_field))
     for field in context.definition.text_fields:
         if field in by_field:
@@ -159,10 +159,10 @@ def _occurrences(
     context: SearchContext, terms: TermLookup, segment: Segment, field: Field, words: list[Word], wanted: Array
 ) -> Array:
     """Return the occurrences of the words in order, followed by a number that is far behind all of them."""
-    found = [NOTHING]
+    found = [EMPTY_ARRAY]
     for word in words:
         for page, postings in terms.postings(segment, field, word.pattern) if field in word.fields else ():
-            indexes = counting(len(page.doc_ids))[postings]
+            indexes = cached_arange(len(page.doc_ids))[postings]
             indexes = indexes[wanted[page.doc_ids[indexes]]]
             term_freqs = page.term_freqs[indexes].astype(np.intp)
             doc_bits = np.repeat(page.doc_ids[indexes].astype(np.intp) << _POSITION_BITS, term_freqs)

@@ -15,17 +15,17 @@ from elastickv.redis_api.search.execution.terms import TermFreqs
 from elastickv.redis_api.search.query.nodes import (
     And,
     Circle,
-    Form,
     Missing,
-    Near,
     Node,
     Optional,
     Or,
     Pattern,
+    PatternKind,
     Query,
     Range,
     Spatial,
     Tags,
+    VectorQuery,
     Word,
 )
 from elastickv.redis_api.search.schema.definition import Field
@@ -37,7 +37,7 @@ from elastickv.thresholds import THRESHOLDS
 K1: Final = 1.2
 B: Final = 0.75
 """The parameters of BM25."""
-_RELATIVES: Final = (Form.INFLECTED, Form.BARE_STEM)
+_RELATIVES: Final = (PatternKind.INFLECTED, PatternKind.BARE_STEM)
 """As in Redis, the `$weight` of a single word does not apply to these."""
 
 
@@ -137,7 +137,9 @@ class Scorer(ABC):
                 patterns = dict.fromkeys(node.patterns if self.context.options.scores_tags else ())
                 terms = [_Term(pattern, [node.field], [node.field]) for pattern in patterns]
             else:
-                forms = (Form.EXACT, *_RELATIVES) if node.pattern.form is Form.STEM else (node.pattern.form,)
+                forms = (
+                    (PatternKind.EXACT, *_RELATIVES) if node.pattern.form is PatternKind.STEM else (node.pattern.form,)
+                )
                 terms = [_Term(replace(node.pattern, form=form), node.fields, self._text_fields) for form in forms]
             for term in terms:
                 self._look_up(term)
@@ -192,4 +194,6 @@ class Scorer(ABC):
 
 
 def _is_filter(node: Node) -> bool:
-    return isinstance(node, Range | Circle | Missing | Near | Spatial) or (isinstance(node, And) and not node.children)
+    return isinstance(node, Range | Circle | Missing | VectorQuery | Spatial) or (
+        isinstance(node, And) and not node.children
+    )

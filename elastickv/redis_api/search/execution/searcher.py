@@ -17,7 +17,7 @@ from elastickv.redis_api.search.execution.expiry import hide_expired
 from elastickv.redis_api.search.execution.matching import Matcher
 from elastickv.redis_api.search.execution.ordering import DocAddress
 from elastickv.redis_api.search.execution.scorers import SCORERS
-from elastickv.redis_api.search.query.nodes import Near, Query
+from elastickv.redis_api.search.query.nodes import Query, VectorQuery
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.rows.layout import Manifest
 from elastickv.redis_api.search.schema.arguments import shown
@@ -83,7 +83,7 @@ class Searcher:
                 return True
         return False
 
-    def _find_nearest(self, near: Near) -> list[DocAddress]:
+    def _find_nearest(self, near: VectorQuery) -> list[DocAddress]:
         distances = self._matcher.distances(near)
         if near.field.algorithm == HNSW:
             return distances.nearest(candidates(self.context, distances, self._matches), near.count)

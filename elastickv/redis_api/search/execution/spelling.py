@@ -8,7 +8,7 @@ from itertools import islice
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.terms import TermLookup, selector
 from elastickv.redis_api.search.execution.vocabulary import doc_freqs
-from elastickv.redis_api.search.query.nodes import Form, Pattern, Word
+from elastickv.redis_api.search.query.nodes import Pattern, PatternKind, Word
 from elastickv.redis_api.search.rows.dictionaries import Dictionary
 from elastickv.redis_api.search.schema.letters import folded, lowered
 from elastickv.redis_api.values.paced_sorting import paced_sorted
@@ -22,9 +22,9 @@ def suggestions_for(
     lookup, text = TermLookup(context), folded(word.pattern.text)
     if any(len(segment.live(lookup.matching(segment, word.fields, [word.pattern]))) for segment in context.segments):
         return None
-    if any(_similar_terms(context, excluded, Pattern(Form.FUZZY, text, 0))):
+    if any(_similar_terms(context, excluded, Pattern(PatternKind.FUZZY, text, 0))):
         return None
-    pattern = Pattern(Form.FUZZY, text, distance)
+    pattern = Pattern(PatternKind.FUZZY, text, distance)
     counts = doc_freqs(context, word.fields, pattern)
     for term in _similar_terms(context, included, pattern):
         if folded(lowered(term)) not in counts:

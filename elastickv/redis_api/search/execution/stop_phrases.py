@@ -8,14 +8,14 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.tokenizer import words_in_language
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.query.nodes import StopPhrase
-from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
+from elastickv.redis_api.search.rows.content import TEXT_SEPARATOR
 from elastickv.redis_api.search.schema.letters import folded
 from elastickv.redis_api.search.segments.arrays import Array
 from elastickv.redis_api.search.segments.segment import Segment
 from elastickv.thresholds import THRESHOLDS
 
 
-def having_phrase(context: SearchContext, segment: Segment, node: StopPhrase, doc_ids: Array) -> Array:
+def docs_with_phrase(context: SearchContext, segment: Segment, node: StopPhrase, doc_ids: Array) -> Array:
     """Return the documents among `doc_ids` that have the words one after the other in one text."""
     found, phrase = [], _joined(node.words)
     for start in range(0, len(doc_ids), THRESHOLDS.listed_matches):
@@ -25,7 +25,9 @@ def having_phrase(context: SearchContext, segment: Segment, node: StopPhrase, do
             content = context.content(key)
             parts = [] if content is None else filter(None, map(content.part, node.fields))
             texts = (
-                text for part in parts for text in (part.split(BETWEEN_TEXTS) if context.definition.on_json else [part])
+                text
+                for part in parts
+                for text in (part.split(TEXT_SEPARATOR) if context.definition.on_json else [part])
             )
             if content is not None and any(_has_phrase(context, text, content.language(), phrase) for text in texts):
                 found.append(doc_id)

@@ -18,10 +18,10 @@ from rapidfuzz.process import extract
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.execution.context import SearchContext
-from elastickv.redis_api.search.query.nodes import Form, Pattern
+from elastickv.redis_api.search.query.nodes import Pattern, PatternKind
 from elastickv.redis_api.search.schema.definition import TEXT, Field
 from elastickv.redis_api.search.schema.letters import folded
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, runs, steps_for
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, runs, steps_for
 from elastickv.redis_api.search.segments.postings import Page, TermDictionary
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.thresholds import THRESHOLDS
@@ -29,10 +29,14 @@ from elastickv.thresholds import THRESHOLDS
 Postings = tuple[Page, slice | Array]
 """A page, and the indexes of some of its postings."""
 
-LONGEST_FOR_WILDCARDS: Final = 64 << 10
+MAX_WILDCARD_TERM_BYTES: Final = 64 << 10
 """One comparison cannot pause, and may take the product of both lengths."""
-_SINGLE: Final = (Form.EXACT, Form.STEM, Form.PHONETIC)
-_COMPARISONS: Final = {Form.PREFIX: "startswith", Form.SUFFIX: "endswith", Form.INFIX: "__contains__"}
+_SINGLE: Final = (PatternKind.EXACT, PatternKind.STEM, PatternKind.PHONETIC)
+_COMPARISONS: Final = {
+    PatternKind.PREFIX: "startswith",
+    PatternKind.SUFFIX: "endswith",
+    PatternKind.INFIX: "__contains__",
+}
 _BRACKET_OR_ESCAPE: Final = re.compile(r"\\.|\[", re.DOTALL)
 _STEPS_PER_LOOKUP: Final = 8
 
@@ -43,7 +47,7 @@ class TermFreqs(NamedTuple):
     freqs: Array
 
 
-_NO_FREQS: Final = TermFreqs(NOTHING, NOTHING)
+_NO_FREQS: Final = TermFreqs(EMPTY_ARRAY, EMPTY_ARRAY)
 
 
 class TermLookup:
@@ -66,7 +70,7 @@ class TermLookup:
                 elif len(doc_ids := self._in_field(segment, field, pattern).doc_ids):
                     found.append(doc_ids)
         if len(found) < 2:
-            return found[0].astype(np.intp, copy=False) if found else NOTHING
+            return found[0].astype(np.intp, copy=False) if found else EMPTY_ARRAY
         mask = np.zeros(segment.size, bool)
         for doc_ids in found:
             mask[doc_ids] = True
@@ -80,7 +84,7 @@ class TermLookup:
         for field in fields:
             doc_ids, freqs = self._in_field(segment, field, pattern)
             if len(doc_ids):
-                weight = field.inflected_weight if pattern.form is Form.INFLECTED else field.weight
+                weight = field.inflected_weight if pattern.form is PatternKind.INFLECTED else field.weight
                 found.append(TermFreqs(doc_ids, freqs * weight))
         if len(found) < 2:
             return found[0] if found else _NO_FREQS
@@ -97,7 +101,7 @@ class TermLookup:
         return TermFreqs(doc_ids, sums[doc_ids])
 
     def _in_field(self, segment: Segment, field: Field, pattern: Pattern) -> TermFreqs:
-        if pattern.form in (Form.EXACT, Form.INFLECTED, Form.BARE_STEM):
+        if pattern.form in (PatternKind.EXACT, PatternKind.INFLECTED, PatternKind.BARE_STEM):
             return self._of_one_term(segment, field, pattern)
         key = (segment, field, pattern)
         if key not in self._of_patterns:
@@ -113,10 +117,10 @@ class TermLookup:
             return _NO_FREQS if found is None else _freqs_in(*found)
 
         word = _in_segment(segment, field, pattern.text)
-        if pattern.form is Form.EXACT:
+        if pattern.form is PatternKind.EXACT:
             return freqs_of(Component.TERMS, word)
         stem = self._stem(word, self._context.options.language)
-        if pattern.form is Form.BARE_STEM:
+        if pattern.form is PatternKind.BARE_STEM:
             return _NO_FREQS if stem == word else freqs_of(Component.TERMS, stem)
         with_stem = freqs_of(Component.STEMS, stem) if field.has_stems else _NO_FREQS
         has_languages = self._context.definition.language_field is not None
@@ -143,16 +147,16 @@ class TermLookup:
             return
         self._context.work(_STEPS_PER_LOOKUP)
         text, dictionary = _in_segment(segment, field, pattern.text), segment.dictionary(Component.TERMS, field)
-        if pattern.form is Form.PREFIX:
+        if pattern.form is PatternKind.PREFIX:
             yield from self._with_prefix(dictionary, text)
         else:
             yield from self._walk(dictionary, selector(replace(pattern, text=text)))
 
     def _terms_of(self, segment: Segment, field: Field, pattern: Pattern) -> list[tuple[Component, bytes]]:
         """Return what to look up for a single word or tag. That is the same in all segments of one version."""
-        if pattern.form is Form.EXACT:
+        if pattern.form is PatternKind.EXACT:
             return [(Component.TERMS, _in_segment(segment, field, pattern.text))]
-        is_stem = pattern.form is Form.STEM
+        is_stem = pattern.form is PatternKind.STEM
         key = (segment.version, field, pattern.text, is_stem)
         terms = self._expansions.get(key)
         if terms is None:
@@ -236,11 +240,11 @@ def _freqs_in(page: Page, postings: slice | Array) -> TermFreqs:
 @lru_cache(256)
 def selector(pattern: Pattern) -> Callable[[list[bytes]], Array]:
     """A function that returns the indexes of the matching terms."""
-    if pattern.form is Form.FUZZY:
+    if pattern.form is PatternKind.FUZZY:
         return partial(_similar, pattern.text.decode(errors="replace"), pattern.distance)
-    if pattern.form is Form.WILDCARD:
+    if pattern.form is PatternKind.WILDCARD:
         matches = re.compile(fnmatch.translate(_BRACKET_OR_ESCAPE.sub(_as_literal, _letters(pattern.text)))).match
-        return partial(_matching, lambda term: 0 < len(term) <= LONGEST_FOR_WILDCARDS and matches(_letters(term)))
+        return partial(_matching, lambda term: 0 < len(term) <= MAX_WILDCARD_TERM_BYTES and matches(_letters(term)))
     return partial(_matching, methodcaller(_COMPARISONS[pattern.form], pattern.text))
 
 

@@ -16,7 +16,7 @@ ROW_BYTES: Final = 384
 _FEW: Final = 16
 
 
-class Effort:
+class ResourceMeter:
     def __init__(self, work: Work, will_hold: Callable[[int], None]) -> None:
         """`will_hold` is told how much memory is needed in all."""
         self.work = work

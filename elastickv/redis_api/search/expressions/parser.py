@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.expressions.functions import FUNCTIONS, Function
 from elastickv.redis_api.search.expressions.operators import OPERATORS, Operator
 from elastickv.redis_api.search.expressions.values import Row, Value
@@ -45,7 +45,7 @@ _CONSTANTS: Final[dict[bytes, Value]] = {b"inf": float("inf"), b"null": None}
 class Expression:
     """A parsed expression. Both the constructor and `evaluate` may raise RedisError."""
 
-    def __init__(self, text: bytes, parameters: Mapping[bytes, bytes], effort: Effort) -> None:
+    def __init__(self, text: bytes, parameters: Mapping[bytes, bytes], effort: ResourceMeter) -> None:
         if len(text) > MAX_EXPRESSION_BYTES:
             raise RedisError(b"ERR an expression may have at most %d bytes" % MAX_EXPRESSION_BYTES)
         self.properties: dict[bytes, None] = {}
@@ -168,7 +168,7 @@ class Expression:
         return arguments
 
 
-def _logical(operands: list[Evaluate], decisive: bool, effort: Effort) -> Evaluate:
+def _logical(operands: list[Evaluate], decisive: bool, effort: ResourceMeter) -> Evaluate:
     """The first operand whose truth is `decisive` ends the evaluation."""
 
     def evaluate(row: Row) -> Value:
@@ -181,7 +181,7 @@ def _logical(operands: list[Evaluate], decisive: bool, effort: Effort) -> Evalua
     return evaluate
 
 
-def _chain(first: Evaluate, rest: list[tuple[Operator, Evaluate]], effort: Effort) -> Evaluate:
+def _chain(first: Evaluate, rest: list[tuple[Operator, Evaluate]], effort: ResourceMeter) -> Evaluate:
     def evaluate(row: Row) -> Value:
         value = first(row)
         for operator, operand in rest:
@@ -192,7 +192,7 @@ def _chain(first: Evaluate, rest: list[tuple[Operator, Evaluate]], effort: Effor
     return evaluate
 
 
-def _call(function: Function, arguments: list[Evaluate], effort: Effort) -> Evaluate:
+def _call(function: Function, arguments: list[Evaluate], effort: ResourceMeter) -> Evaluate:
     def evaluate(row: Row) -> Value:
         effort.work(function.steps + len(arguments) // 2)
         values = [argument(row) for argument in arguments]

@@ -10,7 +10,18 @@ from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT
 from elastickv.redis_api.search.analysis.tokenizer import as_tag, unescaped
-from elastickv.redis_api.search.query.nodes import Circle, Form, Near, Node, Not, Or, Pattern, Range, Spatial, Tags
+from elastickv.redis_api.search.query.nodes import (
+    Circle,
+    Node,
+    Not,
+    Or,
+    Pattern,
+    PatternKind,
+    Range,
+    Spatial,
+    Tags,
+    VectorQuery,
+)
 from elastickv.redis_api.search.query.options import MAX_RESULTS
 from elastickv.redis_api.search.query.scanner import Scanner, form_with_stars, without_escapes
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
@@ -52,7 +63,7 @@ def tags(scanner: Scanner, name: bytes) -> Node:
 
 def _tag(scanner: Scanner, field: Field, found: re.Match[bytes]) -> list[Pattern]:
     if found["wildcard"] is not None:
-        return [scanner.pattern(Form.WILDCARD, as_tag(field, scanner.quoted(found["wildcard"])))]
+        return [scanner.pattern(PatternKind.WILDCARD, as_tag(field, scanner.quoted(found["wildcard"])))]
     typed = found["plain"] or found["quoted"] or found["single"] or b""
     if found["parameter"]:
         texts = scanner.spellings(found["parameter"])
@@ -62,8 +73,8 @@ def _tag(scanner: Scanner, field: Field, found: re.Match[bytes]) -> list[Pattern
         texts = [without_escapes(typed)]
     texts = [text if found["before"] else text.lstrip() for text in texts]
     texts = [text if found["after"] else text.rstrip() for text in texts]
-    form = form_with_stars(bool(found["before"]), bool(found["after"]), Form.EXACT)
-    if not texts[0] and form is Form.EXACT and not found["plain"]:
+    form = form_with_stars(bool(found["before"]), bool(found["after"]), PatternKind.EXACT)
+    if not texts[0] and form is PatternKind.EXACT and not found["plain"]:
         check_empty(field)
     return [scanner.pattern(form, as_tag(field, text)) for text in texts]
 
@@ -135,7 +146,7 @@ def _circle(scanner: Scanner, name: bytes, words: list[bytes]) -> Node:
     return Or() if field is None else Circle(field, longitude, latitude, meters)
 
 
-def _near(scanner: Scanner, name: bytes, parameter: bytes) -> Near:
+def _near(scanner: Scanner, name: bytes, parameter: bytes) -> VectorQuery:
     field = scanner.field(name, VECTOR)
     if field is None:
         raise scanner.unusable(name, VECTOR)
@@ -144,16 +155,16 @@ def _near(scanner: Scanner, name: bytes, parameter: bytes) -> Near:
     return near_vector(field, scanner.value(parameter))
 
 
-def near_vector(field: Field, vector: bytes) -> Near:
+def near_vector(field: Field, vector: bytes) -> VectorQuery:
     if len(vector) != field.vector_bytes:
         raise RedisError(
             b"ERR the query vector has %d bytes, but the field %b needs %d: %d numbers of type %b"
             % (len(vector), shown(field.name), field.vector_bytes, field.dimensions, field.number_type)
         )
-    return Near(field, vector, effort=int(field.tuning.get(b"EF_RUNTIME", 0)))
+    return VectorQuery(field, vector, effort=int(field.tuning.get(b"EF_RUNTIME", 0)))
 
 
-def nearest(scanner: Scanner) -> Near:
+def nearest(scanner: Scanner) -> VectorQuery:
     """Parse `KNN 10 @embedding $vector AS distance]`. The opening bracket has been consumed."""
     words = bracket_words(scanner)
     if len(words) < 4 or len(words) % 2 or words[0].upper() != b"KNN" or not words[2].startswith(b"@"):
@@ -166,7 +177,7 @@ def nearest(scanner: Scanner) -> Near:
     return near
 
 
-def set_vector_option(near: Near, option: bytes, value: bytes) -> None:
+def set_vector_option(near: VectorQuery, option: bytes, value: bytes) -> None:
     """The options that tune the graph of Redis are only checked."""
     if option in (b"AS", b"YIELD_DISTANCE_AS"):
         near.name = value

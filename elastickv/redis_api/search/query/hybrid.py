@@ -8,7 +8,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.query.conditions import near_vector, set_vector_option
-from elastickv.redis_api.search.query.nodes import Near
+from elastickv.redis_api.search.query.nodes import VectorQuery
 from elastickv.redis_api.search.query.options import SCORE, SCORERS, QueryOptions
 from elastickv.redis_api.search.schema.arguments import Arguments, shown
 from elastickv.redis_api.search.schema.definition import VECTOR, Definition
@@ -31,7 +31,7 @@ class VectorClause:
     tuning: dict[bytes, bytes] = field(default_factory=dict)
     score_name: bytes = b""
 
-    def near(self, definition: Definition, parameters: dict[bytes, bytes]) -> Near:
+    def near(self, definition: Definition, parameters: dict[bytes, bytes]) -> VectorQuery:
         vector_field, vector = definition.by_name.get(self.field_name), self.vector
         if vector_field is None or vector_field.type != VECTOR:
             raise RedisError(b"ERR VSIM needs a VECTOR field, not %b" % shown(self.field_name))

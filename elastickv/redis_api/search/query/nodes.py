@@ -16,7 +16,7 @@ class Node:
     """The factor for the node's score."""
 
 
-class Form(Enum):
+class PatternKind(Enum):
     """How a `Pattern` selects the words or tags of an index."""
 
     EXACT = auto()
@@ -37,7 +37,7 @@ class Form(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Pattern:
-    form: Form
+    form: PatternKind
     text: bytes
     """In lower case unless its field is CASESENSITIVE, but not yet `folded`, which depends on the segment."""
     distance: int = 0
@@ -106,7 +106,7 @@ class Keys(Node):
 
 
 @dataclass(eq=False)
-class Near(Node):
+class VectorQuery(Node):
     """KNN and VECTOR_RANGE."""
 
     field: Field
@@ -151,9 +151,9 @@ class Optional(Node):
 @dataclass(slots=True)
 class Query:
     root: Node
-    nearest: Near | None
+    nearest: VectorQuery | None
     """KNN among the matches of the root."""
-    distances: dict[bytes, Near]
+    distances: dict[bytes, VectorQuery]
     """The distances that the query returns, by their names."""
     has_terms: bool
     """Whether the query has a word or a tag."""

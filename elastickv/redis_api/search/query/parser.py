@@ -30,20 +30,20 @@ from elastickv.redis_api.search.analysis.tokenizer import (
 from elastickv.redis_api.search.query import conditions
 from elastickv.redis_api.search.query.nodes import (
     And,
-    Form,
     Keys,
     Missing,
-    Near,
     Node,
     Not,
     Optional,
     Or,
+    PatternKind,
     Query,
     StopPhrase,
+    VectorQuery,
     Word,
     nodes_in,
 )
-from elastickv.redis_api.search.query.options import SOUNDS, STEMS, SYNONYMS, QueryOptions
+from elastickv.redis_api.search.query.options import PHONETIC_EXPANDER, STEM_EXPANDER, SYNONYM_EXPANDER, QueryOptions
 from elastickv.redis_api.search.query.scanner import MAX_TERMS, Scanner, form_with_stars
 from elastickv.redis_api.search.schema.arguments import Arguments, real_number, shown, whole_number
 from elastickv.redis_api.search.schema.definition import CHINESE, GEO, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
@@ -103,7 +103,7 @@ class _Parser:
         self._fields = self._default_fields
         """Where words are searched at the present position."""
         self._depth = 0
-        self._vectors: list[Near] = []
+        self._vectors: list[VectorQuery] = []
 
     def query(self) -> Query:
         scanner, options = self._scanner, self._options
@@ -124,8 +124,8 @@ class _Parser:
             And([root, *filters]) if filters else root, nearest, self._distances(), scanner.has_terms, scanner.shapes
         )
 
-    def _distances(self) -> dict[bytes, Near]:
-        named: dict[bytes, Near] = {}
+    def _distances(self) -> dict[bytes, VectorQuery]:
+        named: dict[bytes, VectorQuery] = {}
         for near in self._vectors:
             if near.name in named or near.name in self._scanner.definition.by_name:
                 raise RedisError(b"ERR the name %b of a distance is already in use" % shown(near.name))
@@ -214,7 +214,7 @@ class _Parser:
                 in_order = Arguments([value]).choice(b"$inorder", (b"TRUE", b"FALSE")) == b"TRUE"
                 if isinstance(node, And):
                     node.in_order = in_order
-            elif isinstance(node, Near):
+            elif isinstance(node, VectorQuery):
                 conditions.set_vector_option(node, name, unescaped(value))
             else:
                 raise RedisError(b"ERR the attribute %b is not supported here" % shown(b"$" + found[1]))
@@ -230,7 +230,7 @@ class _Parser:
                 node.children = [
                     child
                     for child in node.children
-                    if not (isinstance(child, Word) and child.pattern.form is Form.PHONETIC)
+                    if not (isinstance(child, Word) and child.pattern.form is PatternKind.PHONETIC)
                 ]
 
     # fields
@@ -251,7 +251,7 @@ class _Parser:
         if scanner.text[scanner.at - 1] == ord("{"):
             return conditions.tags(scanner, names[0])
         node = conditions.in_brackets(scanner, names[0], conditions.bracket_words(scanner))
-        if isinstance(node, Near):
+        if isinstance(node, VectorQuery):
             self._vectors.append(node)
         return node
 
@@ -281,7 +281,7 @@ class _Parser:
     def _text(self) -> Node | None:
         scanner = self._scanner
         if found := scanner.match(_WILDCARD):
-            return self._word(Form.WILDCARD, lowered(scanner.quoted(found[1])))
+            return self._word(PatternKind.WILDCARD, lowered(scanner.quoted(found[1])))
         if found := scanner.match(_WITH_NUMBER, _MAX_NUMBER_BYTES):
             return self._with_number(found["text"], is_prefix=bool(found["star"]))
         if found := scanner.match(_TERM):
@@ -291,7 +291,7 @@ class _Parser:
         if found := scanner.match(_PHRASE):
             return self._phrase(scanner.quoted(found[1] or found[2] or b""))
         if found := scanner.match(_FUZZY):
-            return self._term(found[3], bool(found[2]), Form.FUZZY, len(found[1]))
+            return self._term(found[3], bool(found[2]), PatternKind.FUZZY, len(found[1]))
         if scanner.accept(b"*"):
             scanner.count_term()
             return And()
@@ -301,24 +301,24 @@ class _Parser:
             raise scanner.error(b"the phrase lacks its closing quote")
         raise scanner.error(b"expected a word, a phrase, ( or @field; escape punctuation with a backslash")
 
-    def _word_form(self) -> Form:
-        has_stems = STEMS in self._expanders and any(field.has_stems for field in self._fields)
-        return Form.STEM if has_stems else Form.EXACT
+    def _word_form(self) -> PatternKind:
+        has_stems = STEM_EXPANDER in self._expanders and any(field.has_stems for field in self._fields)
+        return PatternKind.STEM if has_stems else PatternKind.EXACT
 
-    def _word(self, form: Form, text: bytes, distance: int = 0, fields: list[Field] | None = None) -> Word:
+    def _word(self, form: PatternKind, text: bytes, distance: int = 0, fields: list[Field] | None = None) -> Word:
         return Word(self._fields if fields is None else fields, self._scanner.pattern(form, text, distance))
 
-    def _term(self, word: bytes, is_parameter: bool, form: Form, distance: int = 0) -> Node | None:
+    def _term(self, word: bytes, is_parameter: bool, form: PatternKind, distance: int = 0) -> Node | None:
         texts = [lowered(text) for text in (self._scanner.spellings(word) if is_parameter else [unescaped(word)])]
-        if form in (Form.EXACT, Form.STEM) and texts[0] in self._stop_words:
+        if form in (PatternKind.EXACT, PatternKind.STEM) and texts[0] in self._stop_words:
             return self._stop_phrase(texts[:1]) if is_parameter else None
         read_word = self._chinese if self._language == CHINESE else self._expanded
         node = self._joined(Or, [read_word(form, text, distance) for text in texts])
         return Or() if node is None and is_parameter else node
 
-    def _chinese(self, form: Form, text: bytes, distance: int) -> Node | None:
+    def _chinese(self, form: PatternKind, text: bytes, distance: int) -> Node | None:
         """A document must have all words of the text. Only the last word is a prefix. Mere punctuation is None."""
-        if form not in (Form.EXACT, Form.STEM, Form.PREFIX):
+        if form not in (PatternKind.EXACT, PatternKind.STEM, PatternKind.PREFIX):
             return self._word(form, text, distance)
         words: list[bytes] = []
         for pieces in split_word(text, CHINESE):
@@ -328,23 +328,23 @@ class _Parser:
         parts: list[Node | None] = [
             self._expanded(word_form, word, 0)
             for word_form, word in zip(forms, words, strict=False)
-            if word_form is Form.PREFIX or word not in self._stop_words
+            if word_form is PatternKind.PREFIX or word not in self._stop_words
         ]
-        synonyms = self._synonyms_of(text) if len(words) > 1 and form is not Form.PREFIX else []
+        synonyms = self._synonyms_of(text) if len(words) > 1 and form is not PatternKind.PREFIX else []
         return self._joined(Or, [self._joined(And, parts), *synonyms])
 
-    def _expanded(self, form: Form, text: bytes, distance: int) -> Node:
+    def _expanded(self, form: PatternKind, text: bytes, distance: int) -> Node:
         """Return a word, or its union with its synonyms and the words that sound like it."""
         word = self._word(form, text, distance)
-        if form is not Form.STEM and form is not Form.EXACT:
+        if form is not PatternKind.STEM and form is not PatternKind.EXACT:
             return word
         others = self._synonyms_of(text)
-        if SOUNDS in self._expanders and (fields := [field for field in self._fields if field.phonetic]):
-            others.append(self._word(Form.PHONETIC, text, fields=fields))
+        if PHONETIC_EXPANDER in self._expanders and (fields := [field for field in self._fields if field.phonetic]):
+            others.append(self._word(PatternKind.PHONETIC, text, fields=fields))
         return Or([word, *others]) if others else word
 
     def _synonyms_of(self, text: bytes) -> list[Node]:
-        synonyms = self._synonyms(text) if SYNONYMS in self._expanders else ()
+        synonyms = self._synonyms(text) if SYNONYM_EXPANDER in self._expanders else ()
         phrases = []
         for synonym in synonyms:
             self._scanner.work(4)
@@ -356,17 +356,19 @@ class _Parser:
         """Documents have the words of such a text one after the other, or as one word if they escape its signs."""
         whole, (*words, last) = lowered(unescaped(text)), self._words_of(text)
         if not is_prefix:
-            escaped = Word(self._fields, self._scanner.pattern(Form.EXACT, whole, 0), is_implied=True)
+            escaped = Word(self._fields, self._scanner.pattern(PatternKind.EXACT, whole, 0), is_implied=True)
             return Or([self._successive([*words, last]), escaped])
-        before: list[Node] = [self._word(Form.EXACT, word) for word in words if word not in self._stop_words]
-        return Or([And([*before, self._word(Form.PREFIX, last)], 0, True), self._word(Form.PREFIX, whole)])
+        before: list[Node] = [self._word(PatternKind.EXACT, word) for word in words if word not in self._stop_words]
+        return Or(
+            [And([*before, self._word(PatternKind.PREFIX, last)], 0, True), self._word(PatternKind.PREFIX, whole)]
+        )
 
     def _phrase(self, text: bytes) -> Node:
         if not text:
             fields = [field for field in self._fields if b"INDEXEMPTY" in field.flags]
             for field in () if fields else self._fields:
                 conditions.check_empty(field)
-            return self._word(Form.EXACT, b"", fields=fields)
+            return self._word(PatternKind.EXACT, b"", fields=fields)
         words = self._words_of(text)
         return self._successive(words) if words else Or()
 
@@ -384,7 +386,7 @@ class _Parser:
             if word in self._stop_words:
                 self._scanner.count_term()
             else:
-                children.append(self._word(Form.EXACT, word))
+                children.append(self._word(PatternKind.EXACT, word))
         if words[0] in self._stop_words or words[-1] in self._stop_words:
             children.append(self._stop_phrase(words))
         return children[0] if len(children) == 1 else And(children, 0, True)

@@ -10,20 +10,20 @@ from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.query.nodes import (
     And,
     Circle,
-    Form,
     Keys,
     Missing,
-    Near,
     Node,
     Not,
     Optional,
     Or,
     Pattern,
+    PatternKind,
     Query,
     Range,
     Spatial,
     StopPhrase,
     Tags,
+    VectorQuery,
     Word,
     children_of,
 )
@@ -31,14 +31,14 @@ from elastickv.redis_api.search.schema.definition import Definition, Field
 from elastickv.redis_api.search.schema.letters import folded
 
 _PATTERNS: Final = {
-    Form.EXACT: b"%b",
-    Form.STEM: b"%b",
-    Form.PREFIX: b"PREFIX{%b*}",
-    Form.SUFFIX: b"SUFFIX{*%b}",
-    Form.INFIX: b"INFIX{*%b*}",
-    Form.WILDCARD: b"WILDCARD{%b}",
-    Form.FUZZY: b"FUZZY{%b}",
-    Form.PHONETIC: b"PHONETIC{%b}",
+    PatternKind.EXACT: b"%b",
+    PatternKind.STEM: b"%b",
+    PatternKind.PREFIX: b"PREFIX{%b*}",
+    PatternKind.SUFFIX: b"SUFFIX{*%b}",
+    PatternKind.INFIX: b"INFIX{*%b*}",
+    PatternKind.WILDCARD: b"WILDCARD{%b}",
+    PatternKind.FUZZY: b"FUZZY{%b}",
+    PatternKind.PHONETIC: b"PHONETIC{%b}",
 }
 OPERATORS: Final[dict[type, bytes]] = {And: b"INTERSECT", Or: b"UNION", Not: b"NOT", Optional: b"OPTIONAL"}
 
@@ -64,7 +64,7 @@ def condition_text(node: Node) -> bytes:
             return b"ISMISSING{%b}" % node.field.name
         case Keys():
             return b"IDS {%d keys}" % len(node.keys)
-        case Near():
+        case VectorQuery():
             return b"VECTOR {@%b within the distance %g}" % (node.field.name, node.radius)
         case StopPhrase():
             return b"SCAN{%b}" % b" ".join(node.words)
@@ -122,7 +122,7 @@ class Plan:
 
     def _word(self, node: Word, tail: bytes) -> Iterator[bytes]:
         scope, pattern = self._scope(node.fields), node.pattern
-        if pattern.form is not Form.STEM:
+        if pattern.form is not PatternKind.STEM:
             return iter([scope + pattern_text(pattern) + tail])
         [stem] = stems_of(self._language, [word := folded(pattern.text)])
         terms = [word, b"+%b(expanded)" % stem] + ([] if stem == word else [b"%b(expanded)" % stem])

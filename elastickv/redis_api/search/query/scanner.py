@@ -8,7 +8,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.analysis.tokenizer import WORD, unescaped
-from elastickv.redis_api.search.query.nodes import Form, Pattern, Spatial
+from elastickv.redis_api.search.query.nodes import Pattern, PatternKind, Spatial
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
@@ -23,7 +23,7 @@ MAX_PATTERN_BYTES: Final = 256
 MAX_SHAPES: Final = 64
 MAX_ESCAPED_BYTES: Final = 64 << 10
 """Escapes are removed without a pause, so a longer parameter keeps them."""
-_WALKING: Final = (Form.SUFFIX, Form.INFIX, Form.WILDCARD, Form.FUZZY)
+_WALKING: Final = (PatternKind.SUFFIX, PatternKind.INFIX, PatternKind.WILDCARD, PatternKind.FUZZY)
 
 _FORMS: Final = {
     TEXT: b"word",
@@ -158,7 +158,7 @@ class Scanner:
                 b"stop words in parameters and at the ends of phrases count, too" % (MAX_WALKS, MAX_PATTERN_BYTES)
             )
 
-    def pattern(self, form: Form, text: bytes, distance: int = 0) -> Pattern:
+    def pattern(self, form: PatternKind, text: bytes, distance: int = 0) -> Pattern:
         self.count_term()
         self.has_terms = True
         if form in _WALKING:
@@ -171,7 +171,7 @@ def without_escapes(text: bytes) -> bytes:
     return b"".join(_ESCAPE.split(text))
 
 
-def form_with_stars(before: bool, after: bool, otherwise: Form) -> Form:
+def form_with_stars(before: bool, after: bool, otherwise: PatternKind) -> PatternKind:
     if before:
-        return Form.INFIX if after else Form.SUFFIX
-    return Form.PREFIX if after else otherwise
+        return PatternKind.INFIX if after else PatternKind.SUFFIX
+    return PatternKind.PREFIX if after else otherwise

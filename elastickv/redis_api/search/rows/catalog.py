@@ -21,7 +21,7 @@ _DEFINITIONS: Final[dict[int, Definition]] = {}
 """Parsed definitions by their digests."""
 
 
-class Listing(NamedTuple):
+class CatalogEntry(NamedTuple):
     """What the catalog says about an index."""
 
     generation: int
@@ -35,7 +35,7 @@ class Listing(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Index:
-    listing: Listing
+    listing: CatalogEntry
     prefix: bytes
     """The keys of all records of the index begin with this."""
     definition: Definition
@@ -44,7 +44,7 @@ class Index:
 
 
 class Catalog:
-    def __init__(self, listings: list[Listing]) -> None:
+    def __init__(self, listings: list[CatalogEntry]) -> None:
         self.listings = listings
         self._named = {
             (listing.generation, name): listing
@@ -53,11 +53,11 @@ class Catalog:
             if name
         }
 
-    def find(self, generation: int, name: bytes) -> Listing | None:
+    def find(self, generation: int, name: bytes) -> CatalogEntry | None:
         """Return the index with this name or alias."""
         return self._named.get((generation, name))
 
-    def of_generation(self, generation: int) -> list[Listing]:
+    def of_generation(self, generation: int) -> list[CatalogEntry]:
         return [listing for listing in self.listings if listing.generation == generation]
 
 
@@ -69,13 +69,13 @@ def read_catalog(view: View) -> Catalog:
 def _catalog_in(record: bytes) -> Catalog:
     return Catalog(
         [
-            Listing(generation, name.encode("latin-1"), incarnation, digest, tuple(_as_bytes(aliases)))
+            CatalogEntry(generation, name.encode("latin-1"), incarnation, digest, tuple(_as_bytes(aliases)))
             for generation, name, incarnation, digest, aliases in orjson.loads(record)
         ]
     )
 
 
-def write_catalog(view: View, listings: list[Listing]) -> None:
+def write_catalog(view: View, listings: list[CatalogEntry]) -> None:
     rows = [
         (
             listing.generation,
@@ -99,7 +99,7 @@ def write_definition(view: View, incarnation: int, definition: Definition) -> in
     return xxh3_64_intdigest(record)
 
 
-def open_index(view: View, listing: Listing) -> Index:
+def open_index(view: View, listing: CatalogEntry) -> Index:
     prefix = prefix_of(listing.incarnation)
     definition = _DEFINITIONS.get(listing.digest)
     if definition is None:
@@ -110,7 +110,7 @@ def open_index(view: View, listing: Listing) -> Index:
     return Index(listing, prefix, definition, not listing.name)
 
 
-def incarnations_of(view: View, listing: Listing) -> list[int]:
+def incarnations_of(view: View, listing: CatalogEntry) -> list[int]:
     """All incarnations that have records of the index."""
     manifest = read_manifest(view, prefix_of(listing.incarnation))
     return [listing.incarnation, *manifest.building, *[entry.incarnation for entry in manifest.segments]]

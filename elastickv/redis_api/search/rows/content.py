@@ -38,7 +38,7 @@ from elastickv.redis_api.values.records import NEVER, Record, RecordType, has_ex
 MAX_ROW_BYTES: Final = 4 << 20
 MAX_RETURNED_BYTES: Final = 16 << 20
 """All matches of one path together. The matches of `$..*` are many times as large as their document."""
-BETWEEN_TEXTS: Final = b"\xff"
+TEXT_SEPARATOR: Final = b"\xff"
 """Joins the strings of a JSON field that has several. UTF-8 never has this byte."""
 _NUMBER: Final = struct.Struct("<d")
 _POINT: Final = struct.Struct("<dd")
@@ -206,7 +206,7 @@ class _OfJson(Content):
                 if query.keys is not None:
                     return self._packed(field, value)
             elif field.type in (TAG, TEXT) and value and all(isinstance(element, str) for element in value):
-                return BETWEEN_TEXTS.join([element.encode() for element in value])
+                return TEXT_SEPARATOR.join([element.encode() for element in value])
         return self._only_shape(field, query) if field.type == GEOSHAPE else self._joined(field, query)
 
     def _only_shape(self, field: Field, query: Query) -> bytes | None:
@@ -238,7 +238,7 @@ class _OfJson(Content):
                     raise too_large(MAX_ROW_BYTES)
         except RedisError as error:
             raise _unreadable(field, error) from None
-        return (b"" if field.type in (NUMERIC, GEO, VECTOR) else BETWEEN_TEXTS).join(parts) if parts else None
+        return (b"" if field.type in (NUMERIC, GEO, VECTOR) else TEXT_SEPARATOR).join(parts) if parts else None
 
     def _has_arrays(self, array: Any) -> bool:
         return not len(array) or type_of(self._document.values.child(array, 0)) == ARRAY

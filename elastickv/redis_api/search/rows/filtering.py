@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.search.expressions.effort import Effort
+from elastickv.redis_api.search.expressions.effort import ResourceMeter
 from elastickv.redis_api.search.expressions.parser import Expression
 from elastickv.redis_api.search.expressions.values import Value, stored_number
 from elastickv.redis_api.search.rows.content import Content, NotIndexable
@@ -20,7 +20,7 @@ MAX_STEPS: Final = 50_000
 class IndexFilter:
     def __init__(self, text: bytes) -> None:
         self._steps = 0
-        self._expression = Expression(text, {}, Effort(self._work, lambda size: None))
+        self._expression = Expression(text, {}, ResourceMeter(self._work, lambda size: None))
 
     def _work(self, steps: int) -> None:
         self._steps += steps

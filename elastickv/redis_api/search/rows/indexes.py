@@ -7,11 +7,11 @@ from typing import Final
 
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.view import SHARED
+from elastickv.kv.view import BATCH_SIZE_DIVISOR
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import (
+    CatalogEntry,
     Index,
-    Listing,
     incarnations_of,
     open_index,
     read_catalog,
@@ -98,7 +98,7 @@ class Indexes(Indexing):
             raw = self._view.get(db.physical(key))
             if raw is not None:
                 size += len(raw) if incarnation_of(raw) is None else self._view.most_bytes
-        if size * fields * _MAX_GROWTH > self._view.most_bytes // SHARED:
+        if size * fields * _MAX_GROWTH > self._view.most_bytes // BATCH_SIZE_DIVISOR:
             reached("a write becomes a job because of its rows")
             raise TooLong
 
@@ -138,21 +138,21 @@ class Indexes(Indexing):
     def create(self, db: Database, name: bytes, definition: Definition) -> Index:
         """Create an empty index. The caller begins the backfill."""
         view, incarnation = self._view, read_u64(self._databases.new_incarnation())
-        listing = Listing(db.generation, name, incarnation, write_definition(view, incarnation, definition))
+        listing = CatalogEntry(db.generation, name, incarnation, write_definition(view, incarnation, definition))
         view.put(prefix_of(incarnation) + HEAD, HEAD_FORMAT.pack(*Head()))
         Manifest().store(view, prefix_of(incarnation))
         self._change([*read_catalog(view).listings, listing])
         return open_index(view, listing)
 
-    def redefine(self, listing: Listing, definition: Definition) -> Index:
+    def redefine(self, listing: CatalogEntry, definition: Definition) -> Index:
         changed = listing._replace(digest=write_definition(self._view, listing.incarnation, definition))
         self.replace(listing, changed)
         return open_index(self._view, changed)
 
-    def replace(self, listing: Listing, changed: Listing) -> None:
+    def replace(self, listing: CatalogEntry, changed: CatalogEntry) -> None:
         self._change([changed if other == listing else other for other in read_catalog(self._view).listings])
 
-    def drop(self, listings: list[Listing]) -> None:
+    def drop(self, listings: list[CatalogEntry]) -> None:
         for listing in listings:
             for incarnation in incarnations_of(self._view, listing):
                 self._databases.clearing.drop(u64(incarnation))
@@ -164,6 +164,6 @@ class Indexes(Indexing):
         if generation in self.prefixes:
             self.drop(read_catalog(self._view).of_generation(generation))
 
-    def _change(self, listings: list[Listing]) -> None:
+    def _change(self, listings: list[CatalogEntry]) -> None:
         write_catalog(self._view, listings)
         self.reload()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import struct
 
-from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS, Content
+from elastickv.redis_api.search.rows.content import TEXT_SEPARATOR, Content
 from elastickv.redis_api.search.schema.definition import NUMERIC, TAG, TEXT, Field
 from elastickv.redis_api.search.schema.letters import lowered
 
@@ -32,4 +32,4 @@ def sort_head(field: Field, part: bytes, size: int) -> bytes:
 
 
 def _first_text(field: Field, part: bytes) -> bytes:
-    return sort_text(field, part if field.path is None else part.partition(BETWEEN_TEXTS)[0])
+    return sort_text(field, part if field.path is None else part.partition(TEXT_SEPARATOR)[0])

@@ -25,7 +25,7 @@ from elastickv.redis_api.search.schema.definition import (
     Field,
 )
 from elastickv.redis_api.search.schema.letters import lowered
-from elastickv.redis_api.values.json.path_syntax import EVERY, Query, parse_path
+from elastickv.redis_api.values.json.path_syntax import WILDCARD, Query, parse_path
 
 MAX_BYTES: Final = 64 << 10
 MAX_FIELDS: Final = 1024
@@ -174,7 +174,7 @@ def _without_type(word: bytes) -> RedisError:
 
 def _members_in(path: Query) -> list[str] | None:
     selectors = [step.selectors[0] if len(step.selectors) == 1 and not step.descends else None for step in path.steps]
-    if selectors[-1:] == [EVERY]:
+    if selectors[-1:] == [WILDCARD]:
         selectors.pop()
     names = [selector for selector in selectors if isinstance(selector, str)]
     return names if len(names) == len(selectors) else None

@@ -11,12 +11,12 @@ Array = NDArray[Any]
 
 MAX_DOCUMENTS: Final = 1 << 16
 """The maximum number of documents in a stored segment."""
-NOTHING: Final[Array] = np.empty(0, np.intp)
+EMPTY_ARRAY: Final[Array] = np.empty(0, np.intp)
 _COUNTING: Final[Array] = np.arange(MAX_DOCUMENTS)
 _COUNTING.flags.writeable = False
 
 
-def counting(count: int) -> Array:
+def cached_arange(count: int) -> Array:
     """0, 1, 2 and so on. The result must not be changed."""
     return _COUNTING[:count] if count <= MAX_DOCUMENTS else np.arange(count)
 
@@ -31,10 +31,10 @@ def starts_of(sizes: Array) -> Array:
 def runs(starts: Array, sizes: Array) -> Array:
     """The indexes of runs, one after the other: starts [7, 2] with sizes [2, 3] give [7, 8, 2, 3, 4]."""
     before = starts_of(sizes)
-    return np.repeat(starts - before[:-1], sizes) + counting(int(before[-1]))
+    return np.repeat(starts - before[:-1], sizes) + cached_arange(int(before[-1]))
 
 
-def firsts_of(values: Array) -> Array:
+def run_starts(values: Array) -> Array:
     """The indexes at which a run of equal values begins."""
     begins = np.ones(len(values), bool)
     np.not_equal(values[1:], values[:-1], out=begins[1:])
@@ -47,7 +47,7 @@ def mask_of(doc_ids: Array, size: int) -> Array:
     return mask
 
 
-def narrowest(numbers: Array) -> Array:
+def downcast(numbers: Array) -> Array:
     """Numbers that are not negative, in the smallest type that holds them."""
     return numbers.astype(np.min_scalar_type(int(numbers.max(initial=0))).newbyteorder("<"))
 

@@ -13,7 +13,7 @@ from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import ROW, Head, Manifest, existing, read_head, segment_version
 from elastickv.redis_api.search.rows.row import LINK
-from elastickv.redis_api.search.segments.arrays import NOTHING
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY
 from elastickv.redis_api.search.segments.segment import Segment
 from elastickv.redis_api.search.segments.stored import StoredSegment
 from elastickv.redis_api.search.segments.unsealed import Rows, UnsealedSegment, read_rows
@@ -47,7 +47,7 @@ def open_segments(view: View, cache: Cache, index: Index, manifest: Manifest) ->
 
 
 def apply_replacements(view: View, segments: list[Segment], unsealed: list[Rows]) -> None:
-    replaced = np.concatenate([NOTHING, *[rows.replaced for rows in unsealed]])
+    replaced = np.concatenate([EMPTY_ARRAY, *[rows.replaced for rows in unsealed]])
     if len(replaced):
         replaced.sort()
         for segment in segments:

@@ -6,7 +6,7 @@ new row, as if it had been written again. Searches go on meanwhile, and merges d
 
 from __future__ import annotations
 
-from elastickv.kv.view import SHARED, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
@@ -41,7 +41,7 @@ def rewrite_step(
     live = segment.live()
     doc_ids = live[live.searchsorted(first_doc) :][: THRESHOLDS.filled_documents].tolist()
     numbers = segment.column(Component.NUMBERS).values
-    full_at = view.forming.size_bytes + view.most_bytes // SHARED
+    full_at = view.forming.size_bytes + view.most_bytes // BATCH_SIZE_DIVISOR
     for doc_id, key in zip(doc_ids, segment.keys(doc_ids), strict=True):
         if view.forming.size_bytes > full_at:
             return int(doc_id)

@@ -13,7 +13,15 @@ from typing import TypeVar
 import numpy as np
 
 from elastickv.kv.view import View
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of, runs, starts_of, steps_for
+from elastickv.redis_api.search.segments.arrays import (
+    EMPTY_ARRAY,
+    Array,
+    cached_arange,
+    run_starts,
+    runs,
+    starts_of,
+    steps_for,
+)
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.thresholds import THRESHOLDS
 
@@ -42,7 +50,9 @@ class Page:
             return self
         low, high = self.starts[start], self.starts[stop]
         positions = (
-            self.positions[self.position_starts[low] : self.position_starts[high]] if len(self.term_freqs) else NOTHING
+            self.positions[self.position_starts[low] : self.position_starts[high]]
+            if len(self.term_freqs)
+            else EMPTY_ARRAY
         )
         starts = self.starts[start : stop + 1] - low
         return Page(self.terms[start:stop], starts, self.doc_ids[low:high], self.term_freqs[low:high], positions)
@@ -100,16 +110,16 @@ def inverted(
         order = paced_sorted(view, range(len(terms)), terms.__getitem__)
     view.step(len(terms) // 4 + steps_for(term_ids))
     ranks = np.empty(len(terms), np.intp)
-    ranks[order] = counting(len(terms))
-    keys = ranks[term_ids] << 32 | counting(len(term_ids))  # numpy sorts numbers much faster than their indexes
+    ranks[order] = cached_arange(len(terms))
+    keys = ranks[term_ids] << 32 | cached_arange(len(term_ids))  # numpy sorts numbers much faster than their indexes
     keys.sort()
     view.step(4 * steps_for(keys))
     occurrences, term_of = keys & 0xFFFFFFFF, keys >> 32
     doc_ids = doc_ids[occurrences]
-    postings = firsts_of(term_of << 32 | doc_ids)
+    postings = run_starts(term_of << 32 | doc_ids)
     view.step(4 * steps_for(keys))
-    starts = term_of[postings].searchsorted(counting(len(terms) + 1))
-    page = Page(list(map(terms.__getitem__, order)), starts, doc_ids[postings], NOTHING, NOTHING)
+    starts = term_of[postings].searchsorted(cached_arange(len(terms) + 1))
+    page = Page(list(map(terms.__getitem__, order)), starts, doc_ids[postings], EMPTY_ARRAY, EMPTY_ARRAY)
     if positions is not None:
         page.term_freqs, page.positions = np.diff(postings, append=len(keys)), positions[occurrences]
     return PagesInMemory(page.cut())
@@ -178,7 +188,7 @@ def _merged(parts: list[tuple[Page, Array]]) -> Page:
     term_sizes = np.bincount(np.repeat(is_new.cumsum() - 1, sizes)[live], minlength=int(is_new.sum()))
     is_new[is_new] = term_sizes > 0
     kept = list(compress(terms, is_new.tolist()))
-    page = Page(kept, starts_of(term_sizes[term_sizes > 0]), whole.doc_ids[taken], NOTHING, NOTHING)
+    page = Page(kept, starts_of(term_sizes[term_sizes > 0]), whole.doc_ids[taken], EMPTY_ARRAY, EMPTY_ARRAY)
     if len(whole.term_freqs):
         page.term_freqs = whole.term_freqs[taken]
         page.positions = whole.positions[runs(whole.position_starts[taken], page.term_freqs)]

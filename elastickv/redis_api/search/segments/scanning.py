@@ -15,10 +15,10 @@ from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.stemming import common_prefix, stems_of
 from elastickv.redis_api.search.analysis.tokenizer import spaced
-from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
+from elastickv.redis_api.search.rows.content import TEXT_SEPARATOR
 from elastickv.redis_api.search.schema.definition import CHINESE, Definition
 from elastickv.redis_api.search.schema.letters import folded, lowered
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array
 from elastickv.redis_api.search.segments.postings import Page
 from elastickv.thresholds import THRESHOLDS
 
@@ -26,10 +26,10 @@ _MAX_SCANS: Final = 32
 """Rows that are asked for more terms are inverted, which makes further queries cheaper."""
 _MAX_WORDS: Final = 256
 """So are rows in which more words begin like the term."""
-_BETWEEN_ROWS: Final = b" %b " % BETWEEN_TEXTS
+_BETWEEN_ROWS: Final = b" %b " % TEXT_SEPARATOR
 _ASCII_FACTOR: Final = 8
 """This many times more text is prepared without a pause if it is ASCII."""
-_NO_TERMS: Final = Page([], NOTHING, NOTHING, NOTHING, NOTHING)
+_NO_TERMS: Final = Page([], EMPTY_ARRAY, EMPTY_ARRAY, EMPTY_ARRAY, EMPTY_ARRAY)
 
 
 def _joined(definition: Definition, texts: list[bytes]) -> bytes:
@@ -40,7 +40,7 @@ def _joined(definition: Definition, texts: list[bytes]) -> bytes:
     if sum(map(len, texts)) > THRESHOLDS.text_piece_bytes * (_ASCII_FACTOR if is_ascii else 1):
         return b""
     text = _BETWEEN_ROWS.join([b"", *texts, b""])
-    if b"\\" in text or text.count(BETWEEN_TEXTS) != len(texts) + 1:
+    if b"\\" in text or text.count(TEXT_SEPARATOR) != len(texts) + 1:
         return b""
     text = spaced(text.lower() if is_ascii else lowered(text))
     return text if is_ascii or folded(text) == text else b""
@@ -59,7 +59,7 @@ class TextScanner:
         """Return a page that has only this term, or no term. Return None if the rows must be inverted instead."""
         self._scans += 1
         prefix = common_prefix(self._definition.language, term) if is_stem else term
-        if not (self._text and prefix) or BETWEEN_TEXTS in term or self._scans > _MAX_SCANS:
+        if not (self._text and prefix) or TEXT_SEPARATOR in term or self._scans > _MAX_SCANS:
             return None
         view.step(len(self._text) // THRESHOLDS.bytes_per_step)
         starts = self._starts_of(prefix if is_stem else term + b" ")
@@ -91,8 +91,8 @@ class TextScanner:
         row, end = -1, 0
         for start in starts:
             if start > end:
-                row += text.count(BETWEEN_TEXTS, end, start)
-                begin, end = text.rindex(BETWEEN_TEXTS, end, start) + 1, text.index(BETWEEN_TEXTS, start)
+                row += text.count(TEXT_SEPARATOR, end, start)
+                begin, end = text.rindex(TEXT_SEPARATOR, end, start) + 1, text.index(TEXT_SEPARATOR, start)
                 if end - begin > THRESHOLDS.text_piece_bytes:
                     return None
                 view.step(2 + (end - begin) // 32)

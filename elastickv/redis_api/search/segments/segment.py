@@ -12,7 +12,7 @@ from typing import Final
 import numpy as np
 
 from elastickv.redis_api.search.schema.definition import GEO, GEOSHAPE, NUMERIC, TAG, TEXT, VECTOR, Definition, Field
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, firsts_of
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, cached_arange, run_starts
 from elastickv.redis_api.search.segments.postings import Page, TermDictionary
 from elastickv.redis_api.search.segments.vectors import Codes, Signs
 
@@ -82,17 +82,17 @@ class Column:
     def first_values(self, doc_ids: Array) -> tuple[Array, Array]:
         """Return a mask of the documents that have a value, and the first value of each of these documents."""
         if self.is_dense or not len(self.doc_ids):
-            return np.full(len(doc_ids), self.is_dense), self.values[doc_ids if self.is_dense else NOTHING]
+            return np.full(len(doc_ids), self.is_dense), self.values[doc_ids if self.is_dense else EMPTY_ARRAY]
         at = self.doc_ids.searchsorted(doc_ids).clip(max=len(self.doc_ids) - 1)
         found = self.doc_ids[at] == doc_ids
         return found, self.values[at[found]]
 
 
 def column_of(values: Array, doc_ids: Array, size: int) -> Column:
-    return Column(values, doc_ids, len(doc_ids) == size and len(firsts_of(doc_ids)) == size)
+    return Column(values, doc_ids, len(doc_ids) == size and len(run_starts(doc_ids)) == size)
 
 
-EMPTY_COLUMN: Final = Column(NOTHING, NOTHING, False)
+EMPTY_COLUMN: Final = Column(EMPTY_ARRAY, EMPTY_ARRAY, False)
 
 
 class Segment(ABC):
@@ -153,5 +153,5 @@ class Segment(ABC):
     def live(self, doc_ids: Array | None = None) -> Array:
         """Return the doc IDs without those of deleted documents. None stands for all doc IDs."""
         if doc_ids is None:
-            return counting(self.size) if self.deleted_mask is None else (~self.deleted_mask).nonzero()[0]
+            return cached_arange(self.size) if self.deleted_mask is None else (~self.deleted_mask).nonzero()[0]
         return doc_ids if self.deleted_mask is None else doc_ids[~self.deleted_mask[doc_ids]]

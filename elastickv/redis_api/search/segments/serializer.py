@@ -11,10 +11,10 @@ import orjson
 from xxhash import xxh3_64, xxh3_64_intdigest
 
 from elastickv.kv.keyspace import u32
-from elastickv.kv.view import SHARED, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.redis_api.search.rows.layout import CHUNK, DELETED, SegmentEntry, prefix_of
 from elastickv.redis_api.search.schema.definition import HNSW, VECTOR, Definition, Field
-from elastickv.redis_api.search.segments.arrays import Array, counting, narrowest, steps_for
+from elastickv.redis_api.search.segments.arrays import Array, cached_arange, downcast, steps_for
 from elastickv.redis_api.search.segments.postings import merged_pages
 from elastickv.redis_api.search.segments.segment import Component, Segment, column_of, columns_of, dictionaries_of
 from elastickv.redis_api.search.segments.stored import CENTRES, CODES, KEYS, SIGNS, name_of
@@ -23,9 +23,9 @@ from elastickv.redis_api.search.segments.vectors import (
     FEW_DIMENSIONS,
     SCALE,
     origin_of,
+    quantize_signs,
     rotated,
     rows_per_piece,
-    signed,
 )
 from elastickv.thresholds import THRESHOLDS
 
@@ -37,7 +37,7 @@ class _Stream:
         self._view = view
         self._prefix = prefix_of(incarnation) + CHUNK
         self._wrote = wrote
-        self.chunk_bytes = min(THRESHOLDS.segment_chunk_bytes, view.most_bytes // SHARED)
+        self.chunk_bytes = min(THRESHOLDS.segment_chunk_bytes, view.most_bytes // BATCH_SIZE_DIVISOR)
         self._waiting = bytearray()
         self._chunks = 0
         self.size = 0
@@ -85,7 +85,7 @@ class SegmentSerializer:
         """Each source with a map to the new doc IDs, which has -1 for deleted documents."""
         for source in sources:
             kept, new_ids = source.live(), np.full(source.size, -1, np.intp)
-            new_ids[kept] = counting(len(kept)) + self.size
+            new_ids[kept] = cached_arange(len(kept)) + self.size
             self.size += len(kept)
             self.kept.append(kept)
             self._sources.append((source, new_ids))
@@ -129,7 +129,7 @@ class SegmentSerializer:
                 lengths.append(np.fromiter(map(len, keys), np.intp, len(keys)))
                 self._stream.append(b"".join(keys))
         span = [offset, self._stream.size - offset]
-        self._directory[KEYS] = [span, self._stream.array(narrowest(np.concatenate(lengths)))]
+        self._directory[KEYS] = [span, self._stream.array(downcast(np.concatenate(lengths)))]
 
     def _write_column(self, component: Component, field: Field | None) -> None:
         all_values, all_doc_ids = [], []
@@ -150,12 +150,12 @@ class SegmentSerializer:
         is_whole = component not in (Component.VALUES, Component.ORDER, Component.LENGTHS)
         values = np.concatenate(all_values, dtype=np.intp if is_whole else None, casting="unsafe")
         if component is Component.LENGTHS and not (values % 1).any():  # weights may be fractions
-            values = narrowest(values)
+            values = downcast(values)
         if is_whole:
             self._bounds[component] = (int(values.min()), int(values.max()))
-            values = narrowest(values)
+            values = downcast(values)
         column = column_of(values, np.concatenate(all_doc_ids), self.size)
-        stored_doc_ids = None if column.is_dense else self._stream.array(narrowest(column.doc_ids))
+        stored_doc_ids = None if column.is_dense else self._stream.array(downcast(column.doc_ids))
         self._directory[name_of(component, field)] = [self._stream.array(values), stored_doc_ids]
         if centres and field is not None:
             array = np.frombuffer(b"".join(centres), origin_of(field).dtype).reshape(len(centres), -1)
@@ -174,14 +174,14 @@ class SegmentSerializer:
         sources = [(source.dictionary(component, field), new_ids) for source, new_ids in self._sources]
         for page in merged_pages(self._view, sources):
             sizes = page.starts[1:] - page.starts[:-1]
-            arrays = [narrowest(array) for array in (sizes, page.doc_ids, page.term_freqs, page.positions)]
+            arrays = [downcast(array) for array in (sizes, page.doc_ids, page.term_freqs, page.positions)]
             pieces = [b"\0".join(page.terms), *[array.tobytes() for array in arrays]]
             offset, size = self._stream.append(b"".join(pieces))
             self._largest_page_bytes = max(self._largest_page_bytes, size)
             firsts.append(page.terms[0])
             rows.append([offset, *map(len, pieces), *[array.itemsize for array in arrays]])
         if rows:
-            listed = [self._stream.append(b"\0".join(firsts)), self._stream.array(narrowest(np.array(rows)))]
+            listed = [self._stream.append(b"\0".join(firsts)), self._stream.array(downcast(np.array(rows)))]
             self._directory[name_of(component, field)] = listed
 
     def _write_vectors(self, field: Field) -> None:
@@ -201,7 +201,7 @@ class SegmentSerializer:
         with np.errstate(all="ignore"):  # doubles may be too large for floats, which only spoils estimates
             centre = rotated(mean[None])[0]
             for codes, scales, centres in self._codes(field):
-                pieces.append(signed(field, codes * scales.astype(np.float32)[:, None] + centres, centre))
+                pieces.append(quantize_signs(field, codes * scales.astype(np.float32)[:, None] + centres, centre))
                 self._view.step(4 * steps_for(codes))
         bits, factors = (np.concatenate(arrays, axis=1) for arrays in zip(*pieces, strict=True))
         self._directory[name_of(SIGNS, field)] = [self._stream.array(array) for array in (centre, bits, factors)]

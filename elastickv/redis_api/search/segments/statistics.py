@@ -11,7 +11,7 @@ import numpy as np
 from elastickv.kv.view import View
 from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.schema.definition import Definition, Field
-from elastickv.redis_api.search.segments.arrays import Array, counting, steps_for
+from elastickv.redis_api.search.segments.arrays import Array, cached_arange, steps_for
 from elastickv.redis_api.search.segments.postings import Page, rounds
 from elastickv.redis_api.search.segments.segment import Column, Component, Segment
 
@@ -36,7 +36,7 @@ def weighted_lengths(view: View, definition: Definition, segment: Segment) -> Co
                 np.add.at(lengths, page.doc_ids, page.term_freqs * field.weight)
         return lengths
 
-    return Column(segment.derived("weighted lengths", compute), counting(segment.size), True)
+    return Column(segment.derived("weighted lengths", compute), cached_arange(segment.size), True)
 
 
 def field_ends(view: View, segment: Segment, field: Field) -> Array:

@@ -35,7 +35,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.layout import CHUNK, DELETED, SegmentEntry, existing, prefix_of
 from elastickv.redis_api.search.schema.definition import Field
-from elastickv.redis_api.search.segments.arrays import Array, counting, starts_of
+from elastickv.redis_api.search.segments.arrays import Array, cached_arange, starts_of
 from elastickv.redis_api.search.segments.postings import Page, PagesInMemory, TermDictionary
 from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, Column, Component, Segment
 from elastickv.redis_api.search.segments.vectors import Codes, Signs, code_type, origin_of
@@ -145,7 +145,7 @@ class StoredSegment(Segment):
             return EMPTY_COLUMN, 0
         values = self.chunks.array(*listed[0])
         if listed[1] is None:
-            return Column(values, counting(self.size), True), values.nbytes
+            return Column(values, cached_arange(self.size), True), values.nbytes
         doc_ids = self.chunks.array(*listed[1]).astype(np.intp)
         return Column(values, doc_ids, False), values.nbytes + doc_ids.nbytes
 
@@ -154,7 +154,7 @@ class StoredSegment(Segment):
         lengths = np.zeros(self.size, np.intp)
         if listed is not None:
             lengths[self.chunks.array(*listed[1])] = self.chunks.array(*listed[0])
-        return Column(lengths, counting(self.size), True), lengths.nbytes
+        return Column(lengths, cached_arange(self.size), True), lengths.nbytes
 
     def derived(self, name: str, compute: Callable[[], Array]) -> Array:
         return self._kept(name, lambda: (array := compute(), array.nbytes))

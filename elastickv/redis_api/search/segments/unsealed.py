@@ -16,13 +16,13 @@ from elastickv.kv.view import View
 from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.analysis.tokenizer import as_tag, tags_of, words_in_language, words_of
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.content import BETWEEN_TEXTS
+from elastickv.redis_api.search.rows.content import TEXT_SEPARATOR
 from elastickv.redis_api.search.rows.layout import ROW, existing
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
 from elastickv.redis_api.search.rows.sort_values import sort_head
 from elastickv.redis_api.search.schema.definition import CHINESE, GEO, GEOSHAPE, TAG, VECTOR, Definition, Field
 from elastickv.redis_api.search.schema.letters import folded
-from elastickv.redis_api.search.segments.arrays import NOTHING, Array, counting, mask_of, runs, steps_for
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, cached_arange, mask_of, runs, steps_for
 from elastickv.redis_api.search.segments.postings import Page, TermDictionary, inverted
 from elastickv.redis_api.search.segments.scanning import TextScanner
 from elastickv.redis_api.search.segments.segment import EMPTY_COLUMN, ORDER_WORDS, Column, Component, Segment, column_of
@@ -31,9 +31,9 @@ from elastickv.redis_api.search.segments.vectors import (
     Codes,
     CodesInMemory,
     centres_of,
-    encoded,
-    encoded_around,
     origin_of,
+    quantize,
+    quantize_residuals,
     rows_per_piece,
     vectors_in,
 )
@@ -91,7 +91,7 @@ class _Collector:
         self._view = view
         self._ids: defaultdict[bytes, int] = defaultdict(count().__next__)
         self._waiting: list[bytes] = []
-        self._arrays: list[Array] = [NOTHING]
+        self._arrays: list[Array] = [EMPTY_ARRAY]
         self._runs: list[tuple[int, int, int]] = []
 
     def add(self, terms: list[bytes], doc_id: int, position: int) -> None:
@@ -149,11 +149,11 @@ class UnsealedSegment(Segment):
         at = field.number + 1
         parts = [part for row in self._rows if (part := row.parts[at]) is not None]
         if len(parts) == self.size:
-            return parts, counting(self.size)
+            return parts, cached_arange(self.size)
         return parts, np.array([row.parts[at] is not None for row in self._rows]).nonzero()[0]
 
     def _texts(self, part: bytes) -> list[bytes]:
-        return part.split(BETWEEN_TEXTS) if self._definition.on_json else [part]
+        return part.split(TEXT_SEPARATOR) if self._definition.on_json else [part]
 
     def keys(self, doc_ids: list[int]) -> list[bytes]:
         return [self._rows[doc_id].parts[0] or b"" for doc_id in doc_ids]
@@ -167,13 +167,13 @@ class UnsealedSegment(Segment):
 
     def _of_rows(self, component: Component) -> Column:
         if component is Component.NUMBERS:
-            return Column(np.array([row.number for row in self._rows], np.intp), counting(self.size), True)
+            return Column(np.array([row.number for row in self._rows], np.intp), cached_arange(self.size), True)
         if component is Component.LENGTHS:
             lengths = np.zeros(self.size)
             for field in self._definition.text_fields:
                 words = np.bincount(self._occurrences(field).doc_ids, minlength=self.size)
                 lengths += words * field.weight if self.version else words
-            return Column(lengths, counting(self.size), True)
+            return Column(lengths, cached_arange(self.size), True)
         if not self.first_deadline:
             return EMPTY_COLUMN
         times = np.array(
@@ -217,12 +217,12 @@ class UnsealedSegment(Segment):
             vectors, squares = vectors[usable], squares[usable]
             if len(vectors) and self.version:
                 centres = centres_of(field, vectors) if centres is None else centres
-                pieces.append(encoded_around(field, vectors, squares, centres))
+                pieces.append(quantize_residuals(field, vectors, squares, centres))
             elif len(vectors):
-                pieces.append(encoded(vectors, squares))
+                pieces.append(quantize(vectors, squares))
             self._view.step(6 * steps_for(vectors))
         if not pieces:
-            return EMPTY_COLUMN, CodesInMemory(NOTHING), origin_of(field)
+            return EMPTY_COLUMN, CodesInMemory(EMPTY_ARRAY), origin_of(field)
         codes, factors = map(np.concatenate, zip(*pieces, strict=True))
         doc_ids = np.repeat(doc_ids, [len(part) // field.vector_bytes for part in parts])[np.concatenate(masks)]
         used = origin_of(field)
@@ -316,7 +316,7 @@ class UnsealedSegment(Segment):
         if not parts or sum(map(len, parts)) > THRESHOLDS.text_piece_bytes or b"INDEXEMPTY" in field.flags:
             return None
         joined = (b" %b " % _TEXT_START).join([b"", *parts])
-        if BETWEEN_TEXTS in joined or b"\\" in joined:
+        if TEXT_SEPARATOR in joined or b"\\" in joined:
             return None
         collector = _Collector(self._view)
         collector.extend(list(filterfalse(self._definition.stop_words.__contains__, words_of(joined))))
@@ -334,7 +334,7 @@ class UnsealedSegment(Segment):
         keeps_empty = b"INDEXEMPTY" in field.flags
         joined = b"\1".join(parts)
         if len(joined) <= THRESHOLDS.text_piece_bytes and joined.count(b"\1") == len(parts) - 1:  # all at once
-            for separator in filter(None, (field.separator, BETWEEN_TEXTS * self._definition.on_json)):
+            for separator in filter(None, (field.separator, TEXT_SEPARATOR * self._definition.on_json)):
                 if separator in joined:
                     parts = [part.replace(separator, b"\1") for part in parts]
                     joined = b"\1".join(parts)
@@ -344,7 +344,7 @@ class UnsealedSegment(Segment):
             if not (keeps_empty or all(tags)):
                 doc_ids, tags = doc_ids[list(map(bool, tags))], list(filter(None, tags))
             collector.extend(tags)
-            return _Occurrences(*collector.numbered(), doc_ids, NOTHING)
+            return _Occurrences(*collector.numbered(), doc_ids, EMPTY_ARRAY)
         for part, doc_id in zip(parts, doc_ids.tolist(), strict=True):
             for text in self._texts(part):
                 for tags in tags_of(field, text):

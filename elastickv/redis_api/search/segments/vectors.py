@@ -66,7 +66,7 @@ def vectors_in(field: Field, packed: bytes) -> tuple[Array, Array]:
     return vectors, squares
 
 
-def encoded(vectors: Array, squares: Array) -> tuple[Array, Array]:
+def quantize(vectors: Array, squares: Array) -> tuple[Array, Array]:
     """Return the codes and the factors of usable vectors, for a segment of version 0."""
     scales = np.maximum(np.abs(vectors).max(axis=1, initial=0), 1e-300) / 127
     codes = np.rint(vectors / scales[:, None])
@@ -105,7 +105,7 @@ def centres_of(field: Field, vectors: Array) -> Array:
     return np.array([*means, median], origin_of(field).dtype)
 
 
-def encoded_around(field: Field, vectors: Array, squares: Array, centres: Array) -> tuple[Array, Array]:
+def quantize_residuals(field: Field, vectors: Array, squares: Array, centres: Array) -> tuple[Array, Array]:
     """Return the codes and the factors of usable vectors. CENTRE counts the `centres` from 1 on.
 
     A vector gets the nearest centre, but only if that is much nearer than the origin."""
@@ -187,7 +187,7 @@ def packed_bits(flags: Array) -> Array:
     return np.packbits(flags, axis=-1).view("<u8")
 
 
-def signed(field: Field, vectors: Array, centre: Array) -> tuple[Array, Array]:
+def quantize_signs(field: Field, vectors: Array, centre: Array) -> tuple[Array, Array]:
     """Return the `Signs.bits` and `Signs.factors` of vectors."""
     rest = rotated(vectors) - centre
     squares = np.vecdot(rest, rest)

@@ -14,7 +14,7 @@ import numpy as np
 from greenlet import getcurrent, greenlet
 
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.view import SHARED, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
@@ -70,7 +70,7 @@ class SegmentWriter(ABC):
             manifest.store(view, prefix, building=(*manifest.building, self.incarnation))
             self._begin(manifest)
         self._step_end_ns = self._stopwatch_ns() + THRESHOLDS.slice_ns // self.slice_divisor
-        step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // SHARED, view.spare_bytes // _SPARE_SHARE)
+        step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // BATCH_SIZE_DIVISOR, view.spare_bytes // _SPARE_SHARE)
         self._step_end_bytes = self.written_bytes + step_bytes
         self._worker.parent = getcurrent()
         view.pause_with(self._pause)

@@ -12,7 +12,7 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import REDIS
 from elastickv.kv.scheduler import WHEN_WOKEN, Chore
-from elastickv.kv.view import SHARED, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.state import ServerState
@@ -97,7 +97,7 @@ def delete_for_a_slice(state: ServerState, db: Database, index: Index, after: by
     for record_key in delete_documents(db, index, after):
         state.databases.update_indexes()
         deleted += 1
-        if state.stopwatch_ns() >= end_ns or view.forming.size_bytes > view.most_bytes // SHARED:
+        if state.stopwatch_ns() >= end_ns or view.forming.size_bytes > view.most_bytes // BATCH_SIZE_DIVISOR:
             return deleted, record_key
     return deleted, b""
 

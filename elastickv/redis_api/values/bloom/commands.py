@@ -15,7 +15,7 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.bloom import chunks, shapes
-from elastickv.redis_api.values.bloom.filters import Filter, created, opened
+from elastickv.redis_api.values.bloom.filters import Filter, create_filter, open_filter
 from elastickv.redis_api.values.bloom.kind import KIND
 from elastickv.redis_api.values.records import Record, RecordType
 
@@ -39,8 +39,8 @@ def _parameters(given: dict[bytes, bytes]) -> tuple[float, int, int]:
     capacity = integer(given.get(b"CAPACITY", b"100"), RedisError(b"ERR bad capacity"))
     scales = b"NONSCALING" not in given
     expansion = integer(given.get(b"EXPANSION", b"2" if scales else b"0"), RedisError(b"ERR bad expansion"))
-    if not shapes.LEAST_ERROR_RATE <= error_rate < 1:
-        raise RedisError(b"ERR error rate must be at least %g and less than 1" % shapes.LEAST_ERROR_RATE)
+    if not shapes.MIN_ERROR_RATE <= error_rate < 1:
+        raise RedisError(b"ERR error rate must be at least %g and less than 1" % shapes.MIN_ERROR_RATE)
     if not 1 <= capacity <= shapes.MAX_CAPACITY:
         raise RedisError(b"ERR capacity must be in the range [1, %d]" % shapes.MAX_CAPACITY)
     if not 0 <= expansion <= shapes.MAX_EXPANSION:
@@ -55,7 +55,7 @@ def _existing(call: Call) -> Filter:
     record = call.db.read_typed(call.argv[1], _BLOOM)
     if record is None:
         raise _NOT_FOUND
-    return opened(call.db, record)
+    return open_filter(call.db, record)
 
 
 def _save(call: Call, bloom: Filter, record: Record | None, event: bytes) -> None:
@@ -70,9 +70,9 @@ def _add_all(call: Call, record: Record | None, items: list[bytes], parameters: 
     """Return a reply for each item, which is an error if the filter has no room for the item."""
     if record is None:
         call.view.before_change(len(items) * _STEPS_PER_SUBFILTER)
-        bloom = created(call.db, shapes.new_shape(*parameters))
+        bloom = create_filter(call.db, shapes.new_shape(*parameters))
     else:
-        bloom = opened(call.db, record)
+        bloom = open_filter(call.db, record)
         may_grow = bloom.count + len(items) > bloom.shape.capacity
         steps = _STEPS_PER_PAGE * len(bloom.shape.subfilters) + _STEPS_PER_SUBFILTER * may_grow
         call.view.before_change(len(items) * steps)
@@ -107,7 +107,7 @@ def bf_reserve(call: Call) -> Reply:
         raise RedisError(b"ERR nonscaling filters cannot expand")
     if call.db.typed(key, _BLOOM) is not None:
         raise RedisError(b"ERR item exists")
-    _save(call, created(call.db, shapes.new_shape(*parameters)), None, b"bf.reserve")
+    _save(call, create_filter(call.db, shapes.new_shape(*parameters)), None, b"bf.reserve")
     return OK
 
 
@@ -122,7 +122,7 @@ def bf_reserve(call: Call) -> Reply:
 def bf_add(call: Call) -> Reply:
     db = call.db
     record = db.typed(call.argv[1], _BLOOM)
-    bloom = created(db, shapes.new_shape(*_DEFAULTS)) if record is None else opened(db, record)
+    bloom = create_filter(db, shapes.new_shape(*_DEFAULTS)) if record is None else open_filter(db, record)
     is_new = bloom.add(call.argv[2])
     if is_new:
         _save(call, bloom, record, b"bf.add")
@@ -176,7 +176,7 @@ def bf_exists(call: Call) -> Reply:
     record = call.db.read(call.argv[1])
     if record is None or record.type is not _BLOOM:  # as in Redis, another type is no error
         return False
-    bloom = opened(call.db, record)
+    bloom = open_filter(call.db, record)
     return bloom.has(bloom.hash_values(call.argv[2]))
 
 
@@ -192,7 +192,7 @@ def bf_mexists(call: Call) -> Reply:
     record, items = call.db.read(call.argv[1]), call.argv[2:]
     if record is None or record.type is not _BLOOM:
         return [False] * len(items)
-    bloom = opened(call.db, record)
+    bloom = open_filter(call.db, record)
     return [bloom.has(bloom.hash_values(item)) for item in items]
 
 
@@ -206,7 +206,7 @@ def bf_mexists(call: Call) -> Reply:
 @_reading("bf.card", arity=2, flags=Flag.READONLY | Flag.FAST)
 def bf_card(call: Call) -> Reply:
     record = call.db.read_typed(call.argv[1], _BLOOM)
-    return 0 if record is None else opened(call.db, record).count
+    return 0 if record is None else open_filter(call.db, record).count
 
 
 @manual("""
@@ -284,11 +284,11 @@ def bf_loadchunk(call: Call) -> Reply:
     record = call.db.typed(call.argv[1], _BLOOM)
     try:
         if iterator == chunks.AFTER_HEADER:
-            bloom = created(call.db, *chunks.read_header(chunk))
+            bloom = create_filter(call.db, *chunks.read_header(chunk))
         elif record is None:
             raise _NOT_FOUND
         else:
-            bloom = opened(call.db, record)
+            bloom = open_filter(call.db, record)
             pages = chunks.read_pages(bloom.shape, chunk)
             if iterator != chunks.iterator_after(pages):
                 raise BadFormat("the iterator belongs to another chunk")

@@ -95,11 +95,11 @@ class Filter:
         return _HEADER.pack(SPLIT, self._incarnation, self.count) + self.shape.packed
 
 
-def created(db: Database, shape: Shape, count: int = 0) -> Filter:
+def create_filter(db: Database, shape: Shape, count: int = 0) -> Filter:
     return Filter(db, db.databases.new_incarnation(), count, shape)
 
 
-def opened(db: Database, record: Record) -> Filter:
+def open_filter(db: Database, record: Record) -> Filter:
     raw, start = record.raw, record.start
     _, incarnation, count = _HEADER.unpack_from(raw, start)
     return Filter(db, incarnation, count, shape_of(raw[start + _HEADER.size :]))

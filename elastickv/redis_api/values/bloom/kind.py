@@ -10,9 +10,9 @@ from elastickv.formats import Since
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.bloom import chunks, filters
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import RECORD_OVERHEAD, measured
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, measure_memory
 from elastickv.redis_api.values.own_kind import OwnKind
-from elastickv.redis_api.values.pieces import Encoded, Following, Piece
+from elastickv.redis_api.values.pieces import Piece, RdbValue, ReplicationRules
 from elastickv.redis_api.values.records import Record
 
 _WRITES: Final = b"BF.ADD BF.MADD BF.INSERT BF.RESERVE BF.LOADCHUNK BF.LOAD".split()
@@ -24,7 +24,7 @@ class BloomKind(OwnKind):
     rdb_type = 110
 
     def strings(self, db: Database, record: Record) -> Iterator[bytes]:
-        return chunks.all_chunks(filters.opened(db, record))
+        return chunks.all_chunks(filters.open_filter(db, record))
 
     def checked(self, strings: Iterator[bytes]) -> Iterator[bytes]:
         header = next(strings, b"")
@@ -35,7 +35,7 @@ class BloomKind(OwnKind):
             yield chunk
 
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
-        bloom = filters.created(db, *chunks.read_header(value[0]))
+        bloom = filters.create_filter(db, *chunks.read_header(value[0]))
         for chunk in value[1:]:
             for number, page in chunks.read_pages(bloom.shape, chunk):
                 bloom.merge_page(number, page)
@@ -43,8 +43,8 @@ class BloomKind(OwnKind):
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         if not samples:
-            return measured(db, record)
-        bloom = filters.opened(db, record)
+            return measure_memory(db, record)
+        bloom = filters.open_filter(db, record)
         size, items_left = 0, bloom.count
         for _, pages, page_bytes, _, capacity in bloom.shape.subfilters:
             used_pages = round(pages * (1 - (1 - 1 / pages) ** min(items_left, capacity)))
@@ -52,7 +52,7 @@ class BloomKind(OwnKind):
             items_left -= capacity
         return size
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         strings = value.each(partial(self.elements, value.kind))
         header = next(strings)
         shape, count = chunks.read_header(header)
@@ -65,7 +65,7 @@ class BloomKind(OwnKind):
 KIND: Final = BloomKind(
     (b"BF.MADD", b"BF.CARD", b"BF.DEBUG"),
     {BloomKind.rdb_type: ("", None)},
-    following=Following(refused=dict.fromkeys(_WRITES, "a Bloom filter of another server")),
+    following=ReplicationRules(refused=dict.fromkeys(_WRITES, "a Bloom filter of another server")),
     format_version=Since.BLOOM_FILTERS,
     module=modules.BLOOM,
 )

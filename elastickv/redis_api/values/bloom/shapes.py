@@ -17,7 +17,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat
 
 PAGE_BYTES: Final = 480
 """Eight pages with their keys fill a page of LMDB."""
-LEAST_ERROR_RATE: Final = 1e-15
+MIN_ERROR_RATE: Final = 1e-15
 MAX_CAPACITY: Final = 1 << 30
 MAX_EXPANSION: Final = 32_768
 MAX_SUBFILTERS: Final = 256
@@ -83,7 +83,7 @@ def checked_shape(packed: bytes) -> Shape:
     if not rest and 0 < subfilters <= MAX_SUBFILTERS:
         shape = Shape(packed)
         if (
-            LEAST_ERROR_RATE <= shape.error_rate < 1
+            MIN_ERROR_RATE <= shape.error_rate < 1
             and shape.expansion <= MAX_EXPANSION
             and shape.size_bytes <= MAX_BYTES
             and all(map(_is_valid, shape.subfilters))

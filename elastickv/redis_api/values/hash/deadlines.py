@@ -21,7 +21,7 @@ from typing import Final
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.redis_api.values.collections import (
     INLINE,
-    LONGEST_ITEM,
+    MAX_ITEM_BYTES,
     MEMBERS_HEADER,
     SECOND_INCARNATION_AT,
     SPLIT,
@@ -83,7 +83,7 @@ class InlineDeadlines:
     def payload(self, encoding: int) -> tuple[bytes, bool]:
         """Write what is not written yet. Returns the payload of the record, and whether it has deadlines."""
         values, deadlines = self.plain.fields, self._by_field
-        limit = min(THRESHOLDS.inline_bytes, LONGEST_ITEM)
+        limit = min(THRESHOLDS.inline_bytes, MAX_ITEM_BYTES)
         # Each field needs two lengths and, if any field expires, a deadline.
         size = len(values) * (12 if deadlines else 4)
         if size > limit or size + sum(map(len, values)) + sum(map(len, values.values())) > limit:

@@ -3,7 +3,7 @@
 from functools import partial
 from typing import Final
 
-from elastickv.redis_api.values.pieces import Following
+from elastickv.redis_api.values.pieces import ReplicationRules
 
 _RESUME: Final = """
 local postponed, cursor, examined = tonumber(ARGV[1]), ARGV[2], 0
@@ -44,7 +44,7 @@ def _with_fields_last(words_per_field: int, words: list[bytes]) -> list[list[byt
     return [[*words[:start], *words[end:], *words[start:end]]]
 
 
-FOLLOWING: Final = Following(
+REPLICATION_RULES: Final = ReplicationRules(
     rewritten={b"HSETEX": partial(_with_fields_last, 2), b"HPEXPIREAT": partial(_with_fields_last, 1)},
     times={b"HSETEX": 0, b"HPEXPIREAT": 1},
     resume=_RESUME,

@@ -13,7 +13,7 @@ from elastickv.formats import Since
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.values import events, members, paced_draws
-from elastickv.redis_api.values.collections import HASHTABLE, INLINE, LONGEST_ITEM, encoding_of
+from elastickv.redis_api.values.collections import HASHTABLE, INLINE, MAX_ITEM_BYTES, encoding_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash import plain
 from elastickv.redis_api.values.hash.deadlines import InlineDeadlines, SplitDeadlines, TimedField, decode_inline
@@ -240,7 +240,7 @@ def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) 
     fields = plain.fields_of(pairs)
     limits = db.databases.limits
     encoding = plain.encoding_after(limits, pairs, len(fields))
-    if sum(len(word) for word in pairs) <= min(THRESHOLDS.inline_bytes, LONGEST_ITEM):
+    if sum(len(word) for word in pairs) <= min(THRESHOLDS.inline_bytes, MAX_ITEM_BYTES):
         payload = plain.inline_payload(encoding, fields, None)
         if len(payload) <= THRESHOLDS.inline_bytes:
             physical, raw = db.store(key, RecordType.HASH, payload, deadline)

@@ -25,11 +25,11 @@ from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash.deadlines import TimedField
-from elastickv.redis_api.values.hash.following import FOLLOWING
+from elastickv.redis_api.values.hash.following import REPLICATION_RULES
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
 from elastickv.redis_api.values.kind import Kind
-from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.pieces import Piece, RdbValue
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record, summary_of
 from elastickv.thresholds import THRESHOLDS
@@ -93,11 +93,11 @@ class HashKind(Kind):
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
         if value and len(value[0]) > 2:
-            return rdb.framed(VALKEY_TYPE, write(value, pause), rdb.VALKEY_VERSION)
+            return rdb.dump_payload(VALKEY_TYPE, write(value, pause), rdb.VALKEY_VERSION)
         words = [word for pair in value for word in pair]
         if encoding == b"listpack":
-            return rdb.framed(16, rdb.string(listpack.encode(words)))
-        return rdb.framed(4, forms.strings(len(value), words, pause))
+            return rdb.dump_payload(16, rdb.string(listpack.encode(words)))
+        return rdb.dump_payload(4, forms.strings(len(value), words, pause))
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
         found = opened(db, record)
@@ -117,7 +117,7 @@ class HashKind(Kind):
     def words(self, element: Any) -> list[bytes]:
         return [element[0], element[1]]
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         return _pieces(self, value)
 
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
@@ -134,7 +134,7 @@ def _alive(fields: list[Any], now_ms: int) -> dict[bytes, bytes]:
     return {field[0]: field[1] for field in fields if len(field) < 3 or not 0 < field[2] <= now_ms}
 
 
-def _pieces(kind: Kind, value: Encoded) -> Iterator[Piece]:
+def _pieces(kind: Kind, value: RdbValue) -> Iterator[Piece]:
     for batch in value.batches(partial(kind.elements, value.kind), kind.words):
         by_deadline: dict[int, list[bytes]] = {}
         for element, pair in batch:
@@ -214,4 +214,4 @@ _OF_REDIS: Final[forms.Forms] = {
     25: ("8s", partial(read_fields, kind=25)),
 }
 _OF_VALKEY: Final[forms.Forms] = {VALKEY_TYPE: ("*ss8", partial(read_fields, kind=VALKEY_TYPE))}
-KIND: Final = HashKind((b"HSET", b"HLEN", b"HSCAN 0"), _COMMON | _OF_REDIS, _COMMON | _OF_VALKEY, FOLLOWING)
+KIND: Final = HashKind((b"HSET", b"HLEN", b"HSCAN 0"), _COMMON | _OF_REDIS, _COMMON | _OF_VALKEY, REPLICATION_RULES)

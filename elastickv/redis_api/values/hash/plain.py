@@ -9,7 +9,7 @@ from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import (
     HASHTABLE,
     LISTPACK,
-    LONGEST_ITEM,
+    MAX_ITEM_BYTES,
     EncodingLimits,
     encoding_of,
     member_key,
@@ -72,7 +72,7 @@ class InlineHash:
         databases = db.databases
         limits = databases.limits
         longest = _longest(pairs)
-        small = longest <= THRESHOLDS.inline_bytes and longest <= LONGEST_ITEM
+        small = longest <= THRESHOLDS.inline_bytes and longest <= MAX_ITEM_BYTES
         body = record.raw[record.start + 2 :] if small and len(pairs) <= THRESHOLDS.few_hash_words else None
         fields = self.fields.copy()
         for at in range(0, len(pairs), 2):

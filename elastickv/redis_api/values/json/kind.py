@@ -16,9 +16,9 @@ from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.json.document import Document
 from elastickv.redis_api.values.json.parts import BYTES_PER_STEP
-from elastickv.redis_api.values.json.pieces import FOLLOWING, document_pieces, rounded_number
+from elastickv.redis_api.values.json.pieces import REPLICATION_RULES, document_pieces, rounded_number
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind
-from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.pieces import Piece, RdbValue
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record, RecordType
 
@@ -55,7 +55,7 @@ class JsonKind(Kind):
         return rdb_foreign.MODULE, [_HEAD, rdb.length(sum(map(len, pieces))), *pieces, _END]
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
-        return rdb.framed(rdb_foreign.MODULE, [_HEAD, *rdb.string(value), _END])
+        return rdb.dump_payload(rdb_foreign.MODULE, [_HEAD, *rdb.string(value), _END])
 
     def skip(self, kind: int, reader: Reader) -> None:
         _begin(reader)
@@ -68,13 +68,13 @@ class JsonKind(Kind):
         rdb_foreign.skip_fields(reader)
         return text
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         return document_pieces(value.name, self._text_of(value))
 
-    def rounded_number(self, value: Encoded) -> str:
+    def rounded_number(self, value: RdbValue) -> str:
         return rounded_number(self._text_of(value))
 
-    def _text_of(self, value: Encoded) -> bytes:
+    def _text_of(self, value: RdbValue) -> bytes:
         reader = value.reader()
         reader.room = max(rdb.MAX_STRING, 2 * value.size)
         return bytes(self.restore(value.kind, reader, reader.room))
@@ -123,7 +123,7 @@ def _integer(digits: str) -> tuple[float]:
 KIND: Final = JsonKind(
     (b"JSON.SET", b"", b"JSON.TYPE $"),
     {rdb_foreign.MODULE: ("", None)},
-    following=FOLLOWING,
+    following=REPLICATION_RULES,
     format_version=Since.JSON,
     module=modules.JSON,
     browsing=(b"JSON.GET", b"JSON.OBJKEYS", b"JSON.OBJLEN", b"JSON.ARRLEN", b"JSON.STRLEN"),

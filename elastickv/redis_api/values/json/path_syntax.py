@@ -18,7 +18,7 @@ MAX_NESTING: Final = 16
 
 
 class Step:
-    """`.name`, `[0,1]` or `..*`. A selector is a name, an index, a slice, EVERY, or the `Condition` of a filter."""
+    """`.name`, `[0,1]` or `..*`. A selector is a name, an index, a slice, WILDCARD, or the `Condition` of a filter."""
 
     def __init__(self, selectors: list[Any], descends: bool) -> None:
         self.selectors = selectors
@@ -28,7 +28,7 @@ class Step:
         return all(isinstance(selector, str) for selector in self.selectors)
 
 
-EVERY: Final[Any] = object()
+WILDCARD: Final[Any] = object()
 
 
 class Query:
@@ -152,7 +152,7 @@ class _Parser:
 
     def name(self) -> Any:
         if self._take("*"):
-            return EVERY
+            return WILDCARD
         if name := self._match(_NAME):
             return name
         raise self.error("a name")
@@ -176,7 +176,7 @@ class _Parser:
 
     def _selector(self) -> Any:
         if self._take_after_spaces("*"):
-            return EVERY
+            return WILDCARD
         if self._take("?"):
             return self._any_of()
         if quoted := self._match(_QUOTED):

@@ -16,7 +16,7 @@ from elastickv.redis_api.codecs import rdb, rdb_foreign
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.json import path_syntax
 from elastickv.redis_api.values.json.text import MAX_DEPTH, TOO_DEEP, encode, parse
-from elastickv.redis_api.values.pieces import PIECE_BYTES, PIECE_ELEMENTS, Edit, Following, Piece
+from elastickv.redis_api.values.pieces import PIECE_BYTES, PIECE_ELEMENTS, Edit, Piece, ReplicationRules
 
 Command = list[bytes]
 
@@ -162,6 +162,6 @@ def _edits(words: Command) -> list[Edit]:
     return [Edit(words, is_plain, replaces, [b"JSON.SET", words[1], b"$", b"null", b"NX"] if may_create else None)]
 
 
-FOLLOWING: Final = Following(
+REPLICATION_RULES: Final = ReplicationRules(
     rewritten_from_valkey=dict.fromkeys((b"JSON.DEL", b"JSON.FORGET"), _delete_as_valkey), edits=_edits
 )

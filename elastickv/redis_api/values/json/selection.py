@@ -11,7 +11,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.json import patterns
 from elastickv.redis_api.values.json.document import Document, Location
 from elastickv.redis_api.values.json.parts import BYTES_PER_STEP
-from elastickv.redis_api.values.json.path_syntax import EVERY, Condition, Query, Step
+from elastickv.redis_api.values.json.path_syntax import WILDCARD, Condition, Query, Step
 from elastickv.redis_api.values.json.stored import (
     ARRAY,
     INTEGER,
@@ -118,7 +118,7 @@ class _Selection:
             self._spend(len(value))
 
     def _selected(self, selector: Any, value: Any) -> Iterator[tuple[Key, Any]]:
-        if selector is EVERY:
+        if selector is WILDCARD:
             yield from self._values.children(value)
         elif isinstance(selector, Condition):
             for key, child in self._values.children(value):

@@ -9,7 +9,7 @@ from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import Kind, measured
+from elastickv.redis_api.values.kind import Kind, measure_memory
 from elastickv.redis_api.values.list.lists import List, store_list
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
@@ -48,7 +48,7 @@ class ListKind(Kind):
         store_list(db, key, value, deadline)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
-        return measured(db, record)  # there are few records, each with many elements
+        return measure_memory(db, record)  # there are few records, each with many elements
 
     def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
         return self.load(db, record), True
@@ -70,7 +70,7 @@ class ListKind(Kind):
         for node in nodes:
             parts += [rdb.length(_PACKED_NODE), *rdb.string(listpack.encode(node))]
             pause()
-        return rdb.framed(18, parts)
+        return rdb.dump_payload(18, parts)
 
 
 def _read_quicklist(reader: Reader) -> Iterator[bytes]:

@@ -13,7 +13,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import Kind
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
-from elastickv.redis_api.values.set.sets import SplitSet, loaded, opened, store
+from elastickv.redis_api.values.set.sets import SplitSet, encoding_after_load, opened, store
 from elastickv.thresholds import THRESHOLDS
 
 
@@ -25,7 +25,7 @@ class SetKind(Kind):
         return list(opened(db, record).members())
 
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
-        store(db, key, value, loaded(db.databases.limits, value), deadline)
+        store(db, key, value, encoding_after_load(db.databases.limits, value), deadline)
 
     def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
         return self.load(db, record), False
@@ -36,8 +36,8 @@ class SetKind(Kind):
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
         if encoding == b"intset":
-            return rdb.framed(11, rdb.string(ziplist.encode_intset(sorted(map(int, value)))))
-        return rdb.framed(2, forms.strings(len(value), value, pause))
+            return rdb.dump_payload(11, rdb.string(ziplist.encode_intset(sorted(map(int, value)))))
+        return rdb.dump_payload(2, forms.strings(len(value), value, pause))
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
         found = opened(db, record)

@@ -11,6 +11,7 @@ from itertools import pairwise, repeat
 from operator import itemgetter
 from typing import Final, cast
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.values import members, paced_draws
@@ -19,7 +20,7 @@ from elastickv.redis_api.values.collections import (
     INLINE,
     INTSET,
     LISTPACK,
-    LONGEST_ITEM,
+    MAX_ITEM_BYTES,
     EncodingLimits,
     encoding_of,
     member_key,
@@ -58,7 +59,7 @@ class PackedMembers(dict[bytes, bytes]):
 
 
 def pack_members(members: Iterable[bytes]) -> PackedMembers:
-    """No member may be longer than LONGEST_ITEM."""
+    """No member may be longer than MAX_ITEM_BYTES."""
     return PackedMembers({member: packed_item(member) for member in members})
 
 
@@ -93,12 +94,12 @@ class InlineSet:
             new = [] if wanted[0] in packed else wanted
         else:
             new = [member for member in dict.fromkeys(wanted) if member not in packed]
-        encoding = presized(limits, self.encoding, len(wanted))
+        encoding = presized_encoding(limits, self.encoding, len(wanted))
         if new:
-            encoding = grown(limits, encoding, len(packed), new, packed)
+            encoding = encoding_after_add(limits, encoding, len(packed), new, packed)
         if not new and encoding == self.encoding:
             return 0
-        if max(map(len, new), default=0) <= min(THRESHOLDS.inline_bytes, LONGEST_ITEM):
+        if max(map(len, new), default=0) <= min(THRESHOLDS.inline_bytes, MAX_ITEM_BYTES):
             changed = PackedMembers(packed)
             for member in new:
                 changed[member] = packed_item(member)
@@ -183,9 +184,9 @@ class SplitSet(SplitMembers):
         new = [member for member in distinct if members.get(view, prefix, member) is None]
         encoding = self.encoding
         if encoding != HASHTABLE:
-            encoding = presized(self._db.databases.limits, encoding, len(wanted))
+            encoding = presized_encoding(self._db.databases.limits, encoding, len(wanted))
             if new:
-                encoding = grown(self._db.databases.limits, encoding, self._count, new, self.members())
+                encoding = encoding_after_add(self._db.databases.limits, encoding, self._count, new, self.members())
         added = self._db.databases.reservoirs.added
         for member in new:
             members.put(view, prefix, member, b"")
@@ -266,14 +267,14 @@ def create(db: Database, key: bytes, wanted: Sequence[bytes], deadline: int = 0)
         encoding = LISTPACK
     else:
         encoding = HASHTABLE
-    store(db, key, distinct, grown(limits, encoding, 0, distinct, ()), deadline)
+    store(db, key, distinct, encoding_after_add(limits, encoding, 0, distinct, ()), deadline)
     return len(distinct)
 
 
 def store(db: Database, key: bytes, distinct: Sequence[bytes], encoding: int, deadline: int = 0) -> None:
     """Store a new set with this encoding, whatever the key held before. `distinct` must not be empty."""
     databases = db.databases
-    most = min(THRESHOLDS.inline_bytes, LONGEST_ITEM)
+    most = min(THRESHOLDS.inline_bytes, MAX_ITEM_BYTES)
     if sum(map(len, distinct)) <= most:
         packed = in_order(pack_members(distinct), encoding)
         payload = pack(encoding, packed.values())
@@ -294,7 +295,7 @@ def in_order(packed: PackedMembers, encoding: int) -> PackedMembers:
     return PackedMembers({member: packed[member] for member in sorted(packed, key=int)})
 
 
-def presized(limits: EncodingLimits, encoding: int, count: int) -> int:
+def presized_encoding(limits: EncodingLimits, encoding: int, count: int) -> int:
     """Redis converts to a hashtable at once when the number of arguments exceeds the limit, even with duplicates."""
     if (encoding == LISTPACK and count > limits.set_entries) or (
         encoding == INTSET and count > limits.set_intset_entries
@@ -303,7 +304,9 @@ def presized(limits: EncodingLimits, encoding: int, count: int) -> int:
     return encoding
 
 
-def grown(limits: EncodingLimits, encoding: int, count: int, new: Sequence[bytes], old: Iterable[bytes]) -> int:
+def encoding_after_add(
+    limits: EncodingLimits, encoding: int, count: int, new: Sequence[bytes], old: Iterable[bytes]
+) -> int:
     """The encoding in Redis after adding `new` members one by one to a set of `count` members (`old`)."""
     at = 0
     if encoding == INTSET:
@@ -325,12 +328,15 @@ def grown(limits: EncodingLimits, encoding: int, count: int, new: Sequence[bytes
     return encoding
 
 
-def loaded(limits: EncodingLimits, distinct: Sequence[bytes]) -> int:
+def encoding_after_load(limits: EncodingLimits, distinct: Sequence[bytes]) -> int:
     """The encoding of a set that Redis loads from an RDB payload."""
     if len(distinct) > min(limits.set_intset_entries, _INTSET_BOUND):
         return HASHTABLE
-    return grown(limits, INTSET, 0, distinct, ())
+    return encoding_after_add(limits, INTSET, 0, distinct, ())
 
 
 def _decode(payload: bytes) -> PackedMembers:
     return pack_members(unpack(payload))
+
+
+add_former_names(globals())

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from elastickv.redis_api.values.pieces import Following
+from elastickv.redis_api.values.pieces import ReplicationRules
 from elastickv.redis_api.values.stream.producers import automatic_id
 
 _TRIMMING: Final = (b"MAXLEN", b"MINID")
@@ -38,4 +38,4 @@ def _for_clients(words: list[bytes]) -> list[list[bytes]]:
     return [kept + words[at:], [b"XIDMPRECORD", words[1], *producer, words[at]]]
 
 
-FOLLOWING: Final = Following({b"XADD": _for_clients, b"XTRIM": _for_clients}, _HARMLESS)
+REPLICATION_RULES: Final = ReplicationRules({b"XADD": _for_clients, b"XTRIM": _for_clients}, _HARMLESS)

@@ -25,6 +25,7 @@ from collections.abc import Iterator
 from struct import Struct
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, u32
 from elastickv.redis_api.codecs.arguments import INT64_MAX
@@ -47,7 +48,7 @@ _HAS_FURTHER: Final = 1 << 31
 _REPORTS: Final = 1 << 30
 
 
-class Pending:
+class PendingEntry:
     """An entry that was delivered but not acknowledged."""
 
     __slots__ = ("consumer", "count", "delivered_ms", "id", "place")
@@ -70,9 +71,9 @@ class Pending:
         self.count = min(self.count + 1, INT64_MAX)
 
 
-def _pending(id: int, raw: bytes) -> Pending:
+def _pending(id: int, raw: bytes) -> PendingEntry:
     fields = (_PENDING if len(raw) == _PENDING.size else _ORDERED).unpack(raw)
-    return Pending(id, fields[0], fields[1], fields[2], fields[3] if len(fields) > 3 else 0)
+    return PendingEntry(id, fields[0], fields[1], fields[2], fields[3] if len(fields) > 3 else 0)
 
 
 class Consumer:
@@ -228,11 +229,11 @@ class Group:
     def _owned_key(self, consumer: int, id: int) -> bytes:
         return b"%bq%b%b%b" % (self._stream.prefix, u32(self._number), u32(consumer), id.to_bytes(16))
 
-    def find(self, id: int) -> Pending | None:
+    def find(self, id: int) -> PendingEntry | None:
         raw = self._view.get(self._pending_key(id))
         return None if raw is None else _pending(id, raw)
 
-    def put(self, pending: Pending, *, new: bool = False) -> None:
+    def put(self, pending: PendingEntry, *, new: bool = False) -> None:
         """Store the changes to a pending entry, except a change of the consumer (`change_owner`)."""
         view = self._view
         consumer, delivered_ms, count = pending.consumer, pending.delivered_ms, pending.count
@@ -244,26 +245,26 @@ class Group:
         if self._indexed and pending.id <= self._indexed:
             if not new:
                 self._unplace(pending)
-            pending.place = Pending(pending.id, consumer, delivered_ms, count, order).place
+            pending.place = PendingEntry(pending.id, consumer, delivered_ms, count, order).place
             self._place(pending)
 
     def deliver(self, consumer: Consumer, id: int, now_ms: int) -> None:
         """Deliver an entry to a consumer. If it is pending for another one, it changes its owner."""
         pending = self.find(id)
         if pending is None:
-            self.add(consumer, Pending(id, consumer.number, now_ms, 1))
+            self.add(consumer, PendingEntry(id, consumer.number, now_ms, 1))
             return
         pending.delivered_ms, pending.count = now_ms, 1
         self.change_owner(pending, consumer)
 
-    def add(self, consumer: Consumer, pending: Pending) -> None:
+    def add(self, consumer: Consumer, pending: PendingEntry) -> None:
         self.put(pending, new=True)
         self._view.put(self._owned_key(consumer.number, pending.id), b"")
         self.pending += 1
         consumer.pending += 1
         self.floor = min(self.floor, pending.id)
 
-    def change_owner(self, pending: Pending, consumer: Consumer) -> None:
+    def change_owner(self, pending: PendingEntry, consumer: Consumer) -> None:
         """Change the owner of a pending entry, and store its other changes. Then call `save_with_consumers`."""
         if pending.consumer != consumer.number:
             before = self.numbered(pending.consumer)
@@ -274,7 +275,7 @@ class Group:
             pending.consumer = consumer.number
         self.put(pending)
 
-    def remove_pending(self, pending: Pending) -> Consumer:
+    def remove_pending(self, pending: PendingEntry) -> Consumer:
         """Remove an entry from the PEL. Returns the consumer that owned the entry, which the caller must save."""
         consumer = self.numbered(pending.consumer)
         self._delete_pending(pending.id)
@@ -298,7 +299,7 @@ class Group:
             self.remove_pending(pending)
         return pending is not None
 
-    def all_pending(self, start: int, end: int, *, reverse: bool = False) -> Iterator[Pending]:
+    def all_pending(self, start: int, end: int, *, reverse: bool = False) -> Iterator[PendingEntry]:
         start = max(start, self.floor)
         if not self.pending or start > end:
             return
@@ -319,11 +320,11 @@ class Group:
     def _place_key(self, place: int, id: int) -> bytes:
         return b"%bt%b%b%b" % (self._stream.prefix, u32(self._number), place.to_bytes(16), id.to_bytes(16))
 
-    def _place(self, pending: Pending) -> None:
+    def _place(self, pending: PendingEntry) -> None:
         self._view.put(self._place_key(pending.place, pending.id), b"")
         self._oldest = min(self._oldest, pending.place)
 
-    def _unplace(self, pending: Pending) -> None:
+    def _unplace(self, pending: PendingEntry) -> None:
         self._view.delete(self._place_key(pending.place, pending.id))
 
     @property
@@ -349,7 +350,7 @@ class Group:
         self._indexed = ids.LAST
         return True
 
-    def longest_idle(self) -> Iterator[Pending | None]:
+    def longest_idle(self) -> Iterator[PendingEntry | None]:
         """The pending entries in the order of their delivery, after `prepare_claims`. The caller must save the group.
 
         An entry that the stream no longer has cannot be claimed. It is yielded as None, and only once, so that such
@@ -458,3 +459,6 @@ class References:
         for group in self._groups:
             if group in self._changed:
                 group.save_with_consumers()
+
+
+add_former_names(globals())

@@ -14,13 +14,13 @@ from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, measured
-from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, measure_memory
+from elastickv.redis_api.values.pieces import Piece, RdbValue
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.stream import ids, rdb_streams
-from elastickv.redis_api.values.stream.following import FOLLOWING
-from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, Pending, all_groups, new_group
+from elastickv.redis_api.values.stream.following import REPLICATION_RULES
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, PendingEntry, all_groups, new_group
 from elastickv.redis_api.values.stream.producers import Producers, message_of
 from elastickv.redis_api.values.stream.streams import Stream
 from elastickv.redis_api.values.stream.values import (
@@ -74,7 +74,7 @@ class StreamKind(Kind):
         if samples:
             return super().memory(db, record, samples)
         # The records "p" and "q" of pending entries need not be read, because their size is known.
-        stream, size = Stream(db, b"", record), partial(measured, db, record)
+        stream, size = Stream(db, b"", record), partial(measure_memory, db, record)
         pending: int = sum(group.pending for group in all_groups(stream))
         entries = stream.size_of_entries()
         entries = size(b"e", b"f") if entries is None else entries + stream.count * RECORD_OVERHEAD
@@ -84,7 +84,7 @@ class StreamKind(Kind):
         return rdb_streams.WRITTEN, rdb_streams.stored_parts(Stream(db, b"", record))
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
-        return rdb.framed(rdb_streams.WRITTEN, rdb_streams.write(value, pause))
+        return rdb.dump_payload(rdb_streams.WRITTEN, rdb_streams.write(value, pause))
 
     def skip(self, kind: int, reader: Reader) -> None:
         _after_nodes(kind, reader)
@@ -92,7 +92,7 @@ class StreamKind(Kind):
     def restore(self, kind: int, reader: Reader, most_bytes: int) -> Any:
         return rdb_streams.read(reader, kind, most_bytes)
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         """Yield the commands that write the stream. The groups come first, with RESTORE, because no other command can
         make a deleted entry pending."""
         name = value.name
@@ -100,7 +100,7 @@ class StreamKind(Kind):
         is_new = stream.producers or any(group.released for group in stream.groups)
         claims = _take_claims(value, stream)
         empty = rdb_streams.write(replace(stream, last=0, max_deleted=0, added=0), kind=rdb_streams.NEWEST)
-        restore = [b"RESTORE", name, b"0", rdb.framed(rdb_streams.NEWEST, empty, rdb.NEWEST_VERSION)]
+        restore = [b"RESTORE", name, b"0", rdb.dump_payload(rdb_streams.NEWEST, empty, rdb.NEWEST_VERSION)]
         yield Piece(restore, needs_format_2="it has released entries or idempotent producers" if is_new else "")
         found = 0
         for id, words in _entries(value):
@@ -190,9 +190,9 @@ def _save_group(stream: Stream, value: GroupValue) -> None:
             counts[pending.id] = pending.count
         else:
             owner = consumers[pending.consumer]
-            group.add(owner, Pending(pending.id, owner.number, pending.delivered_ms, pending.count))
+            group.add(owner, PendingEntry(pending.id, owner.number, pending.delivered_ms, pending.count))
     for id in value.released:
-        group.add(group.no_owner, Pending(id, 0, 0, counts[id]))
+        group.add(group.no_owner, PendingEntry(id, 0, 0, counts[id]))
     group.save_with_consumers()
 
 
@@ -217,7 +217,7 @@ def _after_nodes(kind: int, reader: Reader) -> tuple[int, StreamValue]:
     return rdb_streams.read_rest(reader, kind)
 
 
-def _take_claims(value: Encoded, stream: StreamValue) -> list[tuple[bytes, Any]]:
+def _take_claims(value: RdbValue, stream: StreamValue) -> list[tuple[bytes, Any]]:
     """If there are many pending entries, remove those that XCLAIM can add later. Return them with their groups."""
     if sum(len(group.pending) for group in stream.groups) <= PENDING_AT_ONCE:
         return []
@@ -235,10 +235,10 @@ def _take_claims(value: Encoded, stream: StreamValue) -> list[tuple[bytes, Any]]
     return claims
 
 
-def _entries(value: Encoded) -> Iterator[Any]:
+def _entries(value: RdbValue) -> Iterator[Any]:
     return chain.from_iterable(value.each(rdb_streams.read_nodes))
 
 
 _FORMS: Final[forms.Forms] = dict.fromkeys(rdb_streams.READ, (_NODES, None))
 _OF_VALKEY: Final = {kind: _FORMS[kind] for kind in _FORMS if kind <= rdb_streams.NEW}
-KIND: Final = StreamKind((b"XADD", b"XLEN", b"XREVRANGE + - COUNT 1"), _FORMS, _OF_VALKEY, FOLLOWING)
+KIND: Final = StreamKind((b"XADD", b"XLEN", b"XREVRANGE + - COUNT 1"), _FORMS, _OF_VALKEY, REPLICATION_RULES)

@@ -26,8 +26,8 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.streams import Stream
 
-LONGEST_DURATION: Final = 86400
-LARGEST_SIZE: Final = 10_000
+MAX_DURATION: Final = 86400
+MAX_SIZE: Final = 10_000
 _SETTINGS: Final = Struct(">IIQQQQ16s")
 _PRODUCER: Final = Struct(">QQ")
 _HASH: Final = 16

@@ -25,7 +25,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values.rdb_forms import WORDS_BETWEEN_PAUSES, Part, Pause
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.groups import NEVER, UNKNOWN, Consumer, Group, all_groups
-from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers
+from elastickv.redis_api.values.stream.producers import MAX_DURATION, MAX_SIZE, Producers
 from elastickv.redis_api.values.stream.streams import Entry, Stream, size_of_words, words_of
 from elastickv.redis_api.values.stream.values import (
     ConsumerValue,
@@ -326,7 +326,7 @@ def _read_owned(reader: Reader, pending: dict[int, PendingValue]) -> Iterator[Pe
 
 def _read_producers(reader: Reader) -> ProducersValue | None:
     duration, max_size = reader.length(), reader.length()
-    if not (0 < duration <= LONGEST_DURATION and 0 < max_size <= LARGEST_SIZE):
+    if not (0 < duration <= MAX_DURATION and 0 < max_size <= MAX_SIZE):
         raise BadFormat("a stream has invalid settings for idempotent IDs")
     messages = []
     for _ in range(reader.length()):

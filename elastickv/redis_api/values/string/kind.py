@@ -12,7 +12,7 @@ from elastickv.redis_api.codecs.hyperloglog import HyperLogLog
 from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind
-from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.pieces import Piece, RdbValue
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.string.strings import length_of, number_in, part_of, parts_of
@@ -58,7 +58,7 @@ class StringKind(Kind):
     def restore(self, kind: int, reader: Reader, most_bytes: int) -> Any:
         return reader.string()
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         return _pieces(value)
 
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
@@ -68,7 +68,7 @@ class StringKind(Kind):
             return False
 
 
-def _pieces(value: Encoded) -> Iterator[Piece]:
+def _pieces(value: RdbValue) -> Iterator[Piece]:
     """Yield the commands that write a string, whose bytes count as elements.
 
     The first command sets the length, so that zeros need not be written.

@@ -16,7 +16,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.own_kind import OwnKind
-from elastickv.redis_api.values.pieces import Encoded, Following, Piece
+from elastickv.redis_api.values.pieces import Piece, RdbValue, ReplicationRules
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.suggestions.dictionary import Dictionary
 from elastickv.redis_api.values.suggestions.entries import check_payload, rounded, sort_key, text_of
@@ -77,7 +77,7 @@ class SuggestionsKind(OwnKind):
     def memory(self, db: Database, record: Record, samples: int) -> int:
         return Dictionary(db, record).size_bytes
 
-    def pieces(self, value: Encoded) -> Iterator[Piece]:
+    def pieces(self, value: RdbValue) -> Iterator[Piece]:
         for text, score, payload in map(_unpacked, value.each(partial(self.elements, value.kind))):
             options = [b"PAYLOAD", payload] if payload else []
             yield Piece([self.add_command, value.name, text, b"%r" % score, *options], 1)
@@ -86,7 +86,7 @@ class SuggestionsKind(OwnKind):
 KIND: Final = SuggestionsKind(
     (b"FT.SUGADD", b"FT.SUGLEN", b"FT.SUGGET  MAX 100"),  # the prefix is empty
     {SuggestionsKind.rdb_type: ("", None)},
-    following=Following(refused={b"FT.SUGADD": "a dictionary of suggestions of another server"}),
+    following=ReplicationRules(refused={b"FT.SUGADD": "a dictionary of suggestions of another server"}),
     format_version=Since.SUGGESTIONS,
     module=modules.SEARCH,
 )

@@ -15,7 +15,7 @@ from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import read_split
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, estimated, measured
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, estimate_memory, measure_memory
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
@@ -43,8 +43,8 @@ class SortedSetKind(Kind):
     def memory(self, db: Database, record: Record, samples: int) -> int:
         # Each member is in the tree, and in its own record "m".
         if samples:
-            return estimated(db, record, samples, 2)
-        tree = measured(db, record, b"", b"m") + measured(db, record, b"n")
+            return estimate_memory(db, record, samples, 2)
+        tree = measure_memory(db, record, b"", b"m") + measure_memory(db, record, b"n")
         return 2 * tree + read_split(record.payload)[1] * _MEMBER_BYTES
 
     def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
@@ -57,13 +57,13 @@ class SortedSetKind(Kind):
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
         if encoding == b"listpack":
             words = [word for member, score in value for word in (member, format_double(score))]
-            return rdb.framed(17, rdb.string(listpack.encode(words)))
+            return rdb.dump_payload(17, rdb.string(listpack.encode(words)))
         parts: list[Part] = [rdb.length(len(value))]
         for number, (member, score) in enumerate(reversed(value)):
             parts += [*rdb.string(member), _DOUBLE.pack(score)]
             if not number % forms.WORDS_BETWEEN_PAUSES:
                 pause()
-        return rdb.framed(5, parts)
+        return rdb.dump_payload(5, parts)
 
     def name_of(self, element: Any) -> bytes | None:
         return cast(bytes, element[0])

@@ -146,7 +146,7 @@ class ItemExpiry(_Backlog):
         await client.put(next(self._numbers), "text", ttl={"N": str(past)})
 
     def overdue_records(self, view):
-        for table in tables.every(view):
+        for table in tables.all_tables(view):
             yield from view.scan(table.deadlines, table.deadlines + u64(view.now_ms // 1000))
 
     def check(self, leader):

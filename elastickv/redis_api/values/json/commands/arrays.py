@@ -14,13 +14,13 @@ from elastickv.redis_api.values.json.commands.matches import (
     answer_each,
     edit_each,
     existing,
-    growing,
+    growing_command,
     one_or_all,
     optional_path,
     read,
-    reading,
+    read_command,
     save,
-    shrinking,
+    shrinking_command,
 )
 from elastickv.redis_api.values.json.commands.reads import length
 from elastickv.redis_api.values.json.document import Location, argument
@@ -62,7 +62,7 @@ def _insert(call: Call, index: int | None, texts: list[bytes]) -> Reply:
     example: JSON.ARRAPPEND json $.array 1 true
     large: JSON.ARRAPPEND json $.array [{j}]
 """)
-@growing("json.arrappend", arity=-4)
+@growing_command("json.arrappend", arity=-4)
 def json_arrappend(call: Call) -> Reply:
     return _insert(call, None, call.argv[3:])
 
@@ -74,7 +74,7 @@ def json_arrappend(call: Call) -> Reply:
     example: JSON.ARRINSERT json $.array {middle} null
     large: JSON.ARRINSERT json $.array 1 [{j}]
 """)
-@growing("json.arrinsert", arity=-5)
+@growing_command("json.arrinsert", arity=-5)
 def json_arrinsert(call: Call) -> Reply:
     return _insert(call, integer(call.argv[3]), call.argv[4:])
 
@@ -87,7 +87,7 @@ def json_arrinsert(call: Call) -> Reply:
     example: JSON.ARRPOP json .array 0
     large: JSON.ARRPOP json $..*
 """)
-@shrinking("json.arrpop", arity=-2)
+@shrinking_command("json.arrpop", arity=-2)
 def json_arrpop(call: Call) -> Reply:
     path = optional_path(call, 2, 4)
     index = integer(call.argv[3]) if len(call.argv) > 3 else -1
@@ -114,7 +114,7 @@ def json_arrpop(call: Call) -> Reply:
     example: JSON.ARRTRIM json $.array 1 -1
     large: JSON.ARRTRIM json $.array 1 2
 """)
-@shrinking("json.arrtrim", arity=5)
+@shrinking_command("json.arrtrim", arity=5)
 def json_arrtrim(call: Call) -> Reply:
     path, start, stop = parse_path(call.argv[2]), integer(call.argv[3]), integer(call.argv[4])
     document = existing(call)
@@ -141,7 +141,7 @@ def json_arrtrim(call: Call) -> Reply:
     example: JSON.ARRLEN json $.array
     large: JSON.ARRLEN json $..*
 """)
-@reading("json.arrlen", arity=-2)
+@read_command("json.arrlen", arity=-2)
 def json_arrlen(call: Call) -> Reply:
     return length(call, ARRAY)
 
@@ -153,7 +153,7 @@ def json_arrlen(call: Call) -> Reply:
     example: JSON.ARRINDEX json $.array {q}m1{q}
     large: JSON.ARRINDEX json $.array null
 """)
-@reading("json.arrindex", arity=-4)
+@read_command("json.arrindex", arity=-4)
 def json_arrindex(call: Call) -> Reply:
     path = optional_path(call, 2, 6)
     start, stop = [*map(integer, call.argv[4:]), 0, 0][:2]

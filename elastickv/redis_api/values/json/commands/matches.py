@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection
 from functools import partial
 from typing import Any, Final
 
+from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -19,9 +20,9 @@ from elastickv.redis_api.values.json.stored import type_of
 from elastickv.redis_api.values.records import RecordType
 
 command = partial(COMMANDS.command, group="json", module=KIND.module, format_version=KIND.format_version)
-reading = partial(command, flags=Flag.READONLY, key_access=("RO ACCESS",))
-growing = partial(command, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
-shrinking = partial(command, flags=Flag.WRITE | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
+read_command = partial(command, flags=Flag.READONLY, key_access=("RO ACCESS",))
+growing_command = partial(command, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
+shrinking_command = partial(command, flags=Flag.WRITE | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 
 NO_KEY: Final = RedisError(b"ERR could not perform this operation on a key that doesn't exist")
 
@@ -115,3 +116,6 @@ def edit_each(
 
 def one_or_all(path: Path, results: list[Any]) -> Reply:
     return results[-1] if path.legacy else results
+
+
+add_former_names(globals())

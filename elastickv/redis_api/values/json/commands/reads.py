@@ -20,7 +20,7 @@ from elastickv.redis_api.values.json.commands.matches import (
     no_such_path,
     optional_path,
     read,
-    reading,
+    read_command,
 )
 from elastickv.redis_api.values.json.document import Document, inline_text
 from elastickv.redis_api.values.json.kind import KIND
@@ -142,7 +142,7 @@ class _Text:
     large: JSON.GET json $.array[?(@=="m1")]
     many: JSON.SET json $ {{}} => JSON.GET json [$.m{j}]
 """)
-@reading("json.get", arity=-2)
+@read_command("json.get", arity=-2)
 def json_get(call: Call) -> Reply:
     layout: dict[bytes, bytes] = {}
     paths: list[Path] = []
@@ -176,7 +176,7 @@ def json_get(call: Call) -> Reply:
     large: JSON.MGET json $
     many: JSON.MGET [k{j}] $
 """)
-@reading("json.mget", arity=-3, keys=KeySpan(1, -2))
+@read_command("json.mget", arity=-3, keys=KeySpan(1, -2))
 def json_mget(call: Call) -> Reply:
     path = parse_path(call.argv[-1])
     replies: list[bytes | None] = []
@@ -244,7 +244,7 @@ class _Items:
     example: JSON.RESP json $.number
     large: JSON.RESP json
 """)
-@reading("json.resp", arity=-2)
+@read_command("json.resp", arity=-2)
 def json_resp(call: Call) -> Reply:
     path = optional_path(call, 2, 3)
     document = read(call, call.argv[1])
@@ -263,7 +263,7 @@ def json_resp(call: Call) -> Reply:
     example: JSON.TYPE json $.array
     large: JSON.TYPE json $..*
 """)
-@reading("json.type", arity=-2)
+@read_command("json.type", arity=-2)
 def json_type(call: Call) -> Reply:
     path = optional_path(call, 2, 3)
     document = read(call, call.argv[1])
@@ -283,7 +283,7 @@ def json_type(call: Call) -> Reply:
     example: JSON.OBJKEYS json
     large: JSON.OBJKEYS json $.object
 """)
-@reading("json.objkeys", arity=-2)
+@read_command("json.objkeys", arity=-2)
 def json_objkeys(call: Call) -> Reply:
     path = optional_path(call, 2, 3)
     document = read_or_refuse(call, path)
@@ -297,7 +297,7 @@ def json_objkeys(call: Call) -> Reply:
     example: JSON.OBJLEN json $.object
     large: JSON.OBJLEN json $..*
 """)
-@reading("json.objlen", arity=-2)
+@read_command("json.objlen", arity=-2)
 def json_objlen(call: Call) -> Reply:
     return length(call, OBJECT)
 
@@ -339,7 +339,7 @@ container("json.debug", group="json", module=KIND.module, format_version=KIND.fo
     example: JSON.DEBUG MEMORY json $.number
     large: JSON.DEBUG MEMORY json
 """)
-@reading("json.debug|memory", arity=-3, keys=KeySpan(2, 2))
+@read_command("json.debug|memory", arity=-3, keys=KeySpan(2, 2))
 def json_debug_memory(call: Call) -> Reply:
     path = optional_path(call, 3, 4)
     document = read(call, call.argv[2])

@@ -16,10 +16,10 @@ from elastickv.redis_api.values import events
 from elastickv.redis_api.values.json.commands.matches import (
     command,
     existing,
-    growing,
+    growing_command,
     optional_path,
     save,
-    shrinking,
+    shrinking_command,
     to_edit,
 )
 from elastickv.redis_api.values.json.document import Document, Location, argument
@@ -98,7 +98,7 @@ def _set(call: Call, document: Document, path: Path, text: bytes, may_add: bool,
     large: JSON.SET json $.object.* 0
     large: JSON.SET new $ {q}{'x'*length}{q}
 """)
-@growing("json.set", arity=-4)
+@growing_command("json.set", arity=-4)
 def json_set(call: Call) -> Reply:
     argv = call.argv
     text = argv[3]
@@ -159,7 +159,7 @@ def json_mset(call: Call) -> Reply:
     example: JSON.MERGE json $ {{"object":{{"m{i}":null,"new{i}":1}}}}
     large: JSON.MERGE json $.array[*] {{"a":1}}
 """)
-@growing("json.merge", arity=4)
+@growing_command("json.merge", arity=4)
 def json_merge(call: Call) -> Reply:
     _, key, path_text, text = call.argv
     path = parse_path(path_text)
@@ -188,8 +188,8 @@ def json_merge(call: Call) -> Reply:
     example: JSON.FORGET json $.object.m{i}
     large: JSON.FORGET json $.object.*
 """)
-@shrinking("json.forget", arity=-2)
-@shrinking("json.del", arity=-2)
+@shrinking_command("json.forget", arity=-2)
+@shrinking_command("json.del", arity=-2)
 def json_del(call: Call) -> Reply:
     path, key = optional_path(call, 2, 3), call.argv[1]
     document = to_edit(call, key)
@@ -220,7 +220,7 @@ def _delete(call: Call, document: Document, path: Path) -> int:
     example (once): JSON.CLEAR json $.number
     large: JSON.CLEAR json $.*
 """)
-@shrinking("json.clear", arity=-2)
+@shrinking_command("json.clear", arity=-2)
 def json_clear(call: Call) -> Reply:
     path = optional_path(call, 2, 3)
     document = existing(call)

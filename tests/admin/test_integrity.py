@@ -4,9 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from elastickv.admin.integrity import integrity_lines, integrity_summary
 from elastickv.admin.notices import notices
-from elastickv.admin.soundness import soundness, soundness_lines
-from elastickv.app.soundness import Soundness
+from elastickv.app.integrity import IntegrityMonitor
 from elastickv.kv.time_corrections import Corrections
 from elastickv.observability.status import from_stats, to_stats
 from elastickv.runtime.comparisons import Results
@@ -30,7 +30,7 @@ def cluster(*, agreed=None, finalized=1000, interval=24, digests="", repairs=(),
     group = SimpleNamespace(replica=replica, checks=[])
     by_member = {f"n{number}": digest for number, digest in enumerate(digests, 1)}
     results = Results(0, by_member, 1000 * (NOW - HOUR * agreed) if agreed else 0)
-    judge = Soundness(group, SimpleNamespace(results=results), interval * HOUR)
+    judge = IntegrityMonitor(group, SimpleNamespace(results=results), interval * HOUR)
     (check,) = group.checks
     check()
     if finalized is not None:
@@ -77,11 +77,11 @@ def test_the_third_repair_in_30_days_asks_for_a_new_disk():
 
 
 def test_the_lines_of_status_and_doctor():
-    assert list(soundness_lines(cluster(agreed=3, repairs=[721, 5]), NOW)) == [
+    assert list(integrity_lines(cluster(agreed=3, repairs=[721, 5]), NOW)) == [
         "data: all members agreed 3 hours ago",
         "data: n1 was repaired 5 hours ago: a bad page",
     ]
-    assert list(soundness_lines(cluster(finalized=None, repairs=[721]), NOW)) == [
+    assert list(integrity_lines(cluster(finalized=None, repairs=[721]), NOW)) == [
         "data: no regular comparison has succeeded yet (normal in a new cluster)",
         "data: records still lack checksums on n1",
     ]
@@ -89,4 +89,4 @@ def test_the_lines_of_status_and_doctor():
 
 def test_a_node_of_an_earlier_release():
     expected = {"data_agreed": None, "lacking_checksums": ["n1"], "repairs": []}
-    assert soundness([report("n1", **from_stats({}))]) == expected
+    assert integrity_summary([report("n1", **from_stats({}))]) == expected

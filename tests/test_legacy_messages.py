@@ -5,7 +5,7 @@ These are recordings: they stay as they are when a present text changes.
 
 import pytest
 
-from elastickv.old_sentences import codes_of, error_code
+from elastickv.legacy_messages import codes_of, error_code
 
 PROBLEMS = {
     "": "",

@@ -17,7 +17,7 @@ _GRACE_INTERVALS: Final = 1 / 4
 _RECENT_MS: Final = 30 * 86400 * 1000
 
 
-class Soundness:
+class IntegrityMonitor:
     def __init__(self, group: Group, comparisons: Comparisons, interval: float) -> None:
         self._replica = group.replica
         self._comparisons = comparisons

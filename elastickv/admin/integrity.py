@@ -8,7 +8,7 @@ from elastickv.admin.client import Report
 from elastickv.admin.notices import age_text
 
 
-def soundness(reports: Sequence[Report]) -> dict[str, object]:
+def integrity_summary(reports: Sequence[Report]) -> dict[str, object]:
     """Return the keys for --json."""
     return {
         "data_agreed": _agreed(reports),
@@ -17,7 +17,7 @@ def soundness(reports: Sequence[Report]) -> dict[str, object]:
     }
 
 
-def soundness_lines(reports: Sequence[Report], now: float) -> Iterator[str]:
+def integrity_lines(reports: Sequence[Report], now: float) -> Iterator[str]:
     if agreed := _agreed(reports):
         yield f"data: all members agreed {age_text(now - agreed)} ago"
     elif agreed is not None:

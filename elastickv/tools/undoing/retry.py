@@ -12,7 +12,7 @@ from elastickv.tools.migration.errors import TransferError
 
 T = TypeVar("T")
 
-PATIENCE_SECONDS = 60.0
+RETRY_TIMEOUT_SECONDS = 60.0
 _PAUSE_SECONDS: Final = 0.25
 _TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
 """The prefixes of temporary errors. "no such key" is about a draft that has expired or was evicted."""
@@ -28,7 +28,7 @@ def is_temporary(error: BaseException) -> bool:
 
 
 def with_retry(work: Callable[[], T], is_temporary: Callable[[Exception], bool]) -> T:
-    """Call `work`, and retry it after temporary errors for up to PATIENCE_SECONDS.
+    """Call `work`, and retry it after temporary errors for up to RETRY_TIMEOUT_SECONDS.
 
     `work` must be idempotent, because an attempt that has failed may have taken effect.
     """
@@ -39,7 +39,7 @@ def with_retry(work: Callable[[], T], is_temporary: Callable[[Exception], bool])
         except Exception as error:
             if not is_temporary(error):
                 raise
-            end = end or time.monotonic() + PATIENCE_SECONDS
+            end = end or time.monotonic() + RETRY_TIMEOUT_SECONDS
             if time.monotonic() >= end:
-                raise TransferError(f"the cluster has failed for {PATIENCE_SECONDS:g} seconds: {error}") from error
+                raise TransferError(f"the cluster has failed for {RETRY_TIMEOUT_SECONDS:g} seconds: {error}") from error
         time.sleep(_PAUSE_SECONDS)
