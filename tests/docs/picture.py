@@ -80,7 +80,7 @@ def main(directory: Path) -> None:
     cluster = LocalCluster(directory, nodes=3, base="127.0.77.11", steady=True)
     for node, zone in zip(cluster.nodes, "abc", strict=True):
         node.own_flags = [f"--zone={zone}"]
-    with cluster, browser_tab(program("chromium")) as tab:
+    with cluster, browser_tab(program("chromium-headless-shell")) as tab:
         cluster.wait_until_ready()
         node = cluster.nodes[0]
 

@@ -85,7 +85,7 @@ def fill(node: Node) -> None:
 @pytest.fixture(scope="module")
 def tab() -> Iterator[Page]:
     """All tests share it, because a new one takes a second."""
-    with browser_tab(program("chromium")) as tab:
+    with browser_tab(program("chromium-headless-shell")) as tab:
         yield tab
 
 

@@ -17,7 +17,7 @@ COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy
 QUICK_VARIABLE = "QUICK_TESTS_OF_ELASTICKV"
 """This environment variable is set during `make test`. Nodes would warn about a name that begins with ELASTICKV_."""
 NOT_FOR_QUICK_TESTS = re.compile(
-    r"amtool|chromium|docker|fscrypt|go|haproxy|java|javac|minio|mkfs\..*|mvn|nft|node|npm|prom.*|restic|weed"
+    r"amtool|chromium.*|docker|fscrypt|go|haproxy|java|javac|minio|mkfs\..*|mvn|nft|node|npm|prom.*|restic|weed"
 )
 """The programs that `.ci/setup --quick` does not install."""
 
