@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -15,7 +14,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import Denial, refused_prefix
 from elastickv.redis_api.acl.rules import READ
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.execution.jobs import Searching
+from elastickv.redis_api.execution.jobs import SearchJob
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search import loading
@@ -23,29 +22,28 @@ from elastickv.redis_api.search.query.nodes import Query
 from elastickv.redis_api.search.query.options import QueryOptions
 from elastickv.redis_api.search.query.parser import parse_query
 from elastickv.redis_api.search.rows.backfill import backfilled_share
-from elastickv.redis_api.search.rows.catalog import Index, Listing, open_index, read_catalog
-from elastickv.redis_api.search.rows.layout import Manifest, prefix_of, read_head, read_manifest
+from elastickv.redis_api.search.rows.catalog import CatalogEntry, Index, open_index, read_catalog
+from elastickv.redis_api.search.rows.layout import HEAD, Manifest, prefix_of, read_manifest
 from elastickv.redis_api.search.rows.synonyms import synonyms_of
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag
-from elastickv.redis_api.values.shared import SETTINGS_KEY
+from elastickv.redis_api.values.shared import read_settings
 
 if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.context import SearchContext
     from elastickv.redis_api.search.execution.searcher import Searcher
 
 command = partial(COMMANDS.command, group="search", keys=NO_KEYS, module=modules.SEARCH, format_version=Since.SEARCH)
-reading = partial(command, flags=Flag.READONLY | Flag.SEARCH)
+read_command = partial(command, flags=Flag.READONLY | Flag.SEARCH)
 extended_command = partial(command, format_version=Since.EXTENDED_SEARCH)
-extended_reading = partial(reading, format_version=Since.EXTENDED_SEARCH)
+extended_read_command = partial(read_command, format_version=Since.EXTENDED_SEARCH)
 
 RunQuery = Callable[[Call, Index, bytes, QueryOptions], "Searcher"]
 
 UNKNOWN_INDEX: Final = RedisError(b"Unknown index name")
 """Libraries compare this whole text after FT.INFO and FT.DROPINDEX."""
 _DIALECT_SETTING: Final = "search-default-dialect"
-_DIALECT_LINE: Final = re.compile(rb"^%b (\d)$" % _DIALECT_SETTING.encode(), re.MULTILINE)
 
 
 def find_index(call: Call, name: bytes, needed: int = READ, unknown: RedisError | None = None) -> Index:
@@ -99,8 +97,7 @@ def default_options(call: Call) -> QueryOptions:
     """Return the cluster's defaults. A job reads the dialect from its snapshot, since the node's copy may be newer."""
     options = call.state.query_defaults.options()
     if _DIALECT_SETTING in call.state.shared.values and call.view.in_job:
-        line = _DIALECT_LINE.search(call.view.get_often(SETTINGS_KEY) or b"")
-        options.dialect = int(line[1]) if line else QueryOptions().dialect
+        options.dialect = int(read_settings(call.view).get(_DIALECT_SETTING, QueryOptions().dialect))
     return options
 
 
@@ -134,13 +131,17 @@ def begin_search(call: Call, index: Index, options: QueryOptions) -> tuple[Searc
             b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
             % (shown(index.listing.name), 100 * backfilled_share(manifest))
         )
-    if view.attempt and view.writable:
-        read_head(view, index.prefix)  # the search depends on the batch that has written the last row
-        state.scheduler.prefer_search()
+    if view.writable and (view.attempt or isinstance(state.jobs.current, SearchJob)):
+        state.view.peek(partial(_go_before_load, call, index))
     loading.load()
     from elastickv.redis_api.search.execution.context import SearchContext
 
     return SearchContext(call.db, state.search_cache, index, options, state.stopwatch_ns, ends_at), manifest
+
+
+def _go_before_load(call: Call, index: Index, view: View) -> None:
+    view.get(index.prefix + HEAD)  # the search depends on the batch that has written the last row
+    call.state.scheduler.prefer_search()
 
 
 def _end_of_timeout(call: Call, timeout_ms: int) -> int:
@@ -148,14 +149,14 @@ def _end_of_timeout(call: Call, timeout_ms: int) -> int:
     if not timeout_ms:
         return 0
     job = call.state.jobs.current
-    if not isinstance(job, Searching):
+    if not isinstance(job, SearchJob):
         return call.state.stopwatch_ns() + timeout_ms * 1_000_000
     ends_at = job.arrived_at + timeout_ms * 1_000_000
     job.time_out_at(ends_at)
     return ends_at
 
 
-def _is_filled(listing: Listing, view: View) -> bool:
+def _is_filled(listing: CatalogEntry, view: View) -> bool:
     """Whether a search can stop waiting: the index is filled, changed or dropped, or the node no longer serves."""
     try:
         if read_catalog(view).find(listing.generation, listing.name) != listing:
