@@ -110,7 +110,7 @@ lint: $(READY) ## run ruff and actionlint
 .PHONY: types
 types: $(READY) ## run mypy --strict
 	@mypy
-	@MYPYPATH=images:release mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py \
+	@MYPYPATH=images:release:molecule/node/python mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py \
 		molecule/first-day/*.py molecule/run.py roles/*/files/*.py
 
 .PHONY: imports
