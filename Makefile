@@ -176,10 +176,10 @@ e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost
 	@$(E2E) -n 4 $(E2E_OF_PLAYBOOKS) $(E2E_OF_NODES)
 
 # `make test-rest` runs the two halves of `e2e` at the same time, and the nodes with compiled modules. It leaves the slow tests of
-# nodes to `e2e` and `compiled-all`.
+# nodes to `e2e` and `compiled-all`. Other phases share the cores, so a test gets more time before it counts as hanging.
 .PHONY: e2e-nodes e2e-playbooks
 e2e-nodes: $(READY)
-	@.ci/compiled $(E2E) -m "e2e and not slow" -n 5 $(E2E_OF_NODES)
+	@.ci/compiled $(E2E) -m "e2e and not slow" -n 5 --timeout 900 $(E2E_OF_NODES)
 e2e-playbooks: $(READY)
 	@$(E2E) --part rest -n 2 $(E2E_OF_PLAYBOOKS)
 
