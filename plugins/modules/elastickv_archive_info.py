@@ -134,7 +134,7 @@ class Bucket:
             status = error.response["ResponseMetadata"]["HTTPStatusCode"]
             if status not in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_IMPLEMENTED):
                 raise
-            if status == HTTPStatus.NOT_IMPLEMENTED or any(one["Key"] == key for one in self.listed(key)):
+            if status == HTTPStatus.NOT_IMPLEMENTED or any(entry["Key"] == key for entry in self.listed(key)):
                 return {"deleted": 0}  # the server keeps no versions, or the key is still there
             return {
                 "error": f"the access key needs s3:ListBucketVersions to tell an empty from a deleted archive: {error}"
