@@ -9,12 +9,16 @@ import sys
 from pathlib import Path
 
 import pytest
+import redis
 
 from elastickv.admin.client import AdminClient
 from tests.kit import parts, tools
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.eventually import attempt
+from tests.kit.ports import free_port
+from tests.kit.references.redis_server import running_redis_server
 
 
 def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
@@ -29,6 +33,15 @@ def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
 
         LocalCluster(tmp_path).wait_until(answers, "an answer")
     assert not slow
+
+
+def test_a_server_that_does_not_listen_yet_does_not_end_a_wait_but_a_wrong_password_does():
+    with redis.Redis("127.0.0.1", free_port(), retry=None) as early:
+        assert not attempt(early.ping)
+    with running_redis_server("--requirepass", "right") as server:
+        wrong = redis.Redis(server.host, server.port, password="wrong", retry=None)
+        with wrong, pytest.raises(redis.AuthenticationError):
+            attempt(wrong.ping)
 
 
 async def test_a_reply_that_is_due_ends_the_silence() -> None:
