@@ -190,6 +190,8 @@ class Thresholds:
     """The entries in a node of a dictionary of suggestions."""
     frontier_pairs: int = _threshold(12, least=1)
     """The pairs of a length and a score that bound the ranks below such a node. Fewer pairs give a looser bound."""
+    guessed_characters: int = _threshold(3, least=0)
+    """A fuzzy FT.SUGGET tries this many characters, instead of reading a subtree to learn which of them occur."""
     cleared_records: int = _threshold(1000, least=2)
     """One step of housekeeping removes this many expired keys, or records of deleted ones."""
     cleared_hashes: int = _threshold(200, least=1)
@@ -210,6 +212,10 @@ class Thresholds:
     """A row of this size has the deadline of its key beside it. Each document stores where its deadline is."""
     recent_rows: int = _threshold(32, least=1)
     """A query inverts fewer than this many rows again after each write."""
+    scanned_terms: int = _threshold(32, least=0)
+    """New rows are scanned for this many terms. Then the rows are inverted, which makes further queries cheaper."""
+    scanned_words: int = _threshold(256, least=0)
+    """New rows are also inverted if more of their words begin like the term."""
     unsealed_blocks: int = _threshold(24, least=1)
     """While an index has more closed blocks, writes wait."""
     unmerged_segments: int = _threshold(48, least=1)

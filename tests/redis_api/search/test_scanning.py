@@ -6,8 +6,9 @@ from random import Random
 import pytest
 
 from elastickv.redis_api.search.analysis.stemming import common_prefix, stems_of
-from elastickv.redis_api.search.segments import scanning, unsealed
+from elastickv.redis_api.search.segments import unsealed
 from tests.kit.clients.searching import SearchClient
+from tests.kit.thresholds import set_thresholds
 
 ENDINGS = (
     b"s es ies ied sses ed eed edly eedly ing ingly ying y e l ly li tional ency ancy ably ently izer ization ational "
@@ -26,7 +27,7 @@ def test_all_english_words_begin_with_the_common_prefix_of_their_stem():
 
 @pytest.mark.parametrize("options", ["", "LANGUAGE german", "STOPWORDS 1 hoped"])
 @pytest.mark.parametrize("rare", [b"hopeless", "HÄUSER".encode(), "ΟΔΟΣ".encode(), b"sky\\-hope", b"\xff", b"x\xc3"])
-async def test_scanned_rows_give_the_same_results_as_inverted_ones(node, monkeypatch, options, rare):
+async def test_scanned_rows_give_the_same_results_as_inverted_ones(node, options, rare):
     client, rng = SearchClient(node), Random(1)
     words = [b"Hope", b"hoped", b"hoping", b"hop", b"the", b"skies", b"sky", b"dying", b"lying", b"", rare]
     client.do(f"FT.CREATE index {options} SCHEMA text TEXT title TEXT NOSTEM")
@@ -40,7 +41,7 @@ async def test_scanned_rows_give_the_same_results_as_inverted_ones(node, monkeyp
         return client.run("FT.SEARCH", "index", query, "WITHSCORES", "NOCONTENT", "SLOP", 1, "LIMIT", 0, 20)
 
     scanned = list(map(results, queries))
-    monkeypatch.setattr(scanning, "_MAX_SCANS", 0)
+    set_thresholds(scanned_terms=0)
     assert scanned == list(map(results, queries))
     assert scanned[0][0] > 0
 

@@ -22,10 +22,6 @@ from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array
 from elastickv.redis_api.search.segments.postings import Page
 from elastickv.thresholds import THRESHOLDS
 
-_MAX_SCANS: Final = 32
-"""Rows that are asked for more terms are inverted, which makes further queries cheaper."""
-_MAX_WORDS: Final = 256
-"""So are rows in which more words begin like the term."""
 _BETWEEN_ROWS: Final = b" %b " % TEXT_SEPARATOR
 _ASCII_FACTOR: Final = 8
 """This many times more text is prepared without a pause if it is ASCII."""
@@ -59,11 +55,11 @@ class TextScanner:
         """Return a page that has only this term, or no term. Return None if the rows must be inverted instead."""
         self._scans += 1
         prefix = common_prefix(self._definition.language, term) if is_stem else term
-        if not (self._text and prefix) or TEXT_SEPARATOR in term or self._scans > _MAX_SCANS:
+        if not (self._text and prefix) or TEXT_SEPARATOR in term or self._scans > THRESHOLDS.scanned_terms:
             return None
         view.step(len(self._text) // THRESHOLDS.bytes_per_step)
         starts = self._starts_of(prefix if is_stem else term + b" ")
-        if len(starts) > _MAX_WORDS:
+        if len(starts) > THRESHOLDS.scanned_words:
             return None
         view.step(len(starts) // 2)
         text = self._text
@@ -77,10 +73,10 @@ class TextScanner:
         return self._page(view, term, found, set(found.values())) if found else _NO_TERMS
 
     def _starts_of(self, prefix: bytes) -> list[int]:
-        """Return the offsets of the words with this prefix, but only one more than _MAX_WORDS."""
+        """Return the offsets of the words with this prefix, but only one more than `scanned_words`."""
         starts: list[int] = []
         start, find, needle = 0, self._text.find, b" " + prefix
-        while len(starts) <= _MAX_WORDS and (start := find(needle, start) + 1):
+        while len(starts) <= THRESHOLDS.scanned_words and (start := find(needle, start) + 1):
             starts.append(start)
         return starts
 

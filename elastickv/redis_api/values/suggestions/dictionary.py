@@ -29,8 +29,6 @@ _HEADER: Final = Struct(f">{SPLIT_FIELDS}QQQ")
 _NO_NODE: Final = 0
 _STEPS_PER_NODE: Final = 8
 _MAX_RECENT: Final = 256
-_MAX_GUESSED: Final = 3
-"""Trying so many characters is cheaper than reading a subtree to learn which of them occur."""
 _RANKING_BYTES: Final = 16
 """What the cache of decoded records counts for the rankings of one entry."""
 
@@ -127,7 +125,7 @@ class Dictionary:
                 continue
             for position, (low, high) in enumerate(pairwise([0, *codes, highest]), start - 1):
                 if high - low > 1 and position >= 0:
-                    if high - low - 1 <= _MAX_GUESSED:
+                    if high - low - 1 <= THRESHOLDS.guessed_characters:
                         found.update(range(low + 1, high))
                     else:
                         unread.append((node.values[position][0], high))
