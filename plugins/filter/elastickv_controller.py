@@ -42,7 +42,7 @@ def ansible_command(inventories: Sequence[str]) -> str:
     words = [program if sys.prefix != sys.base_prefix and os.path.exists(program) else "ansible-playbook"]
     words += [word for inventory in inventories for word in ("-i", inventory)]
     # Files of variables may have the secrets. Other values of -e are meant for one run, or must not be shown.
-    files = [one[1:] for one in context.CLIARGS.get("extra_vars") or () if one.startswith("@")]
+    files = [extra[1:] for extra in context.CLIARGS.get("extra_vars") or () if extra.startswith("@")]
     words += [word for file in files for word in ("-e", f"@{os.path.abspath(os.path.expanduser(file))}")]
     # Without the name, the command would change another cluster.
     names = _CLUSTER_NAME.findall(" ".join(context.CLIARGS.get("extra_vars") or ()))
@@ -50,7 +50,7 @@ def ansible_command(inventories: Sequence[str]) -> str:
     words += [switch for name, switch in {**_SWITCHES, "become": "--become"}.items() if context.CLIARGS.get(name)]
     for name, option in _OPTIONS.items():
         value = context.CLIARGS.get(name) or ()
-        words += [f"{option}={one}" for one in ([value] if isinstance(value, str) else value)]
+        words += [f"{option}={argument}" for argument in ([value] if isinstance(value, str) else value)]
     return shlex.join(words)
 
 

@@ -165,9 +165,16 @@ def _admitted(node: Mapping[str, Any], machines: Sequence[str]) -> dict[str, lis
         return {}
 
     def networks(kind: str) -> list[str]:
-        return [str(ipaddress.ip_network(one, strict=False)) for one in names(node.get(f"elastickv_firewall_{kind}"))]
+        return [
+            str(ipaddress.ip_network(network, strict=False))
+            for network in names(node.get(f"elastickv_firewall_{kind}"))
+        ]
 
-    admins = ["127.0.0.1", *(one for one in machines if one not in ("0.0.0.0", "::")), *networks("admin_networks")]
+    admins = [
+        "127.0.0.1",
+        *(address for address in machines if address not in ("0.0.0.0", "::")),
+        *networks("admin_networks"),
+    ]
     clients = admins + networks("client_networks")
     return {"redis": clients, "dynamo": clients, "grpc": admins}
 

@@ -131,12 +131,14 @@ def passwords(variables: Any) -> list[str]:
     """Return the valid passwords of the default Redis user, the current one first."""
     current = variables.get("elastickv_redis_password")
     previous = variables.get("elastickv_redis_previous_passwords") or []
-    return [str(one) for one in (current, *([previous] if is_one(previous) else previous))] if current else []
+    return [str(secret) for secret in (current, *([previous] if is_one(previous) else previous))] if current else []
 
 
 def pairs(variables: Any, name: str) -> dict[str, str]:
     """Return access keys or tokens without the line break with which a text from a vault or a file often ends."""
-    return {str(key).strip(): "" if one is None else str(one).strip() for key, one in mapping(variables, name).items()}
+    return {
+        str(key).strip(): "" if value is None else str(value).strip() for key, value in mapping(variables, name).items()
+    }
 
 
 @pass_context

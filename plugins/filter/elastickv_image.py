@@ -125,16 +125,18 @@ def image_differences(facts: Facts, name: str) -> list[str]:
             f"No machine has the image {name}. Set elastickv_image_source to archive and elastickv_image_archive to "
             "the archive of the image, or set elastickv_image to its name in your registry"
         ]
-    texts = [t for host, one in images.items() if one for t in _processor(host, facts[host], name, one["architecture"])]
-    same = len({one.get("content") for one in images.values()}) <= 1
+    texts = [
+        t for host, image in images.items() if image for t in _processor(host, facts[host], name, image["architecture"])
+    ]
+    same = len({image.get("content") for image in images.values()}) <= 1
     # One name in a registry may stand for an image for each processor.
-    if same or (all(images.values()) and set.intersection(*(set(one["digests"]) for one in images.values()))):
+    if same or (all(images.values()) and set.intersection(*(set(image["digests"]) for image in images.values()))):
         return texts
     return [
         *texts,
         f"The machines do not have the same {name}. Use a digest or a version in elastickv_image, or load it from an "
         "archive (elastickv_image_source). The checksums of its content:",
-        *(f"{host}: {one.get('content', 'does not have it')}" for host, one in images.items()),
+        *(f"{host}: {image.get('content', 'does not have it')}" for host, image in images.items()),
     ]
 
 

@@ -23,16 +23,16 @@ def leader_moves(
         for found in results.get(node["host"], {}).get("nodes", ()):
             place = {"host": node["host"], "machine": node["machine"], "own": found["container"] == node["container"]}
             by_cluster.setdefault(found["cluster_id"], []).append(found | place)
-    leaders = {cluster: one for cluster, members in by_cluster.items() for one in members if one["leads"]}
-    movable = [cluster for cluster in leaders if all_clusters or any(one["own"] for one in by_cluster[cluster])]
+    leaders = {cluster: member for cluster, members in by_cluster.items() for member in members if member["leads"]}
+    movable = [cluster for cluster in leaders if all_clusters or any(member["own"] for member in by_cluster[cluster])]
     planned, has_moved = dict(leaders), True
     while has_moved:  # each move makes the numbers more even, so this ends
         has_moved = False
         for cluster in movable:
-            count = Counter(one["machine"] for one in planned.values())
+            count = Counter(leader["machine"] for leader in planned.values())
             present = planned[cluster]
-            candidates = [present, *(one for one in by_cluster[cluster] if one["may_lead"])]
-            fewest, best = min((count[one["machine"]], position) for position, one in enumerate(candidates))
+            candidates = [present, *(member for member in by_cluster[cluster] if member["may_lead"])]
+            fewest, best = min((count[member["machine"]], position) for position, member in enumerate(candidates))
             if fewest + 1 < count[present["machine"]]:
                 planned[cluster], has_moved = candidates[best], True
     return [

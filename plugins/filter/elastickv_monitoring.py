@@ -63,9 +63,11 @@ def routes(receiver: Mapping[str, Any], present: Any, suffix: str, label: str) -
     The receiver of the cluster without a name also gets the alerts of all clusters that have no receiver."""
     present, own = present or {}, f"operators{suffix}"
     receivers = {"operators": {"name": "operators"}} | {
-        one["name"]: one for one in present.get("receivers") or () if re.fullmatch(r"operators(-.+)?", one["name"])
+        receiver["name"]: receiver
+        for receiver in present.get("receivers") or ()
+        if re.fullmatch(r"operators(-.+)?", receiver["name"])
     }
-    by_receiver = {one.get("receiver"): one for one in (present.get("route") or {}).get("routes") or ()}
+    by_receiver = {route.get("receiver"): route for route in (present.get("route") or {}).get("routes") or ()}
     receivers[own] = {"name": own} | {key: value for key, value in receiver.items() if key != "name"}
     by_receiver[own] = {"receiver": own, "matchers": [f"cluster={json.dumps(label, ensure_ascii=False)}"]}
     if suffix and not receiver:

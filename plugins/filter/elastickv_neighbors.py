@@ -107,7 +107,9 @@ def _memory(variables: Any, on_machine: int, seen: Seen) -> Iterator[str]:
     except ValueError:  # the check of the variables reports it
         return
     least = int(variables["elastickv_preflight_memory_bytes"])
-    limits = [("this cluster", own)] * on_machine + [(_title(one), one["memory_bytes"]) for one in seen["neighbors"]]
+    limits = [("this cluster", own)] * on_machine + [
+        (_title(neighbor), neighbor["memory_bytes"]) for neighbor in seen["neighbors"]
+    ]
     if sum(limit or least for _cluster, limit in limits) > seen["memory_bytes"]:
         each = ", ".join(
             f"{'' if limit else 'at least '}{(limit or least) >> 20} MiB for {who}" for who, limit in limits
@@ -121,8 +123,8 @@ def _memory(variables: Any, on_machine: int, seen: Seen) -> Iterator[str]:
 @pass_context
 def warnings(variables: Any, facts: Mapping[str, Seen]) -> list[str]:
     """Warn about clusters without a memory limit on shared machines. `facts` has the results of elastickv_host."""
-    neighbors = [one for seen in facts.values() for one in seen.get("neighbors", ())]
-    unlimited = [_title(one) for one in neighbors if not one["memory_bytes"]]
+    neighbors = [neighbor for seen in facts.values() for neighbor in seen.get("neighbors", ())]
+    unlimited = [_title(neighbor) for neighbor in neighbors if not neighbor["memory_bytes"]]
     if neighbors and str(variables.get("elastickv_node_memory") or 0).strip() == "0":
         unlimited.insert(0, "this cluster")
     return [

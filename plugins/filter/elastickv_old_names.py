@@ -109,7 +109,11 @@ def evidence_of(
 def tls_steps(hosts: Sequence[str], hostvars: Mapping[str, Any], wanted: str) -> list[dict[str, str]]:
     """Return elastickv_tls_plan for the results of docker_container_info in `__elastickv_container`."""
     found = {host: (hostvars[host].get("__elastickv_container") or {}).get("container") for host in hosts}
-    facts = {host: {"container": {"arguments": one.get("Args") or ()}} for host, one in found.items() if one}
+    facts = {
+        host: {"container": {"arguments": container.get("Args") or ()}}
+        for host, container in found.items()
+        if container
+    }
     return list(tls_plan(hosts, facts, wanted))
 
 

@@ -140,7 +140,7 @@ def check(
             f"These hosts cannot be reached: {', '.join(silent)}. If they are lost for ever, exclude them: "
             f"--limit 'elastickv:!{':!'.join(silent)}'"
         )
-    if running := [one for one in excluded if one in status["answering"]]:
+    if running := [node for node in excluded if node in status["answering"]]:
         problems.append(
             f"These excluded nodes still answer: {', '.join(running)}. They could continue the old cluster beside the "
             "new one. Do not exclude them, or first stop the whole cluster: ansible-playbook elastickv.cluster.stop"
@@ -179,7 +179,9 @@ def _refusal(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any]
 
 def own_cluster(facts: Facts, given: str) -> str:
     """Return which of the given clusters has taken the place of the others."""
-    return next((one for one in names(given) if one not in former_clusters(facts)), next(iter(names(given)), ""))
+    return next(
+        (cluster for cluster in names(given) if cluster not in former_clusters(facts)), next(iter(names(given)), "")
+    )
 
 
 def record_of(

@@ -95,27 +95,27 @@ class _Found:
         self.ids[host] = data.get("node_id", host)
         self.voters[host] = {member.partition("=")[0] for member in data["members"]}.difference(learners)
         end = (data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
-        one = Source(NODE, host, data["cluster_id"], *end, learner=self.ids[host] in learners)
-        self.rows.append(f"{host}: {one.extent}, but a part is lost: {data['lost']}" if data["lost"] else one)
-        if data["lost"] and data.get("first_index", math.inf) <= one.last_index:
-            self.logs.append(one)
+        source = Source(NODE, host, data["cluster_id"], *end, learner=self.ids[host] in learners)
+        self.rows.append(f"{host}: {source.extent}, but a part is lost: {data['lost']}" if data["lost"] else source)
+        if data["lost"] and data.get("first_index", math.inf) <= source.last_index:
+            self.logs.append(source)
 
     def add_archives(self, results: Mapping[str, Result]) -> None:
         """Each host may have an archive of its own."""
         ranges = [
-            (one, host)
+            (span, host)
             for host, result in results.items()
             if result["rc"] == 0
-            for one in json.loads(result["stdout"])["ranges"]
+            for span in json.loads(result["stdout"])["ranges"]
         ]
         if not ranges:
             self.unknown.append(ARCHIVE)
             self.rows.append(f"{ARCHIVE}: the data cannot be inspected: {_error(next(iter(results.values())))}")
         self.archived = list(dict.fromkeys(entry["cluster_id"] for entry, _host in sorted(ranges, key=_first_ms)))
         for cluster in self.archived:
-            one, host = max((pair for pair in ranges if pair[0]["cluster_id"] == cluster), key=_last_ms)
-            end = (one["last_ms"], one["last_term"], one["last_index"])
-            self.rows.append(Source(ARCHIVE, host, cluster, *end, damage=one["damage"]))
+            last_range, host = max((pair for pair in ranges if pair[0]["cluster_id"] == cluster), key=_last_ms)
+            end = (last_range["last_ms"], last_range["last_term"], last_range["last_index"])
+            self.rows.append(Source(ARCHIVE, host, cluster, *end, damage=last_range["damage"]))
 
     def add_backups(self, host: str, result: Result) -> None:
         if result["rc"] != 0:
@@ -124,10 +124,10 @@ class _Found:
             return
         listed = json.loads(result["stdout"])
         self.in_charge = listed["clusters"]
-        counting = [one for one in listed.get("backups", ()) if one["counts"] and one["cluster_id"]]
-        latest = {origin(one["cluster_id"]): one for one in (*counting, listed["latest"]) if one}
-        for one in latest.values():
-            self.rows.append(Source(BACKUP, host, one["cluster_id"], one["unix_ms"], snapshot=one["id"][:8]))
+        counting = [backup for backup in listed.get("backups", ()) if backup["counts"] and backup["cluster_id"]]
+        latest = {origin(backup["cluster_id"]): backup for backup in (*counting, listed["latest"]) if backup}
+        for backup in latest.values():
+            self.rows.append(Source(BACKUP, host, backup["cluster_id"], backup["unix_ms"], snapshot=backup["id"][:8]))
         if not latest:
             self.rows.append(f"{BACKUP}: the repository has none")
 
@@ -139,13 +139,15 @@ def origin(cluster_id: str) -> str:
 
 def _superseded(in_charge: Sequence[str]) -> set[str]:
     """Return the clusters after which another one with the same origin has taken charge of the repository."""
-    return set(in_charge) - set({origin(one): one for one in in_charge}.values())
+    return set(in_charge) - set({origin(cluster): cluster for cluster in in_charge}.values())
 
 
 def _unrelated(candidates: Sequence[Source], former: Collection[str]) -> list[str]:
     """Return one cluster of each origin. If there are several, only the operator knows which is meant."""
-    clusters = [one.cluster_id for one in sorted(candidates, key=lambda one: one.unix_ms) if one.cluster_id]
-    return list({origin(one): one for one in clusters if one not in former}.values())
+    clusters = [
+        source.cluster_id for source in sorted(candidates, key=lambda source: source.unix_ms) if source.cluster_id
+    ]
+    return list({origin(cluster): cluster for cluster in clusters if cluster not in former}.values())
 
 
 def _read_error(result: Result) -> tuple[str, str]:
@@ -172,13 +174,15 @@ def _newest(sources: Sequence[Source], clusters: Sequence[str]) -> Source:
     Between logs, the term of the last entry decides, and then its index, as in an election: a deposed leader may have
     later entries, and lack acknowledged ones. A backup only has a time.
     """
-    present = next((one for one in reversed(clusters) if any(each.cluster_id == one for each in sources)), None)
-    suitable = [one for one in sources if present is None or one.cluster_id in (present, "")]
-    logs = [one for one in suitable if one.kind != BACKUP]
-    best = max(logs, key=lambda one: (one.last_term, one.last_index), default=Source())
+    present = next(
+        (cluster for cluster in reversed(clusters) if any(each.cluster_id == cluster for each in sources)), None
+    )
+    suitable = [source for source in sources if present is None or source.cluster_id in (present, "")]
+    logs = [source for source in suitable if source.kind != BACKUP]
+    best = max(logs, key=lambda source: (source.last_term, source.last_index), default=Source())
     # A log of a release that gives no times may be newer than any backup.
-    reached = max((one.unix_ms or 1 << 63 for one in logs), default=0)
-    return next((one for one in suitable if one.kind == BACKUP and one.unix_ms > reached), best)
+    reached = max((source.unix_ms or 1 << 63 for source in logs), default=0)
+    return next((source for source in suitable if source.kind == BACKUP and source.unix_ms > reached), best)
 
 
 def _is_newer(log: Source, best: Source) -> bool:
@@ -188,24 +192,24 @@ def _is_newer(log: Source, best: Source) -> bool:
 
 
 def _refusal(found: _Found, best: Source, former: Collection[str], named: str, unrelated: Sequence[str]) -> str:
-    intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
+    intact = [source for source in found.sources(NODE) if source.cluster_id == best.cluster_id]
     voters = found.voters[_newest(intact, ()).host] if intact else set()
-    if len(voters & {found.ids[one.host] for one in intact}) > len(voters) // 2 > 0:
+    if len(voters & {found.ids[source.host] for source in intact}) > len(voters) // 2 > 0:
         return "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
     on_hosts = [cluster for cluster in found.on_nodes if cluster not in former]
     if len(unrelated) > 1 and (named or len(on_hosts) < 2):
         return (
             f"There are data of {len(unrelated)} clusters, and none is known to be made from the data of another. An "
             "empty cluster may have taken over the backups of the real one, so compare their log entries and times "
-            f"above. Then add {' or '.join(f'-e elastickv_restore_source={one}' for one in unrelated)}"
+            f"above. Then add {' or '.join(f'-e elastickv_restore_source={cluster}' for cluster in unrelated)}"
         )
     if named:
-        usable = ", ".join(dict.fromkeys(one.name for one in found.sources())) or "none"
+        usable = ", ".join(dict.fromkeys(source.name for source in found.sources())) or "none"
         return "" if best.kind else f"elastickv_restore_source is {named}, but the usable sources are: {usable}"
     choose = "To choose the data yourself, add -e elastickv_restore_source=<a host, archive, backup or a cluster ID>"
-    if any(one.damage and one.cluster_id == best.cluster_id for one in found.sources(ARCHIVE)):
+    if any(source.damage and source.cluster_id == best.cluster_id for source in found.sources(ARCHIVE)):
         return f"The end of the archive is damaged, and it may have had the newest data. {choose}"
-    if newer := [one for one in found.logs if best.kind and _is_newer(one, best)]:
+    if newer := [source for source in found.logs if best.kind and _is_newer(source, best)]:
         return (
             f"The state of {_newest(newer, ()).text} cannot be used, but its log is newer than {best.text}, and may "
             "have acknowledged writes. To keep them, combine it with an intact state by hand (docs/disasters.md): "
@@ -213,8 +217,8 @@ def _refusal(found: _Found, best: Source, former: Collection[str], named: str, u
             f"-e elastickv_restore_source={best.name}"
         )
     if found.unknown:
-        hosts = [one for one in found.unknown if one not in (ARCHIVE, BACKUP)]
-        places = ", ".join(one if one in hosts else f"the {one}" for one in found.unknown)
+        hosts = [place for place in found.unknown if place not in (ARCHIVE, BACKUP)]
+        places = ", ".join(place if place in hosts else f"the {place}" for place in found.unknown)
         limit = (
             f"; or stop these nodes, and exclude them with --limit: 'elastickv:!{':!'.join(hosts)}'" if hosts else ""
         )
@@ -225,8 +229,8 @@ def _refusal(found: _Found, best: Source, former: Collection[str], named: str, u
     if len(on_hosts) > 1:
         where = "; ".join(f"{cluster} on {', '.join(found.on_nodes[cluster])}" for cluster in on_hosts)
         return f"The hosts have data of more than one cluster: {where}. {choose}"
-    others = [one for one in found.sources() if one.cluster_id not in ("", best.cluster_id, *former)]
-    if later := [one.cluster_id for one in others if one.unix_ms > best.unix_ms]:
+    others = [source for source in found.sources() if source.cluster_id not in ("", best.cluster_id, *former)]
+    if later := [source.cluster_id for source in others if source.unix_ms > best.unix_ms]:
         return f"Cluster {later[0]} has later data than {best.cluster_id}, which seems to be the present one. {choose}"
     return "" if best.kind else "No host has usable data, and there is no archive and no backup (docs/disasters.md)"
 
@@ -264,12 +268,14 @@ def sources(
     former = former_clusters(facts) | _superseded(found.in_charge)
     present = [cluster for cluster in found.on_nodes if cluster not in former]
     named = (request or {}).get("source", "")
-    candidates = [one for one in found.sources() if named in ("", one.name, one.cluster_id)]
+    candidates = [source for source in found.sources() if named in ("", source.name, source.cluster_id)]
     unrelated = _unrelated(candidates, former)
     # Releases before 0.4.0 gave a restored cluster an unrelated ID. A command that names it keeps working.
-    confirmed = {origin(one) for one in names((request or {}).get("cluster_id", ""))} & set(map(origin, unrelated))
+    confirmed = {origin(cluster) for cluster in names((request or {}).get("cluster_id", ""))} & set(
+        map(origin, unrelated)
+    )
     if len(unrelated) > 1 and len(confirmed) == 1:
-        candidates, unrelated = [one for one in candidates if origin(one.cluster_id) in confirmed], []
+        candidates, unrelated = [source for source in candidates if origin(source.cluster_id) in confirmed], []
     best = _newest(candidates, [*found.on_nodes, *found.archived, *found.in_charge, *present])
     refusal = _refusal(found, best, former, named, unrelated)
     if refusal:
@@ -277,10 +283,10 @@ def sources(
     elif request and not request["rehearsal"]:
         refusal = _still_alive(found, best, float(began)) or _unconfirmed(best, facts, request)
 
-    def line(one: Source) -> str:
-        remark = " (a former cluster)" if one.cluster_id in former else " (a learner)" if one.learner else ""
-        remark += "" if one is not best else " (chosen)" if named else " (the newest data)"
-        return f"{one.name}{one.snapshot and ' ' + one.snapshot}: {one.extent}{remark}"
+    def line(source: Source) -> str:
+        remark = " (a former cluster)" if source.cluster_id in former else " (a learner)" if source.learner else ""
+        remark += "" if source is not best else " (chosen)" if named else " (the newest data)"
+        return f"{source.name}{source.snapshot and ' ' + source.snapshot}: {source.extent}{remark}"
 
     table = [line(row) if isinstance(row, Source) else row for row in found.rows]
     return asdict(best) | {"text": best.text, "refusal": refusal, "table": table}
@@ -289,7 +295,7 @@ def sources(
 def _still_alive(found: _Found, best: Source, began: float) -> str:
     """A cluster without a quorum adds nothing to its archive."""
     began_ms = (began + _CLOCK_SECONDS) * 1000
-    if not any(one.cluster_id == best.cluster_id and one.unix_ms > began_ms for one in found.sources(ARCHIVE)):
+    if not any(source.cluster_id == best.cluster_id and source.unix_ms > began_ms for source in found.sources(ARCHIVE)):
         return ""
     return (
         f"Cluster {best.cluster_id} still runs somewhere, because its archive has grown since this playbook began; or "
@@ -319,7 +325,7 @@ def snapshot(listed: Mapping[str, Any], wanted: str) -> str:
     """Return the ID of a backup in the result of `elastickv-backup list`. It gets a new ID when it is verified."""
     if wanted == "latest":
         return str((listed["latest"] or {}).get("id", ""))
-    renamed = (one["id"] for one in listed["backups"] if one["original"].startswith(wanted))
+    renamed = (backup["id"] for backup in listed["backups"] if backup["original"].startswith(wanted))
     return str(next(renamed, wanted))
 
 

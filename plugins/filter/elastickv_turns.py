@@ -25,7 +25,9 @@ def candidates(nodes: Sequence[Node], last: str, avoid: Sequence[str], facts: Ma
 
 def answer(results: Sequence[Mapping[str, Any]], nodes: Sequence[Node]) -> dict[str, Any]:
     """Return the `status` and who was `asked`, from a loop of elastickv_info."""
-    answers = sorted((one for one in results if "problems" in one), key=lambda one: bool(one.get("ask_another")))
+    answers = sorted(
+        (result for result in results if "problems" in result), key=lambda result: bool(result.get("ask_another"))
+    )
     if answers:
         status = {key: value for key, value in answers[0].items() if key not in _OF_THE_TASK and key[0] != "_"}
         asked = {"host": answers[0]["item"]["host"], "program": status.pop("program")}

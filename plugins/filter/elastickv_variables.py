@@ -37,7 +37,9 @@ _OLD_WAYS = {
 }
 """Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
 _NEVER_EXTRA = ("raftRedisMap", "raftDynamoMap", "metricsAddress")
-_ONCE_EXTRA = {one.flag: one.variable for one in SETTINGS if not one.file and one.flag not in _NEVER_EXTRA}
+_ONCE_EXTRA = {
+    setting.flag: setting.variable for setting in SETTINGS if not setting.file and setting.flag not in _NEVER_EXTRA
+}
 """Releases without these variables accepted their flags in elastickv_extra_flags."""
 
 GRPC_ROLES = ("read", "write", "admin")

@@ -13,4 +13,4 @@ def interfaces(module: AnsibleModule) -> dict[str, str]:
     """Return the network interface of each IP address of this machine."""
     program = module.get_bin_path("ip", required=True)
     listed = json.loads(module.run_command([program, "-json", "address"], check_rc=True)[1])
-    return {address["local"]: one["ifname"] for one in listed for address in one.get("addr_info", ())}
+    return {address["local"]: interface["ifname"] for interface in listed for address in interface.get("addr_info", ())}

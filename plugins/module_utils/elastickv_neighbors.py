@@ -52,7 +52,7 @@ def describe(container: Mapping[str, Any]) -> dict[str, Any]:
     addresses = {api: LISTENERS[api][2] if value is None else value for api, value in given.items()}
     sources = {mount["Destination"]: mount["Source"] for mount in container["Mounts"]}
     paths = {"data": sources[DATA]} if DATA in sources else {}
-    if in_config_path := [sources[one] for one in IN_CONFIG_PATH if one in sources]:
+    if in_config_path := [sources[target] for target in IN_CONFIG_PATH if target in sources]:
         paths["config"] = os.path.dirname(in_config_path[0])
     written = next((volume.split(":")[0] for volume in state["volumes"] if volume.split(":")[1] == DATA), "")
     name = state["cluster_name"]
@@ -73,9 +73,11 @@ def describe(container: Mapping[str, Any]) -> dict[str, Any]:
 
 def neighbors(own_containers: Collection[str]) -> list[dict[str, Any]]:
     listed = json.loads(docker.get("/containers/json", "all=1") or "[]")
-    inspected = (docker.inspect(one["Id"]) for one in listed if "raftId" in one["Command"])
-    found = [describe(one) for one in inspected if one and _is_node(one)]
-    return sorted((one for one in found if one["container"] not in own_containers), key=lambda one: one["container"])
+    inspected = (docker.inspect(container["Id"]) for container in listed if "raftId" in container["Command"])
+    found = [describe(container) for container in inspected if container and _is_node(container)]
+    return sorted(
+        (node for node in found if node["container"] not in own_containers), key=lambda node: node["container"]
+    )
 
 
 def enclosing_data_directory(path: str) -> str:

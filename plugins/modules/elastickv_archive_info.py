@@ -105,7 +105,7 @@ class Bucket:
             yield from page.get(kind, ())
 
     def folders(self, folder: str) -> list[str]:
-        return [one["Prefix"] for one in self.listed(folder, "CommonPrefixes", Delimiter="/")]
+        return [entry["Prefix"] for entry in self.listed(folder, "CommonPrefixes", Delimiter="/")]
 
     def clusters(self) -> dict[str, float]:
         found = {}
@@ -119,9 +119,9 @@ class Bucket:
         if not (backups := list(self.listed(f"{timeline}backups/"))):
             return 0
         # Before these entries, a bucket with versioning has a delete marker for each second.
-        merged = max((one["Key"].rpartition("/")[2][:16] for one in self.listed(f"{timeline}merged/")), default="0")
+        merged = max((entry["Key"].rpartition("/")[2][:16] for entry in self.listed(f"{timeline}merged/")), default="0")
         entries = self.listed(f"{timeline}entries/", StartAfter=f"{timeline}entries/{merged}")
-        return float(max(one["LastModified"].timestamp() for one in (*backups, *entries)))
+        return float(max(entry["LastModified"].timestamp() for entry in (*backups, *entries)))
 
     def deletion(self) -> dict[str, Any]:
         """Return the result `deleted`, or the result `error` if the bucket does not tell."""
@@ -139,7 +139,9 @@ class Bucket:
             return {
                 "error": f"the access key needs s3:ListBucketVersions to tell an empty from a deleted archive: {error}"
             }
-        markers = [one["LastModified"].timestamp() for one in versions.get("DeleteMarkers", ()) if one["IsLatest"]]
+        markers = [
+            marker["LastModified"].timestamp() for marker in versions.get("DeleteMarkers", ()) if marker["IsLatest"]
+        ]
         return {"deleted": float(max(markers, default=0))}
 
 

@@ -78,13 +78,13 @@ def program(module: AnsibleModule, container: str, *words: str) -> dict[str, Any
 
 def describe(container: str, node_id: str, status: dict[str, Any]) -> dict[str, Any]:
     reports = {report["id"]: report for report in status["nodes"]}
-    broken = [one for one, report in reports.items() if not report["reachable"] or report.get("problem")]
-    fit = [one for one in voters(status) if one in status["intact"] and one not in broken]
+    broken = [node_id for node_id, report in reports.items() if not report["reachable"] or report.get("problem")]
+    fit = [node_id for node_id in voters(status) if node_id in status["intact"] and node_id not in broken]
 
-    def rank(one: str) -> int:
+    def rank(node_id: str) -> int:
         """The cluster itself would take the leadership back from a zone that it prefers less."""
-        zones = reports[one].get("leader_zones") or []
-        return zones.index(reports[one]["zone"]) if reports[one].get("zone") in zones else len(zones)
+        zones = reports[node_id].get("leader_zones") or []
+        return zones.index(reports[node_id]["zone"]) if reports[node_id].get("zone") in zones else len(zones)
 
     return {
         "container": container,
@@ -124,7 +124,7 @@ def obstacle(container: str, status: dict[str, Any], here: set[str]) -> str:
     """Say why a cluster cannot do without the nodes with these IDs; empty if it can."""
     if "intact" not in status:
         return f"the release in the container {container} is too old to say whether its cluster has a quorum"
-    left = [one for one in voters(status) if one in status["intact"] and one not in here]
+    left = [node_id for node_id in voters(status) if node_id in status["intact"] and node_id not in here]
     # As in the turns of the inventory's own cluster: one or two voters never tolerate the loss of a node.
     if len(left) >= status["quorum"] or len(voters(status)) <= 2 or not here.intersection(voters(status)):
         return ""
@@ -150,7 +150,7 @@ def leave(module: AnsibleModule) -> dict[str, Any]:
             raise Failed(". ".join(obstacles))
         time.sleep(2)
     found = [describe(container, ids[container], status) for container, status in statuses.items()]
-    leaders = [one for one in found if one["leads"] and statuses[one["container"]]["can_lose"]]
+    leaders = [node for node in found if node["leads"] and statuses[node["container"]]["can_lose"]]
     for leader in () if module.check_mode else leaders:
         program(module, leader["container"], "leader", "--from", leader["id"])
     return {"changed": bool(leaders), "nodes": found}

@@ -86,7 +86,9 @@ def with_addresses(module: AnsibleModule, endpoint: dict[str, Any]) -> dict[str,
     names = [node["address"] for node in endpoint["nodes"]] + endpoint["peers"]
     if unknown := [name for name in names if not resolve(name)]:
         raise Refused(f"these names do not resolve here: {', '.join(unknown)}; correct them, or set elastickv_address")
-    admitted = {api: list(dict.fromkeys(filter(None, map(resolve, one)))) for api, one in endpoint["admitted"].items()}
+    admitted = {
+        api: list(dict.fromkeys(filter(None, map(resolve, sources)))) for api, sources in endpoint["admitted"].items()
+    }
     found = endpoint | {"nodes": nodes, "peers": peers, "admitted": admitted}
     if endpoint["virtual_ip"]:
         machine, own = resolve(endpoint["machine"]), interfaces(module)

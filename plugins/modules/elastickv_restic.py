@@ -202,7 +202,7 @@ def _own_disk(repository: str) -> str:
 def _mounts(*words: str) -> dict[str, str]:
     command = ["findmnt", "--json", "--list", "--output", "TARGET,FSTYPE", *words]
     listed = subprocess.run(command, capture_output=True, check=False).stdout
-    return {one["target"]: one["fstype"] for one in json.loads(listed or "{}").get("filesystems", ())}
+    return {mount["target"]: mount["fstype"] for mount in json.loads(listed or "{}").get("filesystems", ())}
 
 
 def try_settings(module: AnsibleModule, repository: Repository) -> dict[str, Any]:
@@ -305,9 +305,9 @@ def list_clusters(_module: AnsibleModule, repository: Repository) -> dict[str, A
     except Failed as error:
         return {"error": str(error)}
     clusters: dict[str, float] = {}
-    for one in backups:
-        cluster_id = next((tag.removeprefix("cluster=") for tag in one["tags"] if tag.startswith("cluster=")), "")
-        made = datetime.fromisoformat(re.sub(r"\.\d+", "", one["time"]).replace("Z", "+00:00")).timestamp()
+    for backup in backups:
+        cluster_id = next((tag.removeprefix("cluster=") for tag in backup["tags"] if tag.startswith("cluster=")), "")
+        made = datetime.fromisoformat(re.sub(r"\.\d+", "", backup["time"]).replace("Z", "+00:00")).timestamp()
         clusters[cluster_id] = max(made, clusters.get(cluster_id, 0))
     return {"clusters": clusters}
 
@@ -340,7 +340,10 @@ def main() -> None:
         supports_check_mode=True,
     )
     given = module.params["settings"]
-    module.no_log_values -= {given["flaw"], *(one["misread_as"] for one in given["passwords"])}  # for the messages
+    module.no_log_values -= {
+        given["flaw"],
+        *(password["misread_as"] for password in given["passwords"]),
+    }  # for the messages
     step, result = module.params["step"], {"changed": False, "notice": ""}
     if module.check_mode and not shutil.which("restic", path=search_path()):
         module.exit_json(**result)

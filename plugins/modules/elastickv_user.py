@@ -133,7 +133,9 @@ RESETS = {"passwords": "resetpass", "keys": "resetkeys", "channels": "resetchann
 
 
 def password_rules(passwords: Iterable[str]) -> list[str]:
-    return sorted({"#" + hashlib.sha256(one.encode("utf-8", "surrogateescape")).hexdigest() for one in passwords})
+    return sorted(
+        {"#" + hashlib.sha256(password.encode("utf-8", "surrogateescape")).hexdigest() for password in passwords}
+    )
 
 
 def key_rules(patterns: Iterable[str]) -> list[str]:
@@ -161,7 +163,9 @@ def command_rules(given: Iterable[str]) -> list[str]:
         if name == "@all":
             rules = [rule]
         else:
-            rules = [one for one in rules if one[1:] != name and not one[1:].startswith(f"{name}|")] + [rule]
+            rules = [earlier for earlier in rules if earlier[1:] != name and not earlier[1:].startswith(f"{name}|")] + [
+                rule
+            ]
     return rules
 
 
@@ -172,7 +176,9 @@ def existing(redis: Redis, name: str) -> User | None:
     found = dict(zip(reply[::2], reply[1::2]))  # noqa: B905 - Python 3.9 does not know `strict`
     return {
         "enabled": "on" in found["flags"],
-        "passwords": ["nopass"] if "nopass" in found["flags"] else sorted("#" + one for one in found["passwords"]),
+        "passwords": ["nopass"]
+        if "nopass" in found["flags"]
+        else sorted("#" + digest for digest in found["passwords"]),
         "keys": key_rules(found["keys"].split()),
         "channels": channel_rules(found["channels"].split()),
         "commands": command_rules(found["commands"].split()),

@@ -18,7 +18,7 @@ export function decoded(data) {
 export function readable(data, keepLines = false) {
   const text = decoded(data);
   if (text === null) {
-    return data.replace(/[^ -~]/g, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, "0")}`);
+    return data.replace(/[^ -~]/g, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
   }
   return text.replace(keepLines ? /(?![\n\t\u200d])[\p{Cc}\p{Cf}]/gu : /(?!\u200d)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escaped);
 }
@@ -31,7 +31,7 @@ export function hex(data) {
   const lines = [];
   for (let at = 0; at < data.length; at += 16) {
     const part = data.slice(at, at + 16);
-    const bytes = Array.from(part, (one) => one.charCodeAt(0).toString(16).padStart(2, "0")).join(" ");
+    const bytes = Array.from(part, (character) => character.charCodeAt(0).toString(16).padStart(2, "0")).join(" ");
     lines.push(`${at.toString(16).padStart(6, "0")}  ${bytes.padEnd(47)}  ${part.replace(/[^ -~]/g, ".")}`);
   }
   return lines.join("\n");

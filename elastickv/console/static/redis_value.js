@@ -34,8 +34,8 @@ const READERS = {
   },
   hash: {heads: ["Field", "Value"], read: byCursor("hscan", pairs)},
   set: {heads: ["Member"], read: byCursor("sscan", (found) => found.map((member) => [member]))},
-  list: {heads: [["Index", "number"], "Element"], read: byIndex("lrange", (found, at) => found.map((one, index) => [at + index, one]))},
-  zset: {heads: [["Score", "number"], "Member"], read: byIndex("zrange", (found) => pairs(found).map((one) => one.reverse()), "withscores")},
+  list: {heads: [["Index", "number"], "Element"], read: byIndex("lrange", (found, at) => found.map((element, index) => [at + index, element]))},
+  zset: {heads: [["Score", "number"], "Member"], read: byIndex("zrange", (found) => pairs(found).map((pair) => pair.reverse()), "withscores")},
   stream: {
     heads: ["ID", "Fields"],
     read: async (database, key, at) => {
@@ -54,7 +54,7 @@ function readerOf(app, type) {
   const [name, ...rest] = app.state.redis_types[type].read;
   return READERS[type] ?? {
     heads: [`${name} ${rest.join(" ")}`],
-    read: async (database, key) => [[await ask(database, name, key, ...rest)].flat(Infinity).map((one) => [String(one)]), null],
+    read: async (database, key) => [[await ask(database, name, key, ...rest)].flat(Infinity).map((value) => [String(value)]), null],
   };
 }
 

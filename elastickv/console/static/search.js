@@ -97,8 +97,8 @@ function definition({name, info, covered, fields}) {
       ${info.aliases.length ? fact("Aliases", text(info.aliases.join(", "))) : nothing}</dl>
     ${info.hash_indexing_failures ? html`<p class="error">The last document that could not be indexed was
       <code>${text(errors["last indexing error key"])}</code>: ${text(errors["last indexing error"])}</p>` : nothing}
-    ${table(["Field", "Type", covered.key_type === "JSON" ? "Path" : "Field of the hash", "Options"], fields.map((one) =>
-      [html`<code>@${text(one.name)}</code>`, one.type, html`<code>${text(one.identifier)}</code>`, text(one.options.join(", "))]))}
+    ${table(["Field", "Type", covered.key_type === "JSON" ? "Path" : "Field of the hash", "Options"], fields.map((field) =>
+      [html`<code>@${text(field.name)}</code>`, field.type, html`<code>${text(field.identifier)}</code>`, text(field.options.join(", "))]))}
   </section>`;
 }
 
@@ -142,7 +142,7 @@ function excerpt(value) {
 
 function queries(app, database, {name, info, fields}) {
   if (query?.database !== database || query.name !== name) query = {database, name, text: "*", offset: 0, run: 0};
-  const returned = fields.filter(({type}) => type !== "VECTOR").map((one) => one.name);
+  const returned = fields.filter(({type}) => type !== "VECTOR").map((field) => field.name);
   const highlights = query.text !== "*" && fields.some(({type}) => type === "TEXT")
     && !info.index_options.some((option) => option === "NOHL" || option === "NOOFFSETS");
   const {data, error} = results.get(database, name, query.text, query.offset, returned, highlights, query.run);

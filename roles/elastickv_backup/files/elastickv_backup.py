@@ -119,10 +119,10 @@ class Contents:
         # This must also work while another machine has locked the repository to remove old backups, or has died then.
         listed = restic("snapshots", "--no-lock", "--host", HOST, "--tag", TAG, "--tag", RECORD, "--json")
         snapshots = json.loads(listed or "[]") or []
-        self.records = sorted((one for one in snapshots if RECORD in one["tags"]), key=charge_of)
-        self.charges = [charge_of(one) for one in self.records]
-        self.backups = [one for one in snapshots if TAG in one["tags"]]
-        self.backups.sort(key=lambda one: (charge_of(one).number, made_at(one)))
+        self.records = sorted((snapshot for snapshot in snapshots if RECORD in snapshot["tags"]), key=charge_of)
+        self.charges = [charge_of(record) for record in self.records]
+        self.backups = [snapshot for snapshot in snapshots if TAG in snapshot["tags"]]
+        self.backups.sort(key=lambda backup: (charge_of(backup).number, made_at(backup)))
 
     def counts(self, backup: dict[str, Any]) -> bool:
         """Report whether its cluster was in charge when it began. Earlier releases do not look at the records."""
@@ -144,7 +144,7 @@ class Contents:
     def own(self, cluster_id: str) -> list[dict[str, Any]]:
         """Return the backups that this cluster has made since it took charge."""
         charge = self.charge(cluster_id)
-        return [one for one in self.backups if charge_of(one) == charge]
+        return [backup for backup in self.backups if charge_of(backup) == charge]
 
 
 def own_cluster(settings: argparse.Namespace) -> str:
@@ -288,10 +288,10 @@ def create(settings: argparse.Namespace) -> str:
     )  # fmt: skip
     after = Contents().own(cluster_id)
     # The newest one may be that of a machine whose clock is ahead.
-    new = [one for one in after if one not in own]
+    new = [backup for backup in after if backup not in own]
     if not new:
         raise Failed("restic has succeeded, but the repository has no new backup")
-    made = f"made the backup {name_of(min(new, key=lambda one: abs(made_at(one) - started)))}"
+    made = f"made the backup {name_of(min(new, key=lambda backup: abs(made_at(backup) - started)))}"
     forget = ("forget", "--quiet", "--host", HOST, "--prune", *settings.keep)
     # Without a rule, restic keeps all backups, but --keep-tag alone would remove all others.
     has_rule = any(re.match("--keep-|-[lHdwmy]", option) for option in settings.keep)
@@ -299,8 +299,8 @@ def create(settings: argparse.Namespace) -> str:
         # The backups of other clusters take no place of an own one, and stay until an own one is verified.
         # Those of a cluster whose data this one does not have stay for ever.
         restic(*forget, "--tag", f"{TAG},{charge.tags}")
-        if has_rule and len(own) < len(before.backups) and any(VERIFIED in one["tags"] for one in after):
-            others = {charge_of(one).cluster_id for one in before.backups} - {""}
+        if has_rule and len(own) < len(before.backups) and any(VERIFIED in backup["tags"] for backup in after):
+            others = {charge_of(backup).cluster_id for backup in before.backups} - {""}
             unrelated = [f"--keep-tag=cluster={other}" for other in sorted(others) if not related(other, cluster_id)]
             restic(*forget, "--tag", TAG, "--keep-tag", charge.tags, *unrelated)
     except Failed as error:  # for example, because another process uses the repository
@@ -344,14 +344,16 @@ def verify(settings: argparse.Namespace) -> str:
     wait_for_others(settings, also_shared=True)
     restic("tag", "--quiet", "--add", VERIFIED, last["id"])
     # restic has replaced the snapshot by one with the tag, and another ID.
-    tagged = next((one for one in Contents().backups if one["time"] == last["time"] and VERIFIED in one["tags"]), None)
+    tagged = next(
+        (backup for backup in Contents().backups if backup["time"] == last["time"] and VERIFIED in backup["tags"]), None
+    )
     if tagged is None:
         raise Failed(f"the backup {name_of(last)} can be used, but restic has not tagged it")
     return f"verified the backup {name_of(last)}; its ID is now {name_of(tagged)}"
 
 
 def first(settings: argparse.Namespace) -> str:
-    if any(VERIFIED in one["tags"] for one in Contents().own(own_cluster(settings))):
+    if any(VERIFIED in backup["tags"] for backup in Contents().own(own_cluster(settings))):
         return "there is a verified backup"
     return f"{reported(create, settings)}; {reported(verify, settings)}"
 
@@ -370,7 +372,7 @@ def take_charge(settings: argparse.Namespace) -> str:
     last = max(charges, default=Charge(0, ""))
     if last.cluster_id == cluster_id:
         return f"the cluster {cluster_id} is in charge already"
-    if charges and not may_take_charge(cluster_id, [one.cluster_id for one in charges]):
+    if charges and not may_take_charge(cluster_id, [charge.cluster_id for charge in charges]):
         raise Failed(
             f"the cluster {last.cluster_id} is in charge of the repository, and the cluster {cluster_id} is not known "
             "to be made from its data. If both run, give this one its own elastickv_backup_repository. If the other "
@@ -386,17 +388,17 @@ def listing() -> dict[str, Any]:
     contents = Contents()
     backups = [
         {
-            "id": one["id"],
-            "original": one.get("original", ""),
-            "cluster_id": charge_of(one).cluster_id,
-            "unix_ms": int(made_at(one) * 1000),
-            "verified": VERIFIED in one["tags"],
-            "counts": contents.counts(one),
+            "id": backup["id"],
+            "original": backup.get("original", ""),
+            "cluster_id": charge_of(backup).cluster_id,
+            "unix_ms": int(made_at(backup) * 1000),
+            "verified": VERIFIED in backup["tags"],
+            "counts": contents.counts(backup),
         }
-        for one in contents.backups
+        for backup in contents.backups
     ]
-    latest = next((one for one in reversed(backups) if one["counts"]), None)
-    return {"clusters": [one.cluster_id for one in contents.charges], "backups": backups, "latest": latest}
+    latest = next((backup for backup in reversed(backups) if backup["counts"]), None)
+    return {"clusters": [charge.cluster_id for charge in contents.charges], "backups": backups, "latest": latest}
 
 
 TASKS: dict[str, Callable[[argparse.Namespace], str]] = {
