@@ -166,20 +166,15 @@ quick: $(QUICK_READY)
 core: $(READY)
 	@pytest -q --part rest -n $$(nproc) --dist worksteal $(NOT_OF_CORE:%=--ignore=%)
 
-# `make test-rest` runs this first. Otherwise all workers of pytest would translate the same files to bytecode at the same time.
-.PHONY: compiled-bytecode
-compiled-bytecode: $(READY)
-	@pytest -q --collect-only $(OF_COMPILED) tests/e2e
-
 .PHONY: e2e
 e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost and full disks, job queues, SDKs
 	@$(E2E) -n 4 $(E2E_OF_PLAYBOOKS) $(E2E_OF_NODES)
 
-# `make test-rest` runs the two halves of `e2e` at the same time, and the nodes with compiled modules. It leaves the slow tests of
-# nodes to `e2e` and `compiled-all`. Other phases share the cores, so a test gets more time before it counts as hanging.
+# `make test-rest` runs the two halves of `e2e`, and the nodes with compiled modules. It leaves the slow tests of nodes to `e2e`
+# and `compiled-all`. Some tests build client programs first, so a test gets more time before it counts as hanging.
 .PHONY: e2e-nodes e2e-playbooks
 e2e-nodes: $(READY)
-	@.ci/compiled $(E2E) -m "e2e and not slow" -n 5 --timeout 900 $(E2E_OF_NODES)
+	@.ci/compiled $(E2E) -m "e2e and not slow" -n 4 --timeout 900 $(E2E_OF_NODES)
 e2e-playbooks: $(READY)
 	@$(E2E) --part rest -n 2 $(E2E_OF_PLAYBOOKS)
 

@@ -88,7 +88,8 @@ def test_the_most_specific_entry_chooses_the_part_of_a_test() -> None:
     }
     assert {test: parts.part_of(test, entries) for test in expected} == expected
     paths = ["tests", "tests/a", "tests/a/test_a.py", "tests/a/test_b.py", "tests/ab"]
-    assert [parts.has_quick_tests(path, entries) for path in paths] == [True, True, False, True, True]
+    assert [parts.has_listed_tests("quick", path, entries) for path in paths] == [True, True, False, True, True]
+    assert [parts.has_listed_tests("rest", path, entries) for path in paths] == [True, True, True, True, False]
 
 
 @pytest.mark.parametrize(("mark", "expected"), [("slow", "rest"), ("e2e", "quick")])

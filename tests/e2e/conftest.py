@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Protocol
 
 import pytest
-from xdist.scheduler import LoadFileScheduling
 
 from tests.kit.clusters.local_cluster import ClusterError, LocalCluster
 from tests.kit.ports import fresh_network
 
-_LONGEST = {"sentinel_and_cluster", "released_data", "alerts", "networks", "zones", "tls", "console", "guide"}
+_LONGEST = {
+    "sentinel_and_cluster",
+    "released_data",
+    "alerts",
+    "networks",
+    "zones",
+    "tls",
+    "console",
+    "guide",
+    "pressure",
+}
 """These files come first, so that the workers end at about the same time."""
 _LOGS: list[Callable[[], str]] = []
 """Functions that return the logs to show when a test fails."""
@@ -37,21 +45,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if item.path.is_relative_to(here):
             item.add_marker(pytest.mark.e2e)
     items.sort(key=lambda item: not (item.path.parent == here and item.path.stem.removeprefix("test_") in _LONGEST))
-
-
-class _ByFileAndFormat(LoadFileScheduling):
-    """Divides test_released_data.py, which is too long for one worker, by its first parameter: the format version.
-
-    Tests of the same version must not run at the same time, because the addresses of the nodes are in the data.
-    """
-
-    def _split_scope(self, nodeid: str) -> str:
-        version = re.search(r"/test_released_data\.py::\w+\[(\d+)", nodeid)
-        return f"format {version[1]}" if version else super()._split_scope(nodeid)
-
-
-def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> LoadFileScheduling | None:
-    return _ByFileAndFormat(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.fixture

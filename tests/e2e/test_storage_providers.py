@@ -61,6 +61,12 @@ def versioned(request, monkeypatch):
         yield made
 
 
+@pytest.fixture
+def cheap_new_keys(monkeypatch):
+    monkeypatch.setattr("pyrage.passphrase.encrypt", lambda _, password: cheap_key(password))
+    monkeypatch.setattr(encryption, "_LEAST_WORK_FACTOR", 1)
+
+
 def checked(place):
     lines = []
     assert archive([place.location, "--check", "--json"], {}, lines.append) == 0
@@ -115,6 +121,7 @@ def delete_all(place):
         client.delete_object(Bucket=VERSIONED, Key=one["Key"])
 
 
+@pytest.mark.usefixtures("cheap_new_keys")
 def test_a_new_archive_does_not_hide_that_an_earlier_one_was_deleted(versioned, monkeypatch, caplog):
     monkeypatch.setattr(bucket_writer, "_CONFIRM_SECONDS", 0)
     warning = f"an earlier archive was deleted here at {TIME}.* --list --asOf TIME"
@@ -281,9 +288,8 @@ def test_renewed_access_keys_are_read(form, place, monkeypatch, tmp_path):
 
 
 @pytest.mark.parametrize("real", [f'"{PASSWORD}"', f"ELASTICKV_ARCHIVE_PASSWORD={PASSWORD}"])
+@pytest.mark.usefixtures("cheap_new_keys")
 def test_a_password_that_got_quotes_or_a_name_by_mistake(real, place, monkeypatch, caplog):
-    monkeypatch.setattr("pyrage.passphrase.encrypt", lambda _, password: cheap_key(password))
-    monkeypatch.setattr(encryption, "_LEAST_WORK_FACTOR", 1)
     place.server.delete(f"{place.prefix}/key.age")
     monkeypatch.setenv("ELASTICKV_ARCHIVE_PASSWORD", real)
     name = place.store().prepare()
@@ -314,6 +320,7 @@ def test_the_playbooks_do_not_take_a_refused_listing_of_versions_for_no_deletion
     assert (list(found["clusters"]), found["error"]) == ([CLUSTER], ""), "the key exists, so it is not deleted"
 
 
+@pytest.mark.usefixtures("cheap_new_keys")
 def test_the_playbooks_see_the_clusters_and_a_deletion_without_the_password(versioned):
     def survey():
         return run_module("elastickv_archive_info", location=versioned.location)

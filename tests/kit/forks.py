@@ -32,12 +32,12 @@ _PR_SET_PDEATHSIG = 1
 class Fork:
     """Has the methods of `Popen` that do not need pipes. The streams are paths; output is appended to them.
 
-    Forks with the same `family` have the same hashes of strings, so the nodes of a cluster should differ in it.
-    Each family costs one import of the program, so subcommands share the family of a node.
+    Forks with the same `family` have the same hashes of strings, so a cluster should have nodes of two families.
+    Each family costs one import of the program, so subcommands share the family of n1.
     `namespaces` has the files of those that the fork enters.
     """
 
-    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family="n3", namespaces=()):
+    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family=1, namespaces=()):
         self.args = [str(word) for word in words]
         self.returncode = None
         self._family = family
@@ -168,6 +168,8 @@ def _serve():
 def _prepare():
     """Do once what most forks would do."""
     gc.disable()
+    os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as in a node
+    import_module("numpy")
     import_module("elastickv.app")
     import_module("elastickv.redis_api.acl.categories").bits_by_name()
     for subcommand in SUBCOMMANDS.values():

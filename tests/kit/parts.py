@@ -4,6 +4,7 @@ The second part has the tests in tests/rest.txt, and the slow ones. Every other 
 """
 
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -29,13 +30,13 @@ def contains(outer, inner):
 
 def part_of(test_id, entries=ENTRIES):
     """The most specific entry decides."""
-    matching = [entry for entry in entries if contains(entry, test_id)]
-    return entries[max(matching, key=len)] if matching else "quick"
+    enclosing = [test_id[: separator.start()] for separator in re.finditer(r"/|::|\[|$", test_id)]
+    return next((entries[name] for name in reversed(enclosing) if name in entries), "quick")
 
 
-def has_quick_tests(path, entries=ENTRIES):
+def has_listed_tests(part, path, entries=ENTRIES):
     inside = [entries[entry] for entry in entries if contains(path, entry)]
-    return "quick" in (part_of(path, entries), *inside)
+    return part in (part_of(path, entries), *inside)
 
 
 def part_of_item(item):
@@ -52,10 +53,14 @@ def pytest_configure(config):
 
 
 def pytest_ignore_collect(collection_path, config):
-    """`make test` does not even import a file that has none of its tests."""
-    if config.getoption("part") == "quick" and not has_quick_tests(os.path.relpath(collection_path, config.rootpath)):
-        return True
-    return None
+    """A part does not even import a file that has none of its tests."""
+    part = config.getoption("part")
+    if not part or has_listed_tests(part, os.path.relpath(collection_path, config.rootpath)):
+        return None
+    may_have_slow_tests = part == "rest" and (
+        collection_path.is_dir() or b"slow" in collection_path.read_bytes().lower()
+    )
+    return None if may_have_slow_tests else True
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -62,6 +62,7 @@ class Node:
 
     def __init__(self, cluster: LocalCluster, number: int, ip: str) -> None:
         self.id = f"n{number}"
+        self._family = number % 2
         self._cluster = cluster
         self.move(ip)
         self.data_dir = cluster.root / self.id / "data"
@@ -127,7 +128,7 @@ class Node:
             self.log_path.touch()
             log, namespaces = self.log_path, self.namespaces.values()
             self.process = Fork(
-                self.flags(), stdout=log, stderr=log, env=environment, family=self.id, namespaces=namespaces
+                self.flags(), stdout=log, stderr=log, env=environment, family=self._family, namespaces=namespaces
             )
             return
         # The nodes end when the test run is killed. preexec_fn is not safe, because gRPC has threads.
