@@ -53,6 +53,7 @@ class Records:
             if not self._last_found:
                 return None
             stored = self.cursor.value()
+        # The same as `_value`, without the call (docs/decisions/0041).
         return checked(key, stored) if self.bound is ALL_KEYS or key < self.bound else stored
 
     def find(self, key: bytes) -> bool:

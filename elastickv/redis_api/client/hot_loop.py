@@ -61,7 +61,7 @@ class HotLoop(Recipient):
     def run_single(self, argv: Words) -> bool:
         """Run a single command that has just arrived at the leader; return False when the hot loop cannot run it.
 
-        This repeats parts of `run` without its loop, because it is half of the work for an unpipelined GET
+        This repeats parts of `run` without its loop, which saves a seventh of the work for an unpipelined GET
         (docs/decisions/0041).
         """
         route = self._plain.get(argv[0])
