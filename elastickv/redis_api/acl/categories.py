@@ -98,6 +98,7 @@ def _commands_with_categories() -> list[tuple[Command, list[str]]]:
     return [(command, categories(command)) for command in all_commands()]
 
 
+@cache
 def members(category: str) -> tuple[Command, ...]:
     """Return the commands of a category."""
     return tuple(command for command, names in _commands_with_categories() if category in names)
