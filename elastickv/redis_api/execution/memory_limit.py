@@ -43,8 +43,11 @@ _TOLERATED_SHARE: Final = 32
 """Writers wait while the limit is exceeded by more than this fraction of it."""
 _GARBAGE_SHARE: Final = 16
 """Indexes are rewritten while the limit is exceeded and their deleted documents take more than this fraction of it.
-Writers wait at 1.5 times as much. No merge makes a larger segment, because it exists beside its sources. Together with
-_TOLERATED_SHARE, the data stay below 1.2 times the limit."""
+Writers wait at 1.5 times as much."""
+_MERGED_SHARE: Final = 20
+_SEALED_SHARE: Final = 40
+"""A merge and a sealing may run at the same time, and each new segment exists beside its sources. So their sizes are
+limited to these fractions of the limit. With _TOLERATED_SHARE and the garbage, that adds up to 1.2 times the limit."""
 _COUNTED_BYTES: Final = 4 << 20
 """Up to this size all data are read to count their bytes exactly."""
 _USED_KEY: Final = META + b"redis-used"
@@ -120,13 +123,14 @@ class MemoryLimit:
     @property
     def max_segment_bytes(self) -> int:
         """The size up to which segments of search indexes are merged; 0 for no limit."""
-        return self.maximum // _GARBAGE_SHARE
+        return self.maximum // _MERGED_SHARE
 
     def _garbage(self) -> int:
         return self._databases.indexing.reclaimable_bytes()
 
     def set(self, maximum: int) -> None:
         self.maximum = maximum
+        self._databases.indexing.max_sealed_bytes = maximum // _SEALED_SHARE
         self._update_counting()
 
     def choose(self, policy: str) -> None:

@@ -94,7 +94,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
             return False
     if body and view.reserve_is_low:
         view.check_space()  # a command that removes a member would add a whole row
-    number, has_work = _append(view, index, body, digest, replaced)
+    number, has_work = _append(db, index, body, digest, replaced)
     _store_key(view, index, record_key, known, KEY_FORMAT.pack(number, digest) + beside if body else None)
     return has_work
 
@@ -156,9 +156,9 @@ def expired_large_rows(view: View, index: Index) -> list[int]:
     return [read_u64(key, len(prefix) + 8) for key, _ in view.scan(prefix, prefix + u64(view.now_ms + 1))]
 
 
-def _append(view: View, index: Index, body: bytes, digest: int, replaced: int) -> tuple[int, bool]:
+def _append(db: Database, index: Index, body: bytes, digest: int, replaced: int) -> tuple[int, bool]:
     """Return the number of the new row, and whether it has opened or closed its block."""
-    prefix = index.prefix
+    view, prefix = db.view, index.prefix
     head: tuple[int, int, int, int, int, int] = HEAD_FORMAT.unpack(existing(view, prefix + HEAD))
     number, open_rows, open_bytes, stamp, documents, failures = head
     stamp = xxh3_64_intdigest(LINK.pack(digest, replaced), stamp)
@@ -169,6 +169,7 @@ def _append(view: View, index: Index, body: bytes, digest: int, replaced: int) -
     closes = (
         open_rows >= THRESHOLDS.block_rows
         or open_bytes >= THRESHOLDS.block_row_bytes
+        or 0 < db.databases.indexing.max_sealed_bytes <= open_bytes
         or open_rows * _ROW_OVERHEAD >= view.most_bytes
     )
     if closes:

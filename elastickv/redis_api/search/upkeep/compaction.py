@@ -115,7 +115,7 @@ class Compaction:
         from elastickv.redis_api.search.segments.writer import SealingWriter
 
         sealing = SealingWriter(state.databases, state.search_cache, index, state.stopwatch_ns)
-        sealing.max_bytes = min(state.memory.max_segment_bytes or state.view.spare_bytes, state.view.spare_bytes)
+        sealing.max_bytes = min(state.indexes.max_sealed_bytes or state.view.spare_bytes, state.view.spare_bytes)
         first_bytes = manifest.blocks[0][1] if manifest.blocks else self._head(index.prefix).open_bytes
         await self._build(sealing, first_bytes, None if manifest.blocks else lambda view: close_open_block(view, index))
         return True
