@@ -56,6 +56,14 @@ class Baselines:
     def _missing(self, case: str) -> list[str]:
         return [measure for measure in self._measured[case] if measure not in self.recorded.get(case, {})]
 
+    def agrees(self, case: str, figures: Figures) -> bool:
+        """Whether each figure has a baseline, and is neither a loss nor a gain."""
+        recorded = self.recorded.get(case, {})
+        return all(
+            name in recorded and max(figure, recorded[name]) <= self._noise[name].ceiling(min(figure, recorded[name]))
+            for name, figure in figures.items()
+        )
+
     def record_missing(self, case: str) -> None:
         """Write the first baselines of a case at once, so that an interrupted run keeps them."""
         self._record(case, self._missing(case))

@@ -1,5 +1,6 @@
 """The benchmark `growth` covers all Redis commands, and measures what it says."""
 
+import time
 from dataclasses import replace
 
 import pytest
@@ -11,6 +12,7 @@ from tests.bench.growth import many_cases, redis_cases
 from tests.bench.growth.__main__ import all_cases
 from tests.bench.growth.cases import Case, Cost, Growth, missed_goals
 from tests.bench.growth.measuring import BASELINES, NOISE
+from tests.bench.growth.servers import running_node
 from tests.kit.clients.examples import all_commands, calls, examples
 
 
@@ -54,13 +56,9 @@ def test_missed_goals_are_named(growth: Growth, large: Cost, missed: list[str]) 
     assert missed_goals(growth, SMALL, large, Cost(0.001)) == missed
 
 
-@pytest.mark.parametrize(
-    ("slowdowns", "machine", "code"),
-    [([1], 1, 0), ([5], 5, 0), ([3, 3, 1], 1, 0), ([3, 3, 3, 1], 1, 0), ([3] * 6, 1, 1)],
-    ids=["unchanged", "slow machine", "slow moment", "slow until the end", "loss"],
-)
-def test_only_a_loss_that_stays_fails(tmp_path, monkeypatch, capsys, slowdowns, machine, code) -> None:
-    """The case misses the goal for pauses in all runs."""
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """Runs the benchmark with one case, and returns its exit code and the slowdowns that no attempt has used."""
 
     def run(slowdowns, machine, *options):
         remaining = iter(slowdowns)
@@ -75,6 +73,42 @@ def test_only_a_loss_that_stays_fails(tmp_path, monkeypatch, capsys, slowdowns, 
     monkeypatch.setattr(benchmark, "BASELINES", tmp_path / "baselines.json")
     monkeypatch.setattr(benchmark, "is_compiled", lambda: False)
     monkeypatch.setattr(benchmark, "all_cases", lambda: [Case("get", "GET key", Growth.CONSTANT, None)])
+    return run
+
+
+@pytest.mark.parametrize(
+    ("slowdowns", "machine", "code"),
+    [([1], 1, 0), ([5], 5, 0), ([3, 3, 1], 1, 0), ([3, 3, 3, 1], 1, 0), ([3] * 6, 1, 1)],
+    ids=["unchanged", "slow machine", "slow moment", "slow until the end", "loss"],
+)
+def test_only_a_loss_that_stays_fails(run, capsys, slowdowns, machine, code) -> None:
+    """The case misses the goal for pauses in all runs."""
     assert run([1], 1, "--record", "--attempts", "1") == (0, [])
     assert run(slowdowns, machine) == (code, [])
     assert "GET key  (above the goal: pause)" in capsys.readouterr().out
+
+
+def test_a_lucky_attempt_does_not_become_the_baseline(run) -> None:
+    for slowdowns in ([0.3, 1, 1.1], [0.3, 1, 1.1], [1]):
+        assert run(slowdowns, 1, "--record") == (0, [])
+        assert run([1.5], 1) == (0, [])
+    assert run([0.3, 0.3, 1], 1, "--record") == (0, [])
+    assert run([1] * 6, 1) == (1, [])
+
+
+def test_a_backfill_is_no_part_of_a_measurement() -> None:
+    with running_node() as node:
+        client = redis_cases.Client(node)
+        client.send(*(["HSET", number, "text", "word"] for number in range(2000)))
+
+        def documents():
+            info = client.send(["FT.INFO", "index"])
+            return int(info[info.index(b"num_docs") + 1])
+
+        node.begin_measurement()
+        client.send(["FT.CREATE", "index", "SCHEMA", "text", "TEXT"])
+        at_first = documents()
+        time.sleep(0.1)
+        assert documents() == at_first < 2000
+        node.settle()
+        assert documents() == 2000

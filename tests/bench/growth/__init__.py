@@ -6,7 +6,8 @@ engine. It measures the CPU time, the bytes in the log, and the longest pause of
 The exit code is 1 if a case is refused, has no baseline in baselines.json, or exceeds its baseline by more than the
 noise. Callgrind would need a day for these cases, so a baseline of a time is a multiple of the calibration: a fixed
 piece of Python, which runs before and after each measurement. A case with a loss runs up to three times, and at the end
-as often on new nodes; its least costs count. The baselines are for Python source. Compiled modules must meet them too.
+as often on new nodes; its least costs count. A new baseline is the median of three attempts. The baselines are for
+Python source. Compiled modules must meet them too.
 
 The goals are only printed, and docs/optimizing.md lists them: the costs grow as the documented complexity says, pauses
 are short, and the CPU time is near that of Valkey or Redis. If the cost grows too much, 5 n and 50 n are shown too,
@@ -19,7 +20,7 @@ blocked clients, users or libraries. PUBLISH beside 10,000 patterns, and reads b
 cost only 10 times as much as on Valkey. The first read behind deletions that are not flushed yet walks over them, and
 counts as linear; the later ones must not.
 
-The CPU time is that of the whole process until the reply, without the later flush. A pause is the CPU time of one turn
-of the loop, also during the work that a request leaves for the background. It can be 4 ms too long, and does not
-include waiting for the disk or for another thread.
+The CPU time is that of the whole process until the reply, without the later flush. Backfills, sealing and merging wait
+until then. A pause is the CPU time of one turn of the loop, also during the work that a request leaves for the
+background. It can be 4 ms too long, and does not include waiting for the disk or for another thread.
 """

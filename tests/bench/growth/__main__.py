@@ -6,11 +6,11 @@ import argparse
 import re
 import shlex
 import sys
-import time
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import ExitStack
 from functools import cache
+from statistics import median
 
 from elastickv import is_compiled
 from tests.bench import growth
@@ -22,8 +22,6 @@ from tests.bench.growth.servers import running_node, running_reference
 from tests.kit.references.redis_server import Server
 
 HEADING = "  CPU µs at n, 10 n  growth      bytes at n, 10 n  pause ms  reference µs  times  documented"
-QUICK_SECONDS = 0.2
-"""A case that takes less runs twice for its first baseline, because a first call may import modules or fill caches."""
 
 
 def all_cases() -> list[Case]:
@@ -51,18 +49,26 @@ class Run:
         except Refused:
             return measure(case, self._reference(Server.REDIS_8), 10 * size)
 
-    def check(self, case: Case) -> tuple[Cost, Cost]:
-        """Measure a case until it has no loss, or no attempt is left. Return its least costs at n and 10 n."""
+    def check(self, case: Case) -> list[tuple[Cost, Cost]]:
+        """Measure a case until it has no loss, or no attempt is left. Return the costs of each attempt."""
         attempts = []
         while len(attempts) < self._attempts:
-            began = time.monotonic()
             attempts.append(self.costs(case, case.size))
-            self._baselines.add(case.title, figures_of(*attempts[-1]))
-            is_first = len(attempts) == 1 and case.title not in self._baselines.recorded
-            if not (self._baselines.losses(case.title) or (is_first and time.monotonic() - began < QUICK_SECONDS)):
+            self._baselines.add(case.title, figures_of(case, *attempts[-1]))
+            if not self._baselines.losses(case.title):
                 break
-        small, large = map(Cost.least, zip(*attempts, strict=True))
-        return small, large
+        return attempts
+
+    def record(self, case: Case) -> list[tuple[Cost, Cost]]:
+        """Like `check`, but a case that differs from its baseline gets the median of all attempts. With the figure of
+        a lucky attempt as the baseline, later checks would fail without a regression."""
+        attempts = [self.costs(case, case.size)]
+        if not self._baselines.agrees(case.title, figures_of(case, *attempts[0])):
+            attempts += [self.costs(case, case.size) for _ in range(self._attempts - 1)]
+        figures = [figures_of(case, *attempt) for attempt in attempts]
+        self._baselines.add(case.title, {name: median(each[name] for each in figures) for name in NOISE})
+        self._baselines.record_missing(case.title)
+        return attempts
 
 
 def show(case: Case, title: str, small: Cost, large: Cost, reference: Cost | None) -> list[str]:
@@ -80,9 +86,10 @@ def show(case: Case, title: str, small: Cost, large: Cost, reference: Cost | Non
     return missed
 
 
-def run_case(run: Run, case: Case, *, baselines_only: bool) -> list[str]:
+def run_case(run: Run, case: Case, *, baselines_only: bool, record: bool) -> list[str]:
     """Measure and print a case, and return the goals that it misses."""
-    small, large = run.check(case)
+    attempts = run.record(case) if record else run.check(case)
+    small, large = map(Cost.least, zip(*attempts, strict=True))
     if baselines_only:
         return show(case, case.title, small, large, None)
     missed = show(case, case.title, small, large, run.reference_cost(case, case.size))
@@ -100,14 +107,12 @@ def run_cases(cases: Sequence[Case], baselines: Baselines, options: argparse.Nam
         run = Run(servers, baselines, options.attempts)
         for case in cases:
             try:
-                for goal in run_case(run, case, baselines_only=options.baselines_only):
+                for goal in run_case(run, case, baselines_only=options.baselines_only, record=options.record):
                     above_goals[goal].append(case.command)
             except Refused as error:
                 print(f"REFUSED: {case.title}: {error}", flush=True)
                 refused += 1
                 continue
-            if options.record:
-                baselines.record_missing(case.title)
             if baselines.losses(case.title):
                 suspects.append(case)
     for goal, commands in sorted(above_goals.items()):
@@ -122,7 +127,7 @@ def main() -> int:
     parser.add_argument("--new", action="store_true", help="only the cases without a baseline")
     parser.add_argument("--record", action="store_true", help="write the baselines of new cases, losses and gains")
     parser.add_argument("--baselines-only", action="store_true", help="leave out Valkey, Redis and 5 n, to save time")
-    parser.add_argument("--attempts", type=int, choices=range(1, 10), default=3, metavar="N", help="after a loss")
+    parser.add_argument("--attempts", type=int, choices=range(1, 10), default=3, metavar="N", help="per case, at most")
     options = parser.parse_args()
     if options.record and is_compiled():
         parser.error("the baselines are for Python source, but the modules are compiled")

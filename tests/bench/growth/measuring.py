@@ -17,6 +17,9 @@ NOISE = {
     "pause": Noise(2, spare=10),
 }
 """Times are multiples of the calibration."""
+_MANIFEST_BYTES = 2000
+"""FT.ALTER writes a manifest with about 90 bytes for each segment, and the timing of a load decides how many segments
+an index has. So differences below this size mean nothing."""
 
 
 def calibration_seconds() -> float:
@@ -37,7 +40,7 @@ def measure(case: Case, target: Target, size: int) -> Cost:
     work = case.prepare(target, size)
     holds, target.holds = target.holds, None
     calibration = calibration_seconds()
-    written = target.counters()[0] if isinstance(target, Node) else 0
+    written = target.begin_measurement() if isinstance(target, Node) else 0
     began = target.cpu_seconds()
     requests = work()
     cpu = (target.cpu_seconds() - began) / requests
@@ -51,10 +54,10 @@ def measure(case: Case, target: Target, size: int) -> Cost:
     return Cost(cpu, (total - written) / requests, pause, min(calibration, calibration_seconds()))
 
 
-def figures_of(small: Cost, large: Cost) -> Figures:
+def figures_of(case: Case, small: Cost, large: Cost) -> Figures:
     return {
         "cpu at n": small.cpu_seconds / small.calibration_seconds,
         "cpu at 10 n": large.cpu_seconds / large.calibration_seconds,
-        "bytes at 10 n": large.written_bytes,
+        "bytes at 10 n": max(large.written_bytes, _MANIFEST_BYTES if case.command == "ft.alter" else 0),
         "pause": max(cost.pause_seconds / cost.calibration_seconds for cost in (small, large)),
     }

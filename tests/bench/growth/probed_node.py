@@ -7,12 +7,16 @@ import json
 import signal
 import socket
 import sys
+from collections.abc import Awaitable, Callable
+from functools import partial
 from time import thread_time
 
 from elastickv import app, cli
+from elastickv.kv.scheduler import Chore
 from tests.kit.eventually import eventually, turns
 
 _BUSY_TURN_SECONDS = 0.0005
+_INDEX_CHORES = ("backfill", "rewriting", "sealing", "cleaning", "merging")
 
 
 class Pauses:
@@ -48,6 +52,28 @@ class Pauses:
         return self._seen - before
 
 
+class IndexChores:
+    """Holds back the background work on search indexes, of which a measurement would otherwise catch a random part."""
+
+    def __init__(self, chores: list[Chore]) -> None:
+        self._chores = chores
+        self._busy: set[Chore] = set()
+        self.may_run = asyncio.Event()
+        self.may_run.set()
+        for chore in chores:
+            chore.step = partial(self._step, chore, chore.step)
+
+    async def _step(self, chore: Chore, step: Callable[[], Awaitable[float]]) -> float:
+        self._busy.add(chore)
+        await self.may_run.wait()
+        if pause := await step():
+            self._busy.remove(chore)
+        return pause
+
+    async def finish(self) -> None:
+        await eventually(lambda: not self._busy and not any(chore.due.is_set() for chore in self._chores), timeout=600)
+
+
 class ProbedNode(app.Node):
     async def start(self) -> None:
         await super().start()
@@ -66,8 +92,15 @@ class ProbedNode(app.Node):
         reader, writer = await asyncio.open_connection(sock=socket.socket(fileno=int(sys.argv[1])))
         await eventually(lambda: self.store.accepts_writes or self._follows(), timeout=60)
         pauses, flushing = Pauses(), self.group.flushing
+        chores = {chore.name: chore for chore in self.redis.state.scheduler.chores}
+        index_chores = IndexChores([chores[name] for name in _INDEX_CHORES])
         while question := await reader.readline():
-            if question == b"settle\n":
+            index_chores.may_run.set()
+            if question == b"hold\n":
+                await index_chores.finish()
+                index_chores.may_run.clear()
+            elif question == b"settle\n":
+                await index_chores.finish()
                 while self.store.serving and await self.store.execute(lambda _: self.databases.purge(1000)):
                     await turns(1)
                 await flushing.flush()

@@ -188,17 +188,20 @@ def _sync(target: Target, size: int) -> Work:
     return work
 
 
-def _one_deadline(target: Target, size: int) -> Work:
+def _one_deadline(target: Target, size: int, margin: float = 2) -> Work:
     """The work begins at the deadline, and ends when all keys are deleted."""
     client = _load(target, size, set())
     target.holds, began = None, time.time()
     for start in range(0, size, 1000):
         client.send(*(["SET", f"m{number}", "x", "EX", 3600] for number in range(start, start + 1000)))
-    deadline = time.time() + 2 * (time.time() - began) + 0.2
+    deadline = time.time() + margin * (time.time() - began) + 0.2
     for start in range(0, size, 1000):
         client.send(*(["PEXPIREAT", f"m{number}", int(deadline * 1000)] for number in range(start, start + 1000)))
     target.settle()
-    time.sleep(max(0.0, deadline - time.time()))
+    seconds_left = deadline - time.time()
+    if seconds_left < 0:  # keys have expired before the measurement
+        return _one_deadline(target, size, 2 * margin)
+    time.sleep(seconds_left)
 
     def work() -> int:
         while client.send(["RANDOMKEY"], ["DBSIZE"]):

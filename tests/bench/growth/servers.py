@@ -41,16 +41,16 @@ class Target:
         """A case may describe the data here that it has loaded, for the next one. None after a case has written."""
 
     def settle(self) -> None:
-        """Wait until the elements of deleted Redis keys are removed, and all changes are in the storage engine."""
+        """Wait until indexes are built, the elements of deleted keys are removed, and all changes are flushed."""
 
     def cpu_seconds(self) -> float:
         return cpu_seconds_at_rest(self.pid)
 
 
 class Node(Target):
-    def __init__(self, pid: int, host: str, probe: socket.socket) -> None:
+    def __init__(self, pid: int, host: str, probe: socket.SocketIO) -> None:
         super().__init__(pid, host, 6379)
-        self._probe = probe.makefile("rwb", buffering=0)
+        self._probe = probe
         self._kept_pause = 0.0
 
     def settle(self) -> None:
@@ -58,7 +58,14 @@ class Node(Target):
 
     def counters(self, *, settle: bool = False, keep_pause: bool = False) -> tuple[int, float]:
         """The size of all log entries so far, and the longest pause since the last call without `keep_pause`."""
-        self._probe.write(b"settle\n" if settle else b"look\n")
+        return self._ask(b"settle" if settle else b"look", keep_pause)
+
+    def begin_measurement(self) -> int:
+        """Finish the work on search indexes, and hold new work back until `counters`. Return the size of the log."""
+        return self._ask(b"hold", keep_pause=False)[0]
+
+    def _ask(self, question: bytes, keep_pause: bool) -> tuple[int, float]:
+        self._probe.write(question + b"\n")
         written, pause = json.loads(self._probe.readline())
         pause = max(pause, self._kept_pause)
         self._kept_pause = pause if keep_pause else 0.0
@@ -69,7 +76,7 @@ class Node(Target):
 def _probed(host: str, node_id: str, *flags: str) -> Iterator[Node]:
     """It flushes only in `settle` and when its memtable is full, so that runs are alike."""
     ours, theirs = socket.socketpair()
-    with ours, tempfile.TemporaryDirectory() as directory:
+    with ours, ours.makefile("rwb", buffering=0) as probe, tempfile.TemporaryDirectory() as directory:
         command = [
             *(sys.executable, "-m", "tests.bench.growth.probed_node", str(theirs.fileno())),
             *("--address", f"{host}:50051", "--redisAddress", f"{host}:6379", "--dynamoAddress", f"{host}:8000"),
@@ -80,7 +87,7 @@ def _probed(host: str, node_id: str, *flags: str) -> Iterator[Node]:
         with theirs:
             process = subprocess.Popen([*command, *flags], pass_fds=[theirs.fileno()], cwd=REPOSITORY)
         try:
-            yield Node(process.pid, host, ours)
+            yield Node(process.pid, host, probe)
         finally:
             process.kill()
             process.wait()
