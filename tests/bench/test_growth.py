@@ -73,6 +73,7 @@ def run(tmp_path, monkeypatch):
     monkeypatch.setattr(benchmark, "BASELINES", tmp_path / "baselines.json")
     monkeypatch.setattr(benchmark, "is_compiled", lambda: False)
     monkeypatch.setattr(benchmark, "all_cases", lambda: [Case("get", "GET key", Growth.CONSTANT, None)])
+    monkeypatch.setattr(benchmark, "fastest_calibration_seconds", lambda: 0.001)
     return run
 
 
@@ -94,6 +95,11 @@ def test_a_lucky_attempt_does_not_become_the_baseline(run) -> None:
         assert run([1.5], 1) == (0, [])
     assert run([0.3, 0.3, 1], 1, "--record") == (0, [])
     assert run([1] * 6, 1) == (1, [])
+
+
+def test_a_slow_calibration_does_not_lower_the_baseline(run) -> None:
+    assert run([1, 1, 1], 2.5, "--record") == (0, [])
+    assert run([1], 1) == (0, [])
 
 
 def test_a_backfill_is_no_part_of_a_measurement() -> None:

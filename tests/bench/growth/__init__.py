@@ -6,8 +6,8 @@ engine. It measures the CPU time, the bytes in the log, and the longest pause of
 The exit code is 1 if a case is refused, has no baseline in baselines.json, or exceeds its baseline by more than the
 noise. Callgrind would need a day for these cases, so a baseline of a time is a multiple of the calibration: a fixed
 piece of Python, which runs before and after each measurement. A case with a loss runs up to three times, and at the end
-as often on new nodes; its least costs count. A new baseline is the median of three attempts. The baselines are for
-Python source. Compiled modules must meet them too.
+as often on new nodes; its least costs count. A new baseline is the median of three attempts, divided by the fastest
+of many calibrations. The baselines are for Python source. Compiled modules must meet them too.
 
 The goals are only printed, and docs/optimizing.md lists them: the costs grow as the documented complexity says, pauses
 are short, and the CPU time is near that of Valkey or Redis. If the cost grows too much, 5 n and 50 n are shown too,

@@ -9,6 +9,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from functools import cache
 from statistics import median
 
@@ -17,7 +18,7 @@ from tests.bench import growth
 from tests.bench.baselines import Baselines
 from tests.bench.growth import dynamodb_cases, many_cases, redis_cases
 from tests.bench.growth.cases import GROWTH_GOALS, Case, Cost, Refused, missed_goals
-from tests.bench.growth.measuring import BASELINES, NOISE, figures_of, measure
+from tests.bench.growth.measuring import BASELINES, NOISE, fastest_calibration_seconds, figures_of, measure
 from tests.bench.growth.servers import running_node, running_reference
 from tests.kit.references.redis_server import Server
 
@@ -60,12 +61,18 @@ class Run:
         return attempts
 
     def record(self, case: Case) -> list[tuple[Cost, Cost]]:
-        """Like `check`, but a case that differs from its baseline gets the median of all attempts. With the figure of
-        a lucky attempt as the baseline, later checks would fail without a regression."""
-        attempts = [self.costs(case, case.size)]
+        """Like `check`, but a case that differs from its baseline gets the median of all attempts. A lucky attempt or a
+        slow calibration would make the baseline too low, and later checks would fail without a regression."""
+
+        def attempt() -> tuple[Cost, Cost]:
+            fastest = fastest_calibration_seconds()
+            small, large = (replace(cost, calibration_seconds=fastest) for cost in self.costs(case, case.size))
+            return small, large
+
+        attempts = [attempt()]
         if not self._baselines.agrees(case.title, figures_of(case, *attempts[0])):
-            attempts += [self.costs(case, case.size) for _ in range(self._attempts - 1)]
-        figures = [figures_of(case, *attempt) for attempt in attempts]
+            attempts += [attempt() for _ in range(self._attempts - 1)]
+        figures = [figures_of(case, *costs) for costs in attempts]
         self._baselines.add(case.title, {name: median(each[name] for each in figures) for name in NOISE})
         self._baselines.record_missing(case.title)
         return attempts

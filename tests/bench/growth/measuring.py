@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 from time import thread_time
 
@@ -34,6 +35,12 @@ def calibration_seconds() -> float:
         return thread_time() - began
 
     return min(timed() for _ in range(3))
+
+
+@cache
+def fastest_calibration_seconds() -> float:
+    """Return the least calibration of several seconds. On a shared core, a single one may take twice as long."""
+    return min(calibration_seconds() for _ in range(2000))
 
 
 def measure(case: Case, target: Target, size: int) -> Cost:
