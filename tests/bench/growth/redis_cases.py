@@ -155,6 +155,7 @@ def _restore(key: str, target: Target, size: int) -> Work:
 
 def _restore_functions(target: Target, size: int) -> Work:
     client = _load(target, size, {"*"})
+    target.holds = None  # the next attempt must not find the library
     payload = client.send(*calls("FUNCTION LOAD {library} ; FUNCTION DUMP", size))
     return client.work([[["FUNCTION", "RESTORE", payload, "REPLACE"]]] * REPEATS)
 
