@@ -157,6 +157,7 @@ OF_ALL_ITEMS: Requests = {
 
 def _of_large_items(item: Callable[[int, int], Json], stored: int, sent: int) -> Requests:
     """`stored` items exist, and `sent` of them are as much as a request may contain."""
+    written = min(sent, 10)  # on a slow machine, ten updates of wide items exceed the CPU time limit of a request
     return {
         "GetItem": lambda s: s.named | {"Key": key(0)},
         "GetItem with a projection": lambda s: s.named | {"Key": key(0), "ProjectionExpression": "n"},
@@ -170,10 +171,10 @@ def _of_large_items(item: Callable[[int, int], Json], stored: int, sent: int) ->
         "BatchGetItem with a projection": lambda s: s.gets(stored, ProjectionExpression="n"),
         "BatchWriteItem": lambda s: s.puts([item(one, s.size) for one in range(sent)]),
         "TransactGetItems": lambda s: s.actions("Get", 10),
-        "TransactWriteItems with Put": lambda s: s.transaction([item(one, s.size) for one in range(min(sent, 10))]),
-        "TransactWriteItems with Update": lambda s: s.actions("Update", 10, **COUNTING),
-        "BatchExecuteStatement": IN_A_LARGE_TABLE["BatchExecuteStatement"],
-        "ExecuteTransaction": IN_A_LARGE_TABLE["ExecuteTransaction"],
+        "TransactWriteItems with Put": lambda s: s.transaction([item(one, s.size) for one in range(written)]),
+        "TransactWriteItems with Update": lambda s: s.actions("Update", written, **COUNTING),
+        "BatchExecuteStatement": lambda s: {"Statements": [s.sql(UPDATE, number) for number in range(written)]},
+        "ExecuteTransaction": lambda s: {"TransactStatements": [s.sql(UPDATE, number) for number in range(written)]},
     }
 
 

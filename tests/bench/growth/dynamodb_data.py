@@ -78,8 +78,9 @@ class Client:
                 response = connection.getresponse()
                 answer = response.read()
                 no_policy = b"PolicyNotFoundException" in answer  # the only answer of GetResourcePolicy
-                if (response.status != 200 and not no_policy) or b'"Error":' in answer:
-                    raise Refused(f"{operation}: {answer[:300].decode()}")
+                statement_error = answer.partition(b'"Error":')[2]
+                if (response.status != 200 and not no_policy) or statement_error:
+                    raise Refused(f"{operation}: {(statement_error or answer)[:300].decode()}")
                 yield answer
 
     def call(self, operation: str, /, **request: Any) -> Json:
