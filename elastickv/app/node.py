@@ -100,7 +100,7 @@ class Node(Parts):
         )
         if not is_compiled():
             _log.info(
-                "this node is not compiled; to save up to a third of its CPU time, use the image elastickv:%s "
+                "this node is not compiled; to save CPU time, use the image elastickv:%s "
                 "or the manylinux wheel, which `make release` builds (docs/install.md)",
                 __version__,
             )
