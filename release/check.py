@@ -23,6 +23,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 SCENARIOS_AT_ONCE = 2
+SCENARIO_ALONE = "endpoint"
+"""This scenario needs a quiet machine, because HAProxy closes the connections of an overloaded node."""
 SHOWN_LINES = 20
 
 # Git's pathspecs, in which * also matches /.
@@ -71,7 +73,8 @@ def all_parts() -> list[Part]:
         others = tuple(f"molecule/{other}" for other in scenarios if other != name)
         manual = () if name == "first-day" else MANUAL  # first-day follows docs/production.md
         ignores = (*HOSTING, *TEST_FILES, "tests/bench", *manual, *others)
-        return Part(f"molecule-{name}", ("molecule", f"SCENARIO={name}"), ignores, SCENARIOS_AT_ONCE)
+        at_once = 1 if name == SCENARIO_ALONE else SCENARIOS_AT_ONCE
+        return Part(f"molecule-{name}", ("molecule", f"SCENARIO={name}"), ignores, at_once)
 
     return [
         target("test"),
