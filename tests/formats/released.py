@@ -76,7 +76,9 @@ def cluster_of(version, root, nodes=3, flags=(), **options):
 def check_out(version, directory):
     """Write the source of a released commit to a new directory."""
     directory.mkdir()
-    source = subprocess.run(["git", "archive", COMMITS[version]], cwd=REPOSITORY, check=True, stdout=subprocess.PIPE)
+    # In a subdirectory, such as build/compiled-copy, git would archive only that directory.
+    top = subprocess.check_output(["git", "rev-parse", "--show-toplevel"], cwd=REPOSITORY, text=True).rstrip("\n")
+    source = subprocess.run(["git", "archive", COMMITS[version]], cwd=top, check=True, stdout=subprocess.PIPE)
     subprocess.run(["tar", "-x", "-C", directory], input=source.stdout, check=True)
     return directory
 
