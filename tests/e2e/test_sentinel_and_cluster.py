@@ -154,14 +154,19 @@ def test_clients_follow_the_leader(make_cluster, programs, authority, tmp_path, 
 
 
 @pytest.mark.slow
-def test_lettuce_with_its_defaults_goes_on_without_an_error(make_cluster, java, tmp_path, logs, report_time) -> None:
+@pytest.mark.parametrize("unread_command", [False, True])
+def test_lettuce_with_its_defaults_goes_on(make_cluster, java, tmp_path, logs, report_time, unread_command) -> None:
     cluster = make_cluster(3, steady=False, extra_flags=["--redisClusterEnabled"])
     environment = {"NODES": ",".join(node.redis_address for node in cluster.nodes)}
     errors = tmp_path / "lettuce.log"
     with running([*java, "DefaultLettuce"], environment, ["lettuce"], errors) as client:
         logs.append(lambda: errors.read_text()[-3000:])
         wait_for_steps(cluster, [client], "before the leader is killed")
-        leader_of(cluster, {}).kill()
+        leader = leader_of(cluster, {})
+        if unread_command:
+            leader.pause()
+            time.sleep(0.3)
+        leader.kill()
         began = time.monotonic()
         wait_for_steps(cluster, [client], "while the former leader stays down")
         report_time(time.monotonic() - began, limit=3)
