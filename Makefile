@@ -201,7 +201,7 @@ compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 10
 .PHONY: compiled-all
 compiled-all: $(READY) ## run the unit tests, all tests with real nodes and the simulation with the hot modules compiled
 	@.ci/compiled pytest -q -n auto --ignore=tests/ansible --ignore=tests/docs # these read the sources
-	@.ci/compiled $(E2E) -n 5 $(E2E_OF_NODES)
+	@.ci/compiled $(E2E) -n 4 --timeout 900 $(E2E_OF_NODES)
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) .ci/compiled pytest -q -m slow tests/simulation
 
 .PHONY: coverage

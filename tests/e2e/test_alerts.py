@@ -354,7 +354,7 @@ def too_many_connections(world: World) -> Iterator[None]:
 def leader_that_cannot_seal(world: World) -> Iterator[None]:
     cluster = world.cluster
     node = cluster.followers()[0]
-    with faulty_follower(world, OLD_CPU="1"), node.redis() as client:
+    with faulty_follower(world, OLD_CPU="1"), node.redis(socket_timeout=LONGEST, retry=None) as client:
         cluster.wait_until_ready()
         administer(world, "leader", f"--to={node.id}", f"--raftDataDir={cluster['n1'].data_dir}")
         client.execute_command("FT.CREATE", "index", "PREFIX", 1, "indexed", "SCHEMA", "number", "NUMERIC")
