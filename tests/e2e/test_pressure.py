@@ -93,6 +93,7 @@ def test_a_node_of_0_4_0_that_has_used_up_its_disk_gets_out_after_the_upgrade(ma
         cluster.wait_until_ready()
         client = stack.enter_context(node.redis(retry=None))
         keys = [f"k{number}" for number in range(fill(client))]
+        disk.fill(leave_bytes=2 << 20)  # how much of its reserve the node uses up depends on the machine's speed
         with suppress(redis.TimeoutError):
             next(errors_of(client, (("EXPIRE", key, 10_000 + again) for again in range(9) for key in keys)))
         assert disk.free_bytes() < 1 << 20
