@@ -29,8 +29,10 @@ settings.register_profile("seeded", settings.get_profile("soak"), derandomize=Tr
 settings.load_profile("seeded")
 
 
-def pytest_configure() -> None:
+def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(50_000, 20, 50)  # as in a node
+    # On Python 3.14, gc.freeze() hides the reference that Hypothesis keeps to its own random generator.
+    config.addinivalue_line("filterwarnings", "ignore:It looks like `register_random` was passed")
 
 
 @pytest.hookimpl(wrapper=True)

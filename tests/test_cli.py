@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 import sys
@@ -141,7 +142,10 @@ NEVER_NEEDED = [*SERVERS, "lmdb", "redis", "prometheus_client", "botocore", "num
 def modules_after(line: str, exit_code: int) -> set[str]:
     """Return the modules that a process has imported for this command line."""
     code = "import sys; from elastickv import cli; code = cli.main(); print(*sys.modules); sys.exit(code)"
-    done = subprocess.run([sys.executable, "-c", code, *line.split()], capture_output=True, text=True, timeout=60)
+    # Under `make coverage`, these variables make each process import coverage and tomllib.
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("COVERAGE_")}
+    command = [sys.executable, "-c", code, *line.split()]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60)
     assert done.returncode == exit_code, done.stderr
     return set(done.stdout.splitlines()[-1].split())
 
