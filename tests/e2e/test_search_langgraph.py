@@ -12,7 +12,10 @@ from tests.kit.clients.embeddings import DIMENSIONS, cosine_distance, embed_all
 from tests.kit.clusters.lost_leader import empty_follower, steps_around_a_failover
 from tests.kit.eventually import wait_until
 
-pytestmark = pytest.mark.filterwarnings("ignore:get_async_redis_connection will become:DeprecationWarning")
+pytestmark = pytest.mark.filterwarnings(
+    "ignore:get_async_redis_connection will become:DeprecationWarning",
+    "ignore:'asyncio.iscoroutinefunction' is deprecated:DeprecationWarning",  # LangGraph on Python 3.14
+)
 
 VECTORS = {"dims": DIMENSIONS, "embed": embed_all, "fields": ["text"]}
 FAIL_ON_ANY_SERVER = {
