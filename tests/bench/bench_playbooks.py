@@ -70,6 +70,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("others", nargs="*", type=Path, help="checkouts in which `make cluster` has run before")
     arguments = parser.parse_args()
+    for other in arguments.others:
+        if not (other / ".venv/bin/ansible-playbook").exists():  # Ansible would take the roles of this checkout
+            parser.error(f"{other} has no .venv; run `make cluster` there first")
     for checkout in (PROJECT, *(other.resolve() for other in arguments.others)):
         run(checkout, "python", "images/build.py", "--python-only")
         run(checkout, "docker", "tag", "localhost/elastickv:checkout", IMAGE)
