@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import ast
 import importlib
-import io
 import json
 import signal
 import subprocess
 import sys
-import tarfile
 import tomllib
 from pathlib import Path
 from pkgutil import resolve_name
@@ -19,7 +17,7 @@ import pytest
 from elastickv import __version__, _moved, cli
 from elastickv.config import load
 from elastickv.runtime.settings import GroupSettings
-from tests.formats.released import COMMITS
+from tests.formats.released import COMMITS, check_out
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.eventually import wait_until
 
@@ -143,16 +141,16 @@ def public_names(source):
 
 
 @pytest.mark.slow
-def test_each_module_has_the_names_of_release_0_4():
+def test_each_module_has_the_names_of_release_0_4(tmp_path):
     """This needs the history of the repository."""
-    archive = subprocess.check_output(["git", "archive", COMMITS[4], "elastickv"], cwd=REPOSITORY)
+    source = check_out(4, tmp_path / "released")
     missing = set()
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        for path in files.getnames():
-            if path.endswith(".py") and path != "elastickv/__main__.py":
-                module = importlib.import_module(module_at(path))
-                names = public_names(files.extractfile(path).read())
-                missing |= {f"{module_at(path)}.{name}" for name in names if not hasattr(module, name)}
+    for file in sorted(source.glob("elastickv/**/*.py")):
+        path = str(file.relative_to(source))
+        if path != "elastickv/__main__.py":
+            module = importlib.import_module(module_at(path))
+            names = public_names(file.read_bytes())
+            missing |= {f"{module_at(path)}.{name}" for name in names if not hasattr(module, name)}
     assert missing == DELETED
 
 
