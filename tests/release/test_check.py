@@ -78,6 +78,11 @@ def test_each_part_is_a_target():
     assert {part.arguments[0] for part in check.all_parts()} <= set(targets)
 
 
+def test_only_the_scenario_endpoint_runs_alone():
+    alone = [part.name for part in check.all_parts() if part.arguments[0] == "molecule" and part.at_once == 1]
+    assert alone == ["molecule-endpoint"]
+
+
 def test_the_workflow_runs_the_same_scenarios():
     workflow = yaml.safe_load((PROJECT / ".github/workflows/ci.yml").read_text())
     nightly = [f"molecule-{name}" for name in workflow["jobs"]["molecule"]["strategy"]["matrix"]["scenario"]]
