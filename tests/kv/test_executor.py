@@ -785,6 +785,21 @@ def test_a_request_that_cannot_encode_the_record_of_an_earlier_one_costs_the_bat
     assert (earlier.results, leader.log.entries) == (["OVERLOAD"], [])
 
 
+def test_a_request_whose_writes_are_merged_halfway_costs_the_batch():
+    class PutsWithoutMemory(dict):
+        def update(self, puts):
+            self[b"first half"] = puts[b"first half"]
+            raise MemoryError
+
+    leader = Leader()
+    leader.view.forming.puts = PutsWithoutMemory()
+    earlier = leader.write(b"earlier")
+    with pytest.raises(MemoryError):
+        leader.view.atomically(lambda view: [view.put(key, b"v") for key in (b"first half", b"second half")])
+    leader.end_turns()
+    assert (earlier.results, leader.log.entries, leader.view.depth) == (["OVERLOAD"], [], 0)
+
+
 def test_an_error_while_a_large_batch_is_sealed_is_raised_outside_of_its_request():
     leader = Leader()
     errors = [MemoryError()]

@@ -1,10 +1,14 @@
 """What ends a job, and what does not. The APIs test their requests as jobs."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Job, Jobs
+from elastickv.kv.snapshot_places import Places
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 from tests.kit.fakes.store import FakeStore
 
@@ -141,3 +145,35 @@ async def test_an_aborted_read_ends_without_waiting_for_a_place(jobs):
     waiting.abort(KvError(Fault.SHUTTING_DOWN))
     await eventually(lambda: ended)
     assert (waiting.attempts, [await job.end() for job in holders]) == (0, ["complete"] * len(holders))
+
+
+async def test_a_read_that_is_aborted_while_it_gives_up_its_place_does_not_start_again(jobs):
+    class ShedWhenUnwound(Read):
+        def restarted(self):
+            self.shed()
+
+    ended = []
+    holders = [Scripted(jobs, writes=False) for _ in range(THRESHOLDS.reading_jobs - 1)]
+    long = ShedWhenUnwound(jobs, 1_000_000, ended)
+    holders.append(Scripted(jobs, writes=False))
+    await eventually(lambda: ended)
+    assert (long.attempts, long.fault.fault) == (1, Fault.OVERLOAD)
+    assert [await job.end() for job in holders] == ["complete"] * len(holders)
+
+
+async def test_a_read_that_is_aborted_after_its_confirmation_is_answered_once(store, jobs):
+    ended, ticket = [], Mock()
+    store.settle = lambda: ticket
+    read = Read(jobs, 0, ended)
+    await eventually(lambda: read.done)
+    read.release(ticket)
+    read.abort(KvError(Fault.SHUTTING_DOWN))
+    await until_idle()
+    assert (ended, jobs.idle) == ([read], True)
+
+
+def test_a_withdrawn_read_gets_no_place():
+    places, read = Places(), Mock(number=1, longest_ns=0)
+    places.add(read)
+    assert places.next_waiting() is read
+    assert (places.withdraw(read), places.next_waiting()) == (True, None)

@@ -82,6 +82,18 @@ async def test_a_step_that_no_longer_waits_for_its_turn_holds_up_no_writer(jobs,
     await eventually(lambda: len(log) == 2)
 
 
+async def test_a_step_gets_its_turn_although_an_earlier_step_has_just_been_cancelled(store, jobs, scheduler):
+    store.view.overloaded = True
+    cancelled, waiting = (asyncio.create_task(scheduler.turn()) for _ in range(2))
+    await turns()
+    cancelled.cancel()
+    store.view.overloaded = False
+    for hook in store.hooks.on_overload:
+        hook()
+    await waiting
+    assert not jobs.writes_wait
+
+
 async def test_writers_wait_while_a_chore_is_behind_but_not_while_it_fails(jobs, scheduler):
     errors = []
 

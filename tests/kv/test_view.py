@@ -136,6 +136,16 @@ def test_flushed_values_and_missing_keys_are_read_once(engine_reads):
     assert read([b"large", b"large"]) == 2
 
 
+@pytest.mark.parametrize("is_flushing", [False, True])
+def test_an_emptied_cache_keeps_no_record(engine_reads, is_flushing):
+    view, read = engine_reads
+    if is_flushing:
+        view.frozen = Layer()
+    assert read([1, 1]) == 1
+    view.empty_cache()
+    assert read([1, 1]) == 1
+
+
 def test_a_full_cache_keeps_its_records_until_it_has_refused_many_others(engine_reads):
     view, read = engine_reads
     assert read(range(1000)) == 1000

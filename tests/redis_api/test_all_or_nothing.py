@@ -116,6 +116,22 @@ async def test_a_job_that_cannot_read_the_users_between_its_slices_starts_again(
     assert (await output(other)).endswith(b":90\r\n:1\r\n:110\r\n")
 
 
+async def test_an_aborted_job_that_cannot_restore_the_caches_has_its_batch_dropped(cluster, other, gate, caplog):
+    def no_memory():
+        del state.reload
+        batches.append(state.view.forming)
+        raise MemoryError
+
+    batches, state = [], cluster.nodes["n1"].server.state
+    other.send("MULTI", "SET new 1", SLOW, "EXEC")
+    await gate.reached()
+    state.reload = no_memory
+    state.jobs.abort_all(KvError(Fault.SHUTTING_DOWN))
+    await output(other)
+    assert "could not be undone in memory" in caplog.text
+    assert ([batch.spoiled for batch in batches], await other.call("GET", "new")) == ([True], None)
+
+
 async def test_a_former_leader_answers_no_reads_itself_until_its_job_is_discarded(cluster, other, gate):
     reads = cluster.nodes["n1"].server.hub.follower_reads
     other.send(*TRANSFER)

@@ -1,16 +1,19 @@
 """Blocking commands on one node: their order, the commit before the reply, and every way in which they can end."""
 
+import socket
 from types import SimpleNamespace
 
 import pytest
 
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.ports import Leader
+from elastickv.redis_api.client.sockets import BLOCKED_IDLE_SECONDS
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
+from tests.kit.fakes.wire import Wire
 
 NIL = b"*-1\r\n"
 
@@ -487,3 +490,19 @@ async def test_xread_of_the_last_entry_waits_for_a_first_one(clients: list[Direc
     assert clients[0].send("XREAD BLOCK 0 STREAMS s +") == b""
     other.send("MULTI", "XADD s 1-0 f v", "XADD s 2-0 f v", "EXEC")
     assert clients[0].wire.take() == ENTRY % b"2-0"
+
+
+@pytest.mark.parametrize("is_reported", [False, True])
+async def test_a_closed_socket_does_not_cost_another_blocked_client_its_short_keepalive(node, monkeypatch, is_reported):
+    with socket.socket() as closed_socket, socket.socket() as open_socket:
+        for raw_socket in (closed_socket, open_socket):
+            extra_info = {"socket": raw_socket}.get
+            monkeypatch.setattr(Wire, "get_extra_info", extra_info)
+            client = DirectClient(node)
+            client.wire.get_extra_info = extra_info
+            client.send("BLPOP k 0")
+            client.wire.closed = is_reported and raw_socket is closed_socket
+        closed_socket.close()
+        for session in node.server.hub.clients.values():
+            session.link.adjust_keepalive()
+        assert open_socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) == BLOCKED_IDLE_SECONDS

@@ -95,6 +95,15 @@ async def test_data_that_were_written_without_eviction_count(client: DirectClien
     assert names(client) == {"k0", "large"}
 
 
+@pytest.mark.parametrize(("policy", "maximum"), [("allkeys-lru", 0), ("noeviction", 1000)])
+async def test_a_step_that_was_due_evicts_nothing_after_eviction_was_switched_off(client, policy, maximum):
+    await fill(client, "k", 100)
+    limit(client, "allkeys-lru", 1000)
+    limit(client, policy, maximum)
+    client.state.memory.evict(client.state.stopwatch_ns)
+    assert len(names(client)) == 100
+
+
 async def test_lru_keeps_keys_that_were_used_recently(client: DirectClient, node: RedisNode) -> None:
     limit(client, "allkeys-lru", 1 << 30)
     await fill(client, "k", 200)

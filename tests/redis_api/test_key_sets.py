@@ -4,8 +4,10 @@ import asyncio
 
 import pytest
 
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
 from tests.kit.thresholds import set_thresholds
 
@@ -105,3 +107,43 @@ async def test_changes_do_not_prolong_the_timeout(cluster, peer, other):
         await peer.expect_only(b"*-1\r\n")
     finally:
         changing.cancel()
+
+
+async def test_an_expired_key_is_still_watched_after_its_removal(node, client):
+    client.run("SET", "a", 1, "PX", 10)
+    client.sleep(20)
+    writer = DirectClient(node)
+    client.run("WATCH", "a", "b", "c")
+    (key_set,) = client.databases.key_sets
+    assert writer.run("DEL", "a") == 0
+    assert list(client.databases.key_sets) == [key_set]
+    writer.run("SET", "a", 2)
+    client.run("MULTI")
+    assert client.encoded([b"EXEC"]) == b"*-1\r\n"
+
+
+@pytest.fixture
+async def claiming(node, client):
+    """A consumer that waits on three streams, to claim entry 1-1 of stream b when that has been idle for 5 s."""
+    for stream in "abc":
+        client.run("XGROUP", "CREATE", stream, "group", 0, "MKSTREAM")
+    client.run("XADD", "b", "1-1", "f", "v")
+    client.run("XREADGROUP", "GROUP", "group", "first", "STREAMS", "b", ">")
+    claiming = DirectClient(node)
+    claiming.send("XREADGROUP GROUP group second BLOCK 0 CLAIM 5000 STREAMS a b c > > >")
+    await eventually(lambda: client.databases.key_sets)
+    return claiming
+
+
+async def test_a_waiting_consumer_claims_an_entry_that_has_become_idle(node, claiming):
+    node.store.clock.advance(6)
+    await pass_time(6)
+    assert b"1-1" in await claiming.later()
+
+
+async def test_a_waiting_consumer_claims_an_entry_once_after_its_idle_time_was_raised_twice(client, claiming):
+    for idle_ms in (6000, 7000):
+        client.run("XCLAIM", "b", "group", "first", 0, "1-1", "IDLE", idle_ms)
+    assert (await claiming.later()).count(b"1-1") == 1
+    await until_idle()
+    assert (claiming.send("PING"), len(client.databases.key_sets)) == (b"+PONG\r\n", 0)

@@ -6,11 +6,13 @@ from unittest.mock import Mock
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv.ports import Leader
+from elastickv.redis_api.client.format_1.forwarder import BLOCKED_CHECK_SECONDS, OLD_LEADER_SECONDS, Format1Forwarder
 from elastickv.redis_api.client.format_1.upstream import Upstream
-from tests.kit.clients.resp import OK, pipeline
+from tests.kit.clients.resp import OK, decode, pipeline
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.event_loop import until_idle
+from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
 from tests.kit.fakes.wire import Wire
 
@@ -36,6 +38,7 @@ async def node(monkeypatch):
 
 async def opened(client, reply=OK):
     """Wait for the client's connection to the leader, and give this reply to ELASTICKV.SESSION."""
+    await eventually(lambda: isinstance(client.connection.forwarder, Format1Forwarder), pause=0)
     forwarder = client.connection.forwarder
     await eventually(lambda: forwarder.upstream and forwarder.upstream.syncing, pause=0)
     upstream = forwarder.upstream
@@ -152,3 +155,53 @@ async def test_the_memory_of_clients_is_limited(node, client):
     node.store.budget.set_limit(1 << 20)
     client.receive(b"*2\r\n$4\r\nECHO\r\n$9000000\r\n" + bytes(2 << 20))
     assert (client.wire.closed, client.state.stats.evicted_clients) == (True, 1)
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+async def test_replies_stay_at_the_leader_while_the_client_reads_none(client, is_lost):
+    client.send("GET a", "GET b")
+    upstream = await opened(client)
+    client.connection.pause_writing()
+    upstream.data_received(b"$1\r\na\r\n")
+    assert not upstream.transport.reading
+    if is_lost:
+        upstream.connection_lost(None)
+    time_out(client)  # the time of a slow client does not count against the leader
+    client.connection.resume_writing()
+    assert upstream.transport.reading != is_lost
+    (await opened(client) if is_lost else upstream).data_received(b"$1\r\nb\r\n")
+    await until_idle()
+    assert client.wire.take() == b"$1\r\na\r\n$1\r\nb\r\n"
+
+
+async def test_a_read_that_a_former_leader_does_not_answer_goes_to_the_new_leader(node, client):
+    client.send("GET a")
+    former = await opened(client)
+    node.store.change(serving=False, leader=Leader("n3", "other-raft", redis_address="other-redis"))
+    await pass_time(2 * OLD_LEADER_SECONDS)
+    upstream = await opened(client)
+    assert (former.transport.closed, upstream.address) == (True, "other-redis")
+    assert upstream.transport.take() == pipeline("GET a")
+
+
+async def test_a_client_that_is_blocked_at_a_silent_former_leader_is_disconnected(node, client):
+    client.send("BLPOP a 0")
+    await opened(client)
+    await pass_time(2 * BLOCKED_CHECK_SECONDS)
+    assert not client.wire.closed
+    node.store.change(serving=False, leader=Leader("n3", "other-raft", redis_address="other-redis"))
+    await pass_time(BLOCKED_CHECK_SECONDS + 2 * OLD_LEADER_SECONDS)
+    assert (client.wire.closed, client.wire.written) == (True, b"")
+
+
+@pytest.mark.parametrize(("format_version", "origin"), [(1, b"n2"), (Since.CLIENT_ADDRESSES, b"n2 192.0.2.1:5000")])
+async def test_the_leader_gets_the_address_of_the_client_only_if_its_format_has_it(
+    node, client, format_version, origin
+):
+    client.send("GET a")
+    upstream = await opened(client)
+    upstream.transport.take()
+    session = client.connection.session
+    node.store.view.format_version, session.address = format_version, b"192.0.2.1:5000"
+    upstream.sync(session)
+    assert decode(upstream.transport.take())[:2] == [b"ELASTICKV.SESSION", origin]

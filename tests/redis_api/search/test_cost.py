@@ -10,7 +10,8 @@ from elastickv.formats import Since
 from elastickv.redis_api.search.rows import backfill, writing
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
-from tests.kit.eventually import eventually
+from tests.kit.event_loop import pass_time, until_idle
+from tests.kit.eventually import eventually, turns
 
 
 @pytest.fixture
@@ -188,6 +189,36 @@ async def test_an_interrupted_dd_says_so_and_leaves_a_valid_index(client):
 
 
 @pytest.mark.usefixtures("large_index")
+async def test_dd_also_deletes_in_steps_after_its_job_was_suspended(client):
+    def suspend_first(call):
+        call.view.will_read(1 << 30)
+        call.state.jobs.current.suspend()
+        return drop(call)
+
+    route = client.router.find([b"ft.dropindex"])
+    drop, route.handler = route.handler, suspend_first
+    client.send("FT.DROPINDEX index DD")
+    await until_some_are_deleted(client)
+    assert await client.later() == b"+OK\r\n"
+    assert (client.do("KEYS *"), client.do("FT._LIST")) == ([b"other"], [])
+
+
+@pytest.mark.usefixtures("large_index")
+async def test_dd_keeps_the_index_if_its_client_is_gone_at_the_end_of_the_steps(node, client):
+    async def shrink_and_disconnect(prefix):
+        await shrink(prefix)
+        client.connection.connection_lost(None)
+        disconnected.set()
+
+    disconnected = asyncio.Event()
+    shrink, client.state.shrink_index = client.state.shrink_index, shrink_and_disconnect
+    client.send("FT.DROPINDEX index DD")
+    await disconnected.wait()
+    await until_idle()
+    assert (client.wire.take(), SearchClient(node).do("FT._LIST")) == (b"", [b"index"])
+
+
+@pytest.mark.usefixtures("large_index")
 async def test_dd_in_a_transaction_deletes_all_documents_at_once(client):
     sizes = set()
     client.send("MULTI", "FT.DROPINDEX index DD", "EXEC")
@@ -211,6 +242,28 @@ async def test_the_timeout_counts_from_the_arrival(client, long_search):
     assert client.ask(*long_search, "TIMEOUT", 500) == b""
     advance(client, 1)
     assert b"Timeout limit was reached" in await client.later()
+
+
+async def test_a_complete_search_does_not_time_out_while_its_snapshot_is_confirmed(client, long_search):
+    client.store.hold_reads = True
+    client.ask(*long_search, "TIMEOUT", 60_000)
+    job = client.connection.session.blocked.job
+    await eventually(lambda: job.done)
+    await pass_time(61)
+    client.store.hold_reads = False
+    for ticket in client.store.tickets:
+        ticket.release()
+    assert (await client.later()).count(b"WORD") == 50
+
+
+async def test_a_search_that_gives_up_its_place_ends_within_its_timeout(node, client, long_search):
+    THRESHOLDS.search_jobs, THRESHOLDS.first_attempt_ns, client.store.clock.step_ns = 2, 0, 1000
+    searchers = [SearchClient(node) for _ in range(3)]
+    for searcher in searchers:
+        searcher.ask(*long_search, "TIMEOUT", 600_000)
+        await turns()
+    assert [(await searcher.later()).count(b"WORD") for searcher in searchers] == [50] * 3
+    assert client.state.jobs.snapshots > 3
 
 
 async def test_a_read_is_cancelled_after_the_end_of_the_input_but_later_writes_are_not(client, long_search):
