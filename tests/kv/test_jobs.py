@@ -162,11 +162,10 @@ async def test_a_read_that_is_aborted_while_it_gives_up_its_place_does_not_start
 
 
 async def test_a_read_that_is_aborted_after_its_confirmation_is_answered_once(store, jobs):
-    ended, ticket = [], Mock()
-    store.settle = lambda: ticket
+    ended, store.hold_reads = [], True
     read = Read(jobs, 0, ended)
     await eventually(lambda: read.done)
-    read.release(ticket)
+    store.tickets.pop().release()
     read.abort(KvError(Fault.SHUTTING_DOWN))
     await until_idle()
     assert (ended, jobs.idle) == ([read], True)

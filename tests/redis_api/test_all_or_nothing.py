@@ -118,14 +118,14 @@ async def test_a_job_that_cannot_read_the_users_between_its_slices_starts_again(
 
 async def test_an_aborted_job_that_cannot_restore_the_caches_has_its_batch_dropped(cluster, other, gate, caplog):
     def no_memory():
-        del state.reload
+        del state.shared.reload
         batches.append(state.view.forming)
         raise MemoryError
 
     batches, state = [], cluster.nodes["n1"].server.state
     other.send("MULTI", "SET new 1", SLOW, "EXEC")
     await gate.reached()
-    state.reload = no_memory
+    state.shared.reload = no_memory
     state.jobs.abort_all(KvError(Fault.SHUTTING_DOWN))
     await output(other)
     assert "could not be undone in memory" in caplog.text

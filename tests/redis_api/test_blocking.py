@@ -503,6 +503,7 @@ async def test_a_closed_socket_does_not_cost_another_blocked_client_its_short_ke
             client.send("BLPOP k 0")
             client.wire.closed = is_reported and raw_socket is closed_socket
         closed_socket.close()
-        for session in node.server.hub.clients.values():
+        for session in list(node.server.hub.clients.values()):
             session.link.adjust_keepalive()
+            session.link.connection_lost(None)
         assert open_socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) == BLOCKED_IDLE_SECONDS
