@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
@@ -17,7 +18,6 @@ from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
-from tests.kit.ports import free_port
 
 DOWN = b"-CLUSTERDOWN no leader, or no majority of the members can be reached\r\n"
 
@@ -35,6 +35,26 @@ async def peer(cluster: RedisCluster) -> AsyncIterator[SocketClient]:
     peer = await SocketClient.open(cluster.ports["n2"])
     yield peer
     peer.writer.close()
+
+
+@pytest.fixture
+async def fake_leader(cluster: RedisCluster, peer: SocketClient):
+    """After `await fake_leader(serve)`, `serve(reader, writer)` gets the connections that n2 opens to n1."""
+    servers = []
+
+    async def start(serve):
+        server = await asyncio.start_server(serve, "127.0.0.1", 0)
+        servers.append(server)
+        ports = cluster.ports | {"n1": server.sockets[0].getsockname()[1]}
+        state = cluster.nodes["n2"].server.state
+        state.facts = replace(state.facts, redis_map={RAFT[name]: f"127.0.0.1:{port}" for name, port in ports.items()})
+
+    yield start
+    # From Python 3.12 on, `wait_closed` waits for all connections, and n2 keeps a connection as long as its client.
+    peer.writer.close()
+    for server in servers:
+        server.close()
+        await asyncio.wait_for(server.wait_closed(), 10)
 
 
 async def test_replies_stay_in_order(peer: SocketClient) -> None:
@@ -341,7 +361,7 @@ async def test_the_error_names_a_leader_without_an_address(cluster: RedisCluster
 )
 @in_format_1
 async def test_the_client_is_disconnected_after_half_a_reply(
-    cluster: RedisCluster, peer: SocketClient, part: bytes, cut: bool
+    cluster: RedisCluster, peer: SocketClient, fake_leader, part: bytes, cut: bool
 ) -> None:
     asked = asyncio.Event()
 
@@ -354,11 +374,7 @@ async def test_the_client_is_disconnected_after_half_a_reply(
         await until_idle()
         writer.close()
 
-    port = free_port()
-    broken = await asyncio.start_server(die_half_way, "127.0.0.1", port)
-    address = {RAFT["n1"]: f"127.0.0.1:{port}", RAFT["n3"]: f"127.0.0.1:{cluster.ports['n3']}"}
-    state = cluster.nodes["n2"].server.state
-    state.facts = replace(state.facts, redis_map=address)
+    await fake_leader(die_half_way)
     peer.send("GET a", "GET b")
     await asked.wait()
     cluster.lead("n3")
@@ -373,8 +389,6 @@ async def test_the_client_is_disconnected_after_half_a_reply(
         assert got == part.removesuffix(b"-NOTL")
     else:
         assert got == part.removesuffix(b"-NOTL") + b"$-1\r\n" * (2 - part.count(b"$1\r\n"))
-    broken.close()
-    await broken.wait_closed()
 
 
 async def test_an_error_of_a_script_never_repeats_a_command(peer: SocketClient) -> None:
@@ -406,7 +420,7 @@ async def test_a_deeply_nested_reply_is_forwarded(cluster: RedisCluster, peer: S
 
 @in_format_1
 @pytest.mark.parametrize("request_timeout", [1.0])
-async def test_notleader_is_not_retried_for_longer_than_the_timeout(cluster: RedisCluster, peer: SocketClient) -> None:
+async def test_notleader_is_not_retried_for_longer_than_the_timeout(peer: SocketClient, fake_leader) -> None:
     attempts = 0
 
     async def refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -419,15 +433,32 @@ async def test_notleader_is_not_retried_for_longer_than_the_timeout(cluster: Red
             writer.write(b"-NOTLEADER %b\r\n" % session[8])
         writer.close()
 
-    port = free_port()
-    server = await asyncio.start_server(refuse, "127.0.0.1", port)
-    state = cluster.nodes["n2"].server.state
-    state.facts = replace(state.facts, redis_map={RAFT["n1"]: f"127.0.0.1:{port}"})
+    await fake_leader(refuse)
     peer.send("SET a 1")
     await peer.expect_only(DOWN)
     assert attempts > 1
-    server.close()
-    await server.wait_closed()
+
+
+@in_format_1
+@pytest.mark.parametrize("request_timeout", [20.0])
+async def test_a_command_that_times_out_during_a_retry_is_never_sent(peer: SocketClient, fake_leader) -> None:
+    connections = asyncio.Queue()
+    await fake_leader(lambda reader, writer: connections.put_nowait(SocketClient(reader, writer)))
+    peer.send("SET late 1")
+    first = await connections.get()
+    with closing(first.writer):
+        assert b"ELASTICKV.SESSION" in await first.reader.read(1000)
+        await pass_time(10)
+        first.writer.write(b"-NOTLEADER\r\n")
+    retry = await connections.get()
+    with closing(retry.writer):
+        assert b"ELASTICKV.SESSION" in await retry.reader.read(1000)
+        await pass_time(11)
+        await peer.expect_only(DOWN)
+        retry.writer.write(b"+OK\r\n")
+        assert await retry.silent()
+        peer.send("GET next")
+        await retry.expect_only(encode_command([b"GET", b"next"]))
 
 
 @in_format_1
