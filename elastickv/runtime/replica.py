@@ -21,6 +21,7 @@ from elastickv.kv.snapshot_view import FlushedSnapshot
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.time_corrections import Corrections
 from elastickv.kv.view import FlushedState, View
+from elastickv.long_work import LongWork
 from elastickv.marks import reached
 from elastickv.metadata.archives import ARCHIVES_KEY, Archives
 from elastickv.problems import Code
@@ -68,6 +69,7 @@ class Replica:
         self.loop = loop
         self.rng = rng
         self.peers = Peers(settings.node_id, self.hello, self.clock.monotonic)
+        self.long_work = LongWork(self.clock.monotonic)
         self.phase = Phase.RUNNING
         self.condition = Condition.SOUND
         self.damage = ""
