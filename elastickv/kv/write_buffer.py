@@ -132,12 +132,12 @@ class WriteBuffer:
             else:
                 yield from flushed
 
-    def over(self, flushed: Iterator[Pair]) -> Iterator[Pair]:
-        """Like a scan of all keys, but with these pairs of the engine."""
+    def over(self, flushed: Iterator[Pair], start: bytes = b"") -> Iterator[Pair]:
+        """Like a scan of all keys from `start` on, but with these pairs of the engine."""
         blocks = self.blocks
         if not blocks:
             return flushed
-        return _over(blocks, flushed)
+        return _over(blocks[self._numbers(start, b"").start :], flushed, start)
 
     def overlapping(self, ranges: list[tuple[bytes, bytes]]) -> list[Block]:
         """Return the blocks that have changes and may have keys in these ranges."""
@@ -238,11 +238,12 @@ def _ignore(_: int) -> None:
     """Replies never wait for a block."""
 
 
-def _over(blocks: list[Block], flushed: Iterator[Pair]) -> Iterator[Pair]:
+def _over(blocks: list[Block], flushed: Iterator[Pair], start: bytes) -> Iterator[Pair]:
     ahead = [next(flushed, None)]
     for number, block in enumerate(blocks, start=1):
         end = blocks[number].start if number < len(blocks) else b""
-        yield from merged([block], _before(end, ahead, flushed), block.start, end, _ignore, reverse=False)
+        low = max(start, block.start)
+        yield from merged([block], _before(end, ahead, flushed), low, end, _ignore, reverse=False)
 
 
 def _before(end: bytes, ahead: list[Pair | None], flushed: Iterator[Pair]) -> Iterator[Pair]:

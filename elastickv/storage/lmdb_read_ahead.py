@@ -2,14 +2,17 @@
 
 The pages are not in the order of their keys, so a scan of a cold file would wait for the disk for each of them. The
 branch pages of the tree say which pages come next. Only a few of these are requested at a time, so this also works for
-a file that is larger than the memory. The requests are only advice: an unexpected page ends the read-ahead, and the
-scan goes on.
+a file that is larger than the memory. Neighbouring pages are requested together, so a file that is in the order of its
+keys is read at the disk's sequential speed. The requests are only advice: an unexpected page ends the read-ahead, and
+the scan goes on.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Generator, Iterator
+from bisect import bisect_right
+from collections import deque
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
@@ -19,11 +22,17 @@ from typing import Final
 from elastickv.storage.lmdb_pages import PAGE_HEADER_BYTES, Database, nodes_of
 
 WINDOW_BYTES: Final = 16 << 20
+_BATCHES: Final = 4
+"""The window is requested in this many batches, so that the disk has work while the scan uses the first one."""
 _GAP_PAGES: Final = 4
 """One request that includes up to this many unneeded pages is faster than two requests."""
+_REQUEST_BYTES: Final = 128 << 10
+"""Linux ignores the part of a request that exceeds the read-ahead of the device, which is usually at least this."""
 
 Run = tuple[int, int]
 """A range of pages: the first page, and the page after the last."""
+Needed = tuple[bytes, Run]
+"""Pages, and the key at which the scan needs them."""
 
 
 class ReadAhead:
@@ -37,74 +46,93 @@ class ReadAhead:
         except StructError:
             tree = Database()
         self._depth, self._root = tree.depth, tree.root
-        self._gap_pages = _GAP_PAGES
         # Only the leaves know the pages of large values, and reading them twice is not worth it for a few.
         self._large_values = tree.overflow_pages * 10 > tree.leaf_pages
 
-    def beside(self, pairs: Iterator[tuple[bytes, bytes]]) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the pairs of a scan of the whole database, and request the pages WINDOW_BYTES ahead of the scan."""
+    def beside(
+        self, pairs: Iterator[tuple[bytes, bytes]], start: bytes = b"", window_bytes: int = WINDOW_BYTES
+    ) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the pairs of a scan from the key `start` on, and request the pages `window_bytes` ahead of the scan.
+        Other reads of the disk may have to wait for a whole window."""
         with self._file.open("rb", buffering=0) as file:
             descriptor = file.fileno()
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
-            requests = self._requests(descriptor)
-            ahead: list[tuple[bytes, int]] = []
-            key = b""
-            while True:
-                ahead = [request for request in ahead if request[0] > key]
-                size = sum(request[1] for request in ahead)
-                while size < WINDOW_BYTES and (request := next(requests, None)):
-                    ahead.append(request)
-                    size += request[1]
-                # About a quarter of the window; or everything, if all pages have been requested.
-                until = ahead[len(ahead) // 4][0] if ahead else None
-                for pair in pairs:
-                    yield pair
-                    if until is not None and (key := pair[0]) >= until:
-                        break
-                else:
-                    return
+            requests = self._requests(descriptor, start, window_bytes // _BATCHES)
+            ahead = deque(key for key, _ in islice(requests, _BATCHES))
+            for pair in pairs:
+                while ahead and pair[0] >= ahead[0]:
+                    ahead.popleft()
+                    ahead.extend(key for key, _ in islice(requests, 1))
+                yield pair
 
     def for_copy(self) -> Generator[int, None, None]:
         """Request some pages in each step, and yield how many bytes they are in a compact copy."""
-        self._gap_pages = 0
         with suppress(OSError), self._file.open("rb", buffering=0) as file:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
-            for _, size in self._requests(file.fileno()):
+            for _, size in self._requests(file.fileno(), b"", WINDOW_BYTES // _BATCHES):
                 yield size
 
-    def _requests(self, descriptor: int) -> Iterator[tuple[bytes, int]]:
-        """Request some pages in each step. Yield the key at which the scan has passed these pages, and their size."""
-        try:
-            for key, runs in self._walk(descriptor, self._root, self._depth):
-                for first, end in runs:
-                    start, size = first * self._page_bytes, (end - first) * self._page_bytes
-                    os.posix_fadvise(descriptor, start, size, os.POSIX_FADV_WILLNEED)
-                yield key, sum(end - first for first, end in runs) * self._page_bytes
-        except (OSError, OverflowError, RecursionError, StructError, ValueError):
-            return
+    def _requests(self, descriptor: int, start: bytes, batch_bytes: int) -> Iterator[tuple[bytes, int]]:
+        """Request a batch of pages in each step. Yield the key at which the scan needs its last page, and its size."""
+        with suppress(OSError, OverflowError, RecursionError, StructError, ValueError):
+            needed = self._leaves(descriptor, self._root, self._depth, start)
+            if self._large_values:
+                needed = self._with_values(descriptor, self._requested(descriptor, needed, batch_bytes // 16), start)
+            for batch in self._requested(descriptor, needed, batch_bytes):
+                yield batch[-1][0], sum(end - first for _, (first, end) in batch) * self._page_bytes
 
-    def _walk(self, descriptor: int, number: int, depth: int) -> Iterator[tuple[bytes, list[Run]]]:
-        if depth < 1:
-            return
-        page = os.pread(descriptor, self._page_bytes, number * self._page_bytes)
-        _, nodes = nodes_of(page, number)
-        children = [node.child for node in nodes] if depth > 1 else []
-        for node in nodes if depth == 1 else ():
-            if (first := node.overflow_page(page)) is not None:
-                yield node.key, [(first, first + (PAGE_HEADER_BYTES + node.value_bytes - 1) // self._page_bytes + 1)]
-        if children:
-            yield (nodes[-1].key if depth == 2 else b""), _runs(children, self._gap_pages)
-        if depth > 2 or self._large_values:
-            for child in children:
-                yield from self._walk(descriptor, child, depth - 1)
+    def _leaves(self, descriptor: int, number: int, depth: int, start: bytes) -> Iterator[Needed]:
+        """Yield the leaves below a page that may have keys from `start` on."""
+        if depth == 1:
+            yield start, (number, number + 1)
+        elif depth > 1:
+            _, nodes = nodes_of(self._read(descriptor, number), number)
+            first = bisect_right(nodes, start, 1, key=lambda node: node.key) - 1
+            yield from self._leaves(descriptor, nodes[first].child, depth - 1, start)
+            for node in nodes[first + 1 :]:
+                yield from self._leaves(descriptor, node.child, depth - 1, node.key)
+
+    def _with_values(self, descriptor: int, leaves: Iterator[list[Needed]], start: bytes) -> Iterator[Needed]:
+        """Yield each leaf, and then the pages of its large values."""
+        for batch in leaves:
+            for key, run in batch:
+                yield key, run
+                page = self._read(descriptor, run[0])
+                for node in nodes_of(page, run[0])[1]:
+                    if node.key >= start and (first := node.overflow_page(page)) is not None:
+                        last = first + (PAGE_HEADER_BYTES + node.value_bytes - 1) // self._page_bytes
+                        yield node.key, (first, last + 1)
+
+    def _requested(self, descriptor: int, needed: Iterator[Needed], batch_bytes: int) -> Iterator[list[Needed]]:
+        """Yield batches of these pages, each after it has been requested."""
+        page_bytes = self._page_bytes
+        file_bytes = os.fstat(descriptor).st_size  # a damaged size of a value may be far larger
+        while batch := _take(needed, batch_bytes // page_bytes):
+            for first, end in _joined(run for _, run in batch):
+                for offset in range(first * page_bytes, min(end * page_bytes, file_bytes), _REQUEST_BYTES):
+                    size = min(end * page_bytes - offset, _REQUEST_BYTES)
+                    os.posix_fadvise(descriptor, offset, size, os.POSIX_FADV_WILLNEED)
+            yield batch
+
+    def _read(self, descriptor: int, number: int) -> bytes:
+        return os.pread(descriptor, self._page_bytes, number * self._page_bytes)
 
 
-def _runs(pages: list[int], gap_pages: int) -> list[Run]:
-    pages = sorted(pages)
-    runs = [(pages[0], pages[0] + 1)]
-    for page in islice(pages, 1, None):
-        if page - runs[-1][1] <= gap_pages:
-            runs[-1] = (runs[-1][0], page + 1)
+def _take(needed: Iterator[Needed], pages: int) -> list[Needed]:
+    batch = []
+    for key, (first, end) in needed:
+        batch.append((key, (first, end)))
+        pages -= end - first
+        if pages <= 0:
+            break
+    return batch
+
+
+def _joined(runs: Iterable[Run]) -> list[Run]:
+    joined: list[Run] = []
+    for first, end in sorted(runs):
+        if joined and first - joined[-1][1] <= _GAP_PAGES:
+            joined[-1] = (joined[-1][0], end)
         else:
-            runs.append((page, page + 1))
-    return runs
+            joined.append((first, end))
+    return joined

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from itertools import islice
 
 import lmdb
@@ -17,6 +17,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_cold_pages import ColdPages
 from elastickv.storage.lmdb_env import LmdbEnvironment
+from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
 from elastickv.storage.lmdb_records import Records
 from elastickv.thresholds import THRESHOLDS
 
@@ -51,17 +52,19 @@ class LmdbSnapshot:
             self._cold_pages = self._environment.cold_pages(self._transaction, self._database)
         return self._cold_pages
 
-    def everything(self, *, look_up: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        """Like a scan of all keys, but faster when the file is not in the page cache. It also notices records
-        that are missing. With `look_up`, it notices those that `get` misses because of a
-        damaged key in a branch page, which no scan reads."""
+    def everything(
+        self, *, look_up: bool = False, start: bytes = b"", ahead_bytes: int = WINDOW_BYTES
+    ) -> Iterator[tuple[bytes, bytes]]:
+        """Like a scan of all keys from `start` on, but faster when the file is not in the page cache, because it reads
+        `ahead_bytes` ahead. Without `start`, it also notices records that are missing. With `look_up`, it notices those
+        that `get` misses because of a damaged key in a branch page, which no scan reads."""
         try:
             left = self._transaction.stat(self._environment.handle(self._database))["entries"]
             ahead = self._environment.read_ahead(self._transaction, self._database)
         except (lmdb.Error, KeyError) as error:
             raise self._environment.damage(error) or _invalid() from error
         try:
-            for pair in ahead.beside(self.scan(b"", b"")):
+            for pair in ahead.beside(self.scan(start, b""), start, ahead_bytes):
                 if look_up and self._transaction.get(pair[0]) is None:
                     raise self._environment.translated(Corruption("a record cannot be found by its key"), "a read")
                 left -= 1
@@ -69,10 +72,12 @@ class LmdbSnapshot:
         except (FileNotFoundError, lmdb.Error) as error:
             raise self._environment.damage(error) or _invalid() from error
         if left:
-            with suppress(lmdb.Error):  # a scan may also end because its transaction does
+            try:
                 self._transaction.id()
+            except lmdb.Error:  # a scan may also end because its transaction does
+                raise _invalid() from None
+            if not start:
                 raise self._environment.translated(Corruption("it has a wrong number of records"), "a read")
-            raise _invalid()
 
     def check(self, stop: threading.Event) -> None:
         """Read everything, on any thread, unless `stop` is set before. Raises DamagedState."""

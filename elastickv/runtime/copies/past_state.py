@@ -26,6 +26,7 @@ from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.thresholds import THRESHOLDS
 
@@ -72,15 +73,18 @@ class PastState:
         self._buffer = replica.view.buffer.copy(self._flushed)
         self._first = flushing.buffering.end.mark.index + 1
 
-    def steps(self, *, look_up: bool = False) -> Iterator[list[Pair]]:
-        """Yield all pairs, some at a time, in the order of the keys. Call this on a worker thread, after `on_disk`.
+    def steps(
+        self, *, look_up: bool = False, start: bytes = b"", ahead_bytes: int = WINDOW_BYTES
+    ) -> Iterator[list[Pair]]:
+        """Yield all pairs from the key `start` on, some at a time, in the order of the keys. Call this on a worker
+        thread, after `on_disk`.
 
-        For `look_up`, see `LmdbSnapshot.everything`.
+        For `look_up` and `ahead_bytes`, see `LmdbSnapshot.everything`.
         Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
         """
         newer = _changes(self._log, self._first, self.index, self.stop)
-        flushed = self._flushed.everything(look_up=look_up)
-        pairs = merged([newer], self._buffer.over(flushed), b"", b"", lambda _: None, reverse=False)
+        flushed = self._flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
+        pairs = merged([newer], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
         while True:
             # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
             began = time.thread_time()
