@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from elastickv.admin.client import Report
-from elastickv.admin.notices import age_text
+from elastickv.observability.texts import age_text
 
 
 def integrity_summary(reports: Sequence[Report]) -> dict[str, object]:

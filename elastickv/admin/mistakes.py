@@ -12,9 +12,10 @@ from elastickv.admin.advice import WARNING, Notice, notice, warning
 from elastickv.admin.catalog import ONLY_IN_BACKUPS, SWAP_BACK
 from elastickv.admin.client import Report
 from elastickv.admin.load import Figures
-from elastickv.admin.notices import ARCHIVE_SECONDS, age_text, archived_until
+from elastickv.admin.notices import ARCHIVE_SECONDS, archived_until
 from elastickv.admin.playbooks import Playbooks
 from elastickv.observability.logs import one_line
+from elastickv.observability.texts import age_text
 from elastickv.problems import Code, Problem
 
 RECENT_SECONDS: Final = 86400

@@ -17,6 +17,7 @@ from elastickv.admin.cluster import leader_of, lost_data, own_answers, stuck_mem
 from elastickv.admin.link_faults import LinkFaults, remedy_for
 from elastickv.admin.other_clusters import strangers, two_clusters
 from elastickv.admin.playbooks import PLAIN, Playbooks
+from elastickv.observability.texts import age_text, difference_text
 from elastickv.problems import Code, Problem
 
 CERTIFICATE_SECONDS: Final = 14 * 86400
@@ -36,8 +37,6 @@ LAG_ENTRIES: Final = 10_000
 """Warn when a node lags by more than this many entries."""
 LAG_SECONDS: Final = 30
 """Warn when a node lacks an entry that is older than this."""
-
-_UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
 
 
 def notice_lines(found: Sequence[Notice]) -> list[str]:
@@ -139,13 +138,6 @@ def _time(leader: Report | None, playbooks: Playbooks) -> list[Notice]:
     return [warning(Code.WRONG_CLUSTER_TIME, text, "", playbooks, clocks_are=clocks_are, them=them)]
 
 
-def difference_text(seconds: float) -> str:
-    """Format a time difference with one decimal. Unlike `age_text`, this rounds."""
-    seconds = abs(seconds)
-    size, unit = next(((size, unit) for least, size, unit in _UNITS if seconds >= least), (1, "s"))
-    return f"{seconds / size:.1f} {unit}"
-
-
 def _comparison(answers: Sequence[Report]) -> list[Notice]:
     leader = leader_of(answers)
     if leader and (digests := leader.get("disputed_digests")):
@@ -202,13 +194,6 @@ def archived_until(reports: Sequence[Report]) -> float | None:
     return max(
         (until for report in own_answers(reports) if (until := report.get("archive_restorable")) is not None),
         default=None,
-    )
-
-
-def age_text(seconds: float) -> str:
-    return next(
-        (f"{seconds // size:.0f} {unit}" for least, size, unit in _UNITS if seconds >= least),
-        f"{max(seconds, 0):.0f} s",
     )
 
 

@@ -2,16 +2,17 @@
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
-from typing import Final, NotRequired, TypedDict
+from dataclasses import dataclass, field, fields
+from typing import Any, Final, NotRequired, TypedDict, cast
 
+from elastickv.long_work import Progress
 from elastickv.problems import NO_PROBLEM, Problem
 
 _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
     "strangers", "leader_zones", "member_zones", "member_lags", "warning_codes", "cannot_catch_up_codes",
-    "not_ready_codes", "not_ready_faults", "archivers",
+    "not_ready_codes", "not_ready_faults", "archivers", "long_work",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
 
@@ -57,6 +58,19 @@ class Lag(TypedDict):
     """How long ago the first of these entries was committed, but at most for how long the leader has led."""
 
 
+class WorkReport(TypedDict):
+    """The fields of a `long_work.Progress`."""
+
+    kind: str
+    member: str
+    step: str
+    done_bytes: int
+    total_bytes: int
+    bytes_per_second: float
+    seconds_left: float | None
+    idle_seconds: float
+
+
 class Facts(TypedDict, total=False):
     """What a node reports about itself besides the state of Raft."""
 
@@ -78,6 +92,8 @@ class Facts(TypedDict, total=False):
     """On the leader: the voter that would get the leadership in a transfer now."""
     member_lags: dict[str, Lag]
     """On the leader: how far each member lags behind."""
+    long_work: list[WorkReport]
+    """The node's work that reads or copies all data, such as a snapshot or a backup; empty for earlier releases."""
     strangers: list[Stranger]
     """The nodes of other clusters that try to connect, as they describe themselves."""
     time_error_seconds: float
@@ -207,6 +223,12 @@ class ClusterStatus:
     facts: Facts = field(default_factory=Facts)
 
 
+def work_of(facts: Facts) -> list[Progress]:
+    """Return the long work of a node. Fields that a later release has added are left out."""
+    reports = cast(list[dict[str, Any]], facts.get("long_work", ()))
+    return [Progress(*(report[known.name] for known in fields(Progress))) for report in reports]
+
+
 def with_warnings(facts: Facts, warnings: Iterable[Problem]) -> Facts:
     """Return the facts with further warnings. Each line counts as one warning, because `Stats` separates
     warnings by newlines."""
@@ -242,6 +264,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "leader_zone_obstacle": stats.get("leader_zone_obstacle", ""),
         "successor": stats.get("successor", ""),
         "member_lags": json.loads(stats.get("member_lags", "{}")),
+        "long_work": json.loads(stats.get("long_work", "[]")),
         "strangers": json.loads(stats.get("strangers", "[]")),
         "time_error_seconds": float(stats.get("time_error_seconds", "0")),
         "agreeing_clocks": json.loads(stats.get("agreeing_clocks", "[]")),

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus, with_warnings
+from dataclasses import asdict
+from typing import cast
+
+from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus, WorkReport, with_warnings
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
@@ -108,6 +111,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "member_lags": {
                 member_id: _lag(group, member_id, progress.match) for member_id, progress in status.progress.items()
             },
+            "long_work": [cast(WorkReport, asdict(work)) for work in replica.long_work.progress()],
             "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,
             "disk_bytes": total,

@@ -35,7 +35,7 @@ def _text(unix_ms: int) -> str:
 
 def _correct(call: Call[CorrectTimeSettings]) -> None:
     from elastickv.admin.changes import correct_time
-    from elastickv.admin.notices import difference_text
+    from elastickv.observability.texts import difference_text
 
     settings, secret = call.settings, call.use_credentials()
     done = correct_time(settings.address_texts, timeout=settings.timeout, secret=secret, dry_run=settings.dry_run)

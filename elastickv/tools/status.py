@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from elastickv.config import BOOLEAN, MEMBERS, NODE_IDS, Member, UsageError, duration, flag
+from elastickv.observability.texts import age_text
 from elastickv.problems import Code
 from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
 from elastickv.tools.settings import ProtectedSettings
@@ -78,7 +79,7 @@ def _status(call: Call[StatusSettings]) -> int:
         wait_until_healthy,
     )
     from elastickv.admin.integrity import integrity_lines, integrity_summary
-    from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
+    from elastickv.admin.notices import archived_until, notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
     from elastickv.admin.zones import zone_lines
 

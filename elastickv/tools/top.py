@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final
 from elastickv.config import STRING, duration, flag
 from elastickv.config.kinds import choice
 from elastickv.observability.logs import one_line
+from elastickv.observability.texts import age_text, size_text
 from elastickv.tools.frame import OK, Action, Call, Tool
 from elastickv.tools.settings import SecretSettings
 
@@ -129,12 +130,22 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
             continue
         node = figures.get(report["id"])
         load = (
-            ["-"] * 3 if node is None else [f"{100 * busy(node):.0f} %", _size(node["rss"]), _size(node["data_bytes"])]
+            ["-"] * 3
+            if node is None
+            else [f"{100 * busy(node):.0f} %", size_text(node["rss"]), size_text(node["data_bytes"])]
         )
         clients = ["-"] * 2 if node is None else [str(node["redis_clients"]), str(node["dynamodb_clients"])]
         lag = "-" if report["lag"] is None else str(report["lag"])
         nodes.append(
-            [report["id"], report["state"], *load, _size(report["disk_free_bytes"]), *clients, lag, report["version"]]
+            [
+                report["id"],
+                report["state"],
+                *load,
+                size_text(report["disk_free_bytes"]),
+                *clients,
+                lag,
+                report["version"],
+            ]
         )
     apis = [["REQUESTS", "PER SECOND", "MEDIAN", "99 %", "99.9 %"]]
     for name, traffic in requests(figures.values()).items():
@@ -186,7 +197,6 @@ def _hot_keys(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list
 
 def _clients(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
     from elastickv.admin.cluster import columns
-    from elastickv.admin.notices import age_text
 
     lists = {node_id: node["clients"] for node_id, node in figures.items() if "clients" in node}
     clients = [(client, node_id) for node_id, listing in lists.items() for client in listing["largest"]]
@@ -195,7 +205,7 @@ def _clients(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[
     for client, node_id in clients:
         address, user, command, name = (_text(client[key]) or "-" for key in ("address", "user", "command", "name"))
         times = age_text(client["age"]), age_text(client["idle"])
-        rows.append([node_id, address, user, *times, _size(client["memory"]), command, name])
+        rows.append([node_id, address, user, *times, size_text(client["memory"]), command, name])
     total = sum(listing["count"] for listing in lists.values())
     title = f"Redis clients: {total:,}"
     if len(clients) < total:
@@ -212,14 +222,6 @@ def _missing(reports: Sequence[Report], figures: Mapping[str, Figures], name: st
 def _text(latin: str) -> str:
     """Return a string that may contain any bytes, one for each character, as text that cannot control the terminal."""
     return one_line(latin.encode("latin-1").decode("utf-8", "backslashreplace"))
-
-
-def _size(count: float) -> str:
-    for unit in ("B", "kB", "MB", "GB"):
-        if count < 1000:
-            return f"{count:.3g} {unit}"
-        count /= 1000
-    return f"{count:,.1f} TB"
 
 
 def _time(seconds: float) -> str:
