@@ -1,0 +1,202 @@
+"""A database file whose records were written in random order, and data directories with copies of it."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+import time
+from base64 import b64encode
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import ExitStack, closing
+from dataclasses import asdict, astuple, dataclass
+from pathlib import Path
+from random import Random
+
+import lmdb
+import numpy as np
+import orjson
+
+from elastickv.clock import SystemClock
+from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.keyspace import REDIS, SIZE_PREFIX, expiry_key, u32
+from elastickv.kv.view import View
+from elastickv.raft.types import ConfState, HardState, Member, SnapshotMeta
+from elastickv.redis_api.values.database import Database, Databases, pack_sizes
+from elastickv.redis_api.values.records import RecordType, build
+from elastickv.storage.checksums import with_checksum
+from elastickv.storage.data_dir import DataDirectory
+from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.lmdb_engine import DATA, LmdbEngine
+from elastickv.storage.lmdb_env import DATA_FILE, MAP_LIMIT_BYTES
+from tests.bench.large.machines import drop_from_cache
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+
+_PAGE_BYTES = 4096
+_SAMPLED_RECORDS = 100_000
+_TEN_YEARS_MS = 10 * 365 * 86_400_000
+
+
+@dataclass(frozen=True, slots=True)
+class Counts:
+    """The defaults result in a file of 5 GB."""
+
+    lasting_values: int = 1_035_000
+    """Of 1 to 4 KB."""
+    expiring_values: int = 115_000
+    small_keys: int = 2_000_000
+    hashes: int = 15_000
+    """One in a hundred has 500 fields, and the others have 20."""
+    documents: int = 15_000
+    """In a search index."""
+
+    def times(self, factor: float) -> Counts:
+        return Counts(*(max(1, round(count * factor)) for count in astuple(self)))
+
+
+@dataclass(frozen=True, slots=True)
+class State:
+    file: Path
+    counts: Counts
+    used_bytes: int
+    """The size of the data: the file without its free pages."""
+    requests_in_key_order: int
+    """About how many requests a scan needs, if it merges those for adjacent pages."""
+
+    def __str__(self) -> str:
+        size = self.file.stat().st_size
+        return (
+            f"a file of {size / 1e9:.2f} GB, of which {1 - self.used_bytes / size:.1%} are free; "
+            f"a scan in the order of the keys needs about {self.requests_in_key_order:,} requests"
+        )
+
+
+def value_key(number: int) -> bytes:
+    return b"value:%d" % number
+
+
+def small_key(number: int) -> bytes:
+    return b"small:%d" % number
+
+
+def large_value(rng: Random) -> bytes:
+    return rng.randbytes(rng.randrange(1000, 4000))
+
+
+def kept_state(directory: Path, counts: Counts, cluster: LocalCluster) -> State:
+    """Return the state in this directory. If there is none, the only node of `cluster` helps to create it."""
+    file, description = directory / DATA_FILE, directory / "description.json"
+    if not description.exists():
+        shutil.rmtree(directory, ignore_errors=True)
+        _write_collections(cluster, counts)
+        (cluster.nodes[0].data_dir / "state").rename(directory)
+        used_bytes = _write_strings(directory, counts)
+        facts = {"counts": asdict(counts), "used": used_bytes, "requests": _requests_in_key_order(directory)}
+        drop_from_cache(file)
+        description.write_bytes(orjson.dumps(facts))
+    facts = orjson.loads(description.read_bytes())
+    return State(file, Counts(**facts["counts"]), facts["used"], facts["requests"])
+
+
+def _write_collections(cluster: LocalCluster, counts: Counts) -> None:
+    rng, (node,) = Random(1), cluster.nodes
+    with cluster:
+        cluster.wait_until_ready()
+        with node.redis(socket_timeout=600) as client:
+            client.config_set("json-and-search", "yes")
+            client.execute_command("FT.CREATE", "documents", "PREFIX", 1, "document:", "SCHEMA", "text", "TEXT")
+            pipeline = client.pipeline(transaction=False)
+            for number in range(max(counts.hashes, counts.documents)):
+                if number < counts.hashes:
+                    fields = range(20 if number % 100 else 500)
+                    pipeline.hset(f"hash:{number}", mapping={f"f{field}": rng.randbytes(100) for field in fields})
+                if number < counts.documents:
+                    text = " ".join(f"word{rng.randrange(200)}" for _ in range(10))
+                    pipeline.hset(f"document:{number}", mapping={"text": text, "body": b64encode(rng.randbytes(1500))})
+                if len(pipeline) >= 500:
+                    pipeline.execute()
+            pipeline.execute()
+            client.save()
+        cluster.stop()
+
+
+def _strings(db: Database, counts: Counts) -> Iterator[tuple[bytes, bytes]]:
+    """Yield the records of the strings. Their keys begin with a hash, so this order is random."""
+    rng, first_deadline = Random(2), time.time_ns() // 10**6 + _TEN_YEARS_MS
+    values = counts.lasting_values + counts.expiring_values
+    for number in range(values):
+        key = value_key(number)
+        deadline = first_deadline + rng.getrandbits(32) if number >= counts.lasting_values else 0
+        yield db.physical(key), build(key, RecordType.STRING, large_value(rng), deadline)
+        if deadline:
+            yield expiry_key(deadline, db.physical(key)), b""
+        for small in range(number * counts.small_keys // values, (number + 1) * counts.small_keys // values):
+            key = small_key(small)
+            yield db.physical(key), build(key, RecordType.STRING, rng.randbytes(30), 0)
+    keys = db.size + values + counts.small_keys
+    yield SIZE_PREFIX + u32(db.generation), pack_sizes(keys, counts.expiring_values, 0)
+
+
+def _write_strings(directory: Path, counts: Counts) -> int:
+    """Write all strings in one transaction, which leaves no free pages. Return the size of the data."""
+    with closing(LmdbEngine(directory)) as engine:
+        databases = Databases(View(engine, HybridClock(SystemClock())), 1, Random())
+        databases.follow()
+    with lmdb.Environment(str(directory), map_size=MAP_LIMIT_BYTES, max_dbs=2, writemap=True, readahead=False) as file:
+        with file.begin(file.open_db(DATA), write=True) as transaction:
+            for key, value in _strings(databases.numbered[0], counts):
+                transaction.put(key, with_checksum(key, value))
+        size = (file.info()["last_pgno"] + 1) * _PAGE_BYTES
+    os.truncate(directory / DATA_FILE, size)  # a writable map makes the file as long as itself
+    with closing(LmdbEngine(directory)) as engine:
+        return engine.used_bytes()
+
+
+def _requests_in_key_order(directory: Path) -> int:
+    """Count the jumps between the pages of some records. A record's address in the memory map tells its page."""
+    with lmdb.Environment(str(directory), max_dbs=2, readonly=True) as file:
+        data = file.open_db(DATA, create=False)
+        with file.begin(data, buffers=True) as transaction:
+            cursor, seen, last, jumps, records = transaction.cursor(), set(), 0, 0, 0
+            cursor.set_range(REDIS)
+            for pair in cursor:
+                for part in pair:
+                    page = np.frombuffer(part, np.uint8).ctypes.data // _PAGE_BYTES
+                    if page not in seen:
+                        seen.add(page)
+                        jumps, last = jumps + (page != last + 1), page
+                if (records := records + 1) == _SAMPLED_RECORDS:
+                    break
+            return jumps * transaction.stat(data)["entries"] // records
+
+
+def install(
+    state: State, nodes: Sequence[Node], learners: Collection[Node], format_version: int, *, in_place: bool
+) -> None:
+    """Make the nodes the members of a new cluster with this state. With `in_place`, the first one gets no copy."""
+    cluster_id, secret = secrets.token_hex(16), secrets.token_hex(32).encode()
+    with ExitStack() as stack:
+        directories = {node: stack.enter_context(closing(DataDirectory.open(node.data_dir, node.id))) for node in nodes}
+        members = ConfState(
+            voters=tuple(node.id for node in nodes if node not in learners),
+            learners=tuple(node.id for node in learners),
+            members=tuple(Member(node.id, node.address, directories[node].instance) for node in nodes),
+            format_version=format_version,
+        )
+        for node, directory in directories.items():
+            file = directory.state_dir / DATA_FILE
+            file.parent.mkdir(exist_ok=True)
+            if in_place and node is nodes[0]:
+                file.hardlink_to(state.file)
+            else:
+                shutil.copyfile(state.file, file)
+            with closing(LmdbEngine(directory.state_dir)) as engine:
+                index, term = engine.applied().index, engine.applied().term
+                engine.write(WriteBatch(Applied(index, term, members, index, directory.instance)))
+            with closing(DiskLog(directory.log_dir)) as log:
+                log.persist(HardState(term, commit=index), snapshot=SnapshotMeta(index, term, members))
+            directory.set_log_began()
+            directory.set_format(format_version)
+            directory.begin_cluster(cluster_id, secret)
+            drop_from_cache(file)
