@@ -17,6 +17,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final, Self
 
+STALL_SECONDS: Final = 120.0
+"""Whoever waits for work gives up when it has made no progress for this long. A machine can reboot in this time."""
+NO_DEADLINE_SECONDS: Final = 366 * 86400.0
+"""The timeout of a call that must have one, although only the progress of its work should count."""
+
 _RATE_SECONDS: Final = 30
 """The rate is the average of this time, so that the remaining time follows a disk or a network that becomes slower."""
 

@@ -6,10 +6,12 @@ returns what it would do. All raise AdminError.
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Collection, Sequence
 from typing import Any, Literal, NotRequired, TypedDict
 
+from elastickv.admin.catching_up import snapshot_receivers, transfers
 from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report
 from elastickv.admin.cluster import (
     POLL_SECONDS,
@@ -22,6 +24,8 @@ from elastickv.admin.cluster import (
     summary,
     upgrade_of,
 )
+from elastickv.admin.watching import ANSWER_SECONDS, Watcher
+from elastickv.long_work import Progress
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import Code
 
@@ -33,6 +37,10 @@ ELECTION_SECONDS = 15.0
 """How long to wait for a leader before a change fails."""
 MAX_LAG = 1000
 """How many entries a node may lag behind to become the leader."""
+CHANGE_SECONDS = 300.0
+"""The default timeout of a change for which no data is copied."""
+_MAX_LEADERS = 10
+"""How many leaders are asked, one after the other, to add the same voter."""
 _LOSES_VOTE = ("RemoveServer", "DemoteVoter")
 
 
@@ -68,15 +76,17 @@ def change_member(
     wanted: TargetSuffrage,
     address: str = "",
     *,
-    timeout: float,
+    timeout: float | None,
     secret: str = "",
     dry_run: bool = False,
     move_keeps_role: bool = False,
+    watcher: Watcher | None = None,
 ) -> MemberChange:
     """Bring one member to the wanted state. Without an address, it keeps the one that it has.
 
-    With `move_keeps_role`, a learner that gets another address stays a learner."""
-    deadline = time.monotonic() + timeout
+    Without a timeout, a new voter may take as long as it makes progress. With `move_keeps_role`, a learner that gets
+    another address stays a learner."""
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
     facts = with_leader(addresses, deadline)
     before: Member | None = next((member for member in facts["members"] if member["id"] == member_id), None)
     address = address or (before["address"] if before else "")
@@ -88,7 +98,7 @@ def change_member(
         if move_keeps_role and before["suffrage"] == "learner":
             wanted = "learner"
     steps = plan(before, wanted, address)
-    working = set(facts["answering"]) - stuck_members(facts["nodes"]).keys()
+    working = set(facts["answering"]) - stuck_members(facts["nodes"]).keys() - snapshot_receivers(facts["nodes"])
     refusal = refusal_reason(member_id, steps, facts["members"], working)
     if refusal:
         raise AdminError(f"the change is refused, because the cluster would lose its quorum: {refusal}")
@@ -98,19 +108,54 @@ def change_member(
     done: MemberChange = {"changed": bool(steps), "before": before, "after": after}
     for step in steps if not dry_run else ():
         if step in _LOSES_VOTE and member_id == facts["leader"]:
+            seconds = min(timeout or QUERY_SECONDS, QUERY_SECONDS)
             try:
-                transfer_leadership(
-                    addresses, away_from=member_id, max_lag=MAX_LAG, timeout=min(timeout, QUERY_SECONDS), secret=secret
-                )
+                transfer_leadership(addresses, away_from=member_id, max_lag=MAX_LAG, timeout=seconds, secret=secret)
             except AdminError as error:  # then it steps down after the change
                 done["warning"] = f"clients may have waited for an election, because {error}"
+        if step == "AddVoter":
+            _add_voter(addresses, member_id, address, deadline, secret, watcher or Watcher())
+            continue
         request = getattr(pb, f"{step}Request")(
             id=member_id, **({"address": address} if step.startswith("Add") else {})
         )
         at = with_leader(addresses, deadline)["leader_address"]
-        with AdminClient(at, max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
+        with AdminClient(at, _seconds_until(deadline) or CHANGE_SECONDS, secret) as client:
             client.change(request)
     return done
+
+
+def _seconds_until(deadline: float) -> float | None:
+    return None if deadline == math.inf else max(deadline - time.monotonic(), QUERY_SECONDS)
+
+
+def _add_voter(
+    addresses: Sequence[str], member_id: str, address: str, deadline: float, secret: str, watcher: Watcher
+) -> None:
+    """Wait until the member has caught up and votes. This may take hours, so it continues with the next leader."""
+    facts = with_leader(addresses, deadline)
+
+    def look() -> Progress | None:
+        nodes = {facts["leader"]: facts["leader_address"], member_id: address}
+        return transfers(ask(nodes, ANSWER_SECONDS)).get(member_id)
+
+    for leaders_left in reversed(range(_MAX_LEADERS)):
+        try:
+            with AdminClient(facts["leader_address"], _seconds_until(deadline), secret) as client:
+                with watcher.following(look):
+                    client.change(pb.AddVoterRequest(id=member_id, address=address))
+                return
+        except AdminError as error:
+            if not leaders_left or time.monotonic() + QUERY_SECONDS > deadline:
+                raise
+            term = facts["term"]
+            try:
+                facts = with_leader([member["address"] for member in facts["members"]], deadline)
+            except AdminError:
+                raise error from None
+            is_member = any((member["id"], member["address"]) == (member_id, address) for member in facts["members"])
+            if facts["term"] == term or not is_member:
+                raise
 
 
 def _refuse_copy(member_id: str, former: str, address: str) -> None:

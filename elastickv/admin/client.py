@@ -28,6 +28,8 @@ class NoAnswer(AdminError):
 
 
 LATE = "no answer in time"
+_CONNECT_SECONDS = 120.0
+"""Linux gives up an attempt to connect after about this time."""
 
 
 class Member(TypedDict):
@@ -105,12 +107,13 @@ class AdminClient:
     def __init__(
         self,
         address: str,
-        timeout: float,
+        timeout: float | None,
         secret: str = "",
         keepalive: float = 10.0,
         tls: TlsClientSettings | None = None,
     ) -> None:
-        """Each call may take `timeout` seconds. On a machine without a member, changes need the cluster secret.
+        """Each call may take `timeout` seconds; with None, the node decides. On a machine without a member, changes
+        need the cluster secret.
 
         Calls end when the node has been silent for twice `keepalive` seconds, for example after a power failure.
         Without `tls`, the settings of `use_tls` apply.
@@ -121,7 +124,7 @@ class AdminClient:
             ("grpc.enable_http_proxy", 0),
             ("grpc.use_local_subchannel_pool", 1),  # otherwise, a new client waits after the failure of an older one
             # How long an attempt to connect may take: longer than the call, so that a slow node is not "not reachable".
-            ("grpc.min_reconnect_backoff_ms", int(timeout * 1000) + 1000),
+            ("grpc.min_reconnect_backoff_ms", int(min(timeout or _CONNECT_SECONDS, _CONNECT_SECONDS) * 1000) + 1000),
             ("grpc.max_reconnect_backoff_ms", 1000),
             ("grpc.max_receive_message_length", -1),  # log entries can be large
             ("grpc.keepalive_time_ms", int(keepalive * 1000)),
@@ -150,12 +153,15 @@ class AdminClient:
 
     def call(self, request: Message, answer: type[Answer], method: str = "") -> Answer:
         """Call a method, which is by default the one that the request is named after."""
+        return self._call(request, answer, method, self._timeout)
+
+    def _call(self, request: Message, answer: type[Answer], method: str, timeout: float | None) -> Answer:
         method = method or type(request).__name__.removeprefix("RaftAdmin").removesuffix("Request")
         (service,) = request.DESCRIPTOR.file.services_by_name.values()
         path = f"/{service.full_name}/{method}"
         run = self._channel.unary_unary(path, type(request).SerializeToString, answer.FromString)
         try:
-            result: Answer = run(request, timeout=self._timeout, metadata=self._metadata(path))
+            result: Answer = run(request, timeout=timeout, metadata=self._metadata(path))
             return result
         except grpc.RpcError as error:
             raise _error(error, path, sent_secret=bool(self._secret)) from None
@@ -175,7 +181,8 @@ class AdminClient:
     def change(self, request: Message) -> int:
         """Execute an operation that returns a Future, such as AddVoter, and return the index of its log entry."""
         future = self.call(request, pb.Future)
-        result = self.call(future, pb.AwaitResponse, "Await")
+        # gRPC rounds the operation's deadline up by as much as 1 %, and only the node knows why the time has run out.
+        result = self._call(future, pb.AwaitResponse, "Await", self._timeout and self._timeout * 1.02 + 1)
         self.call(future, pb.ForgetResponse, "Forget")
         if result.error:
             raise AdminError(result.error, code=legacy_messages.error_code(result.code, result.error))

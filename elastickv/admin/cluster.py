@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report, no_report, with_codes
+from elastickv.admin.watching import Watcher
 from elastickv.admin.zones import preference_of, zones_of
+from elastickv.long_work import Kind
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import NO_PROBLEM, Code, Problem
 
 POLL_SECONDS = 0.3
 _COMPARE_SECONDS = 15.0
 """How long to look for a log index at which all nodes can calculate a digest."""
-_DIGEST_SECONDS = 3600.0
 _LOST_DATA = (Code.AMNESIAC, Code.LOST_LOG)
 _CANNOT_COMMIT = (
     *_LOST_DATA,
@@ -238,16 +240,22 @@ def upgrade_of(reports: Sequence[Report]) -> Problem:
     return Problem(Code.UPGRADE_READY, f"the upgrade to {version} can be finalized with `elastickv finalize`")
 
 
-def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, pb.DigestResponse], list[Problem]]:
+def compare_data(
+    nodes: Mapping[str, str], secret: str = "", watcher: Watcher | None = None
+) -> tuple[dict[str, pb.DigestResponse], list[Problem]]:
     """Let the nodes (address by ID) calculate the digest of their data at the same log index. Return the digests, and
-    what is wrong."""
+    what is wrong. Each node may take as long as it makes progress."""
     end = time.monotonic() + _COMPARE_SECONDS
+    unwanted = threading.Event()
 
     def digest(node_id: str, address: str) -> pb.DigestResponse | AdminError:
         try:
-            with AdminClient(address, _DIGEST_SECONDS, secret) as client:
+            with (watcher or Watcher()).client(address, Kind.DIGEST, None, secret, unwanted) as client:
                 return client.call(pb.DigestRequest(index=index), pb.DigestResponse)
         except AdminError as error:
+            # A node that has just written newer changes to its disk needs a newer index, and so all begin again.
+            if error.code is Code.INDEX_TOO_OLD and time.monotonic() < end:
+                unwanted.set()
             return error
 
     while True:
@@ -256,12 +264,16 @@ def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, 
             return {}, [Problem(Code.NOT_COMPARED, "the data cannot be compared, because there is no leader")]
         index = leader["commit_index"]
         with ThreadPoolExecutor(len(nodes)) as pool:
-            answers = dict(zip(nodes, pool.map(digest, nodes.keys(), nodes.values()), strict=True))
-        failed = {node_id: answer for node_id, answer in answers.items() if isinstance(answer, AdminError)}
-        # A node that has just written newer changes to its disk needs a newer index.
-        if not any(error.code is Code.INDEX_TOO_OLD for error in failed.values()) or time.monotonic() > end:
+            try:
+                answers = dict(zip(nodes, pool.map(digest, nodes.keys(), nodes.values()), strict=True))
+            except KeyboardInterrupt:  # the pool waits for its calls
+                unwanted.set()
+                raise
+        if not unwanted.is_set():
             break
+        unwanted.clear()
         time.sleep(POLL_SECONDS)
+    failed = {node_id: answer for node_id, answer in answers.items() if isinstance(answer, AdminError)}
     digests = {node_id: answer for node_id, answer in answers.items() if not isinstance(answer, AdminError)}
     wrong = [
         Problem(Code.NOT_COMPARED, f"the data of {node_id} cannot be compared: {error}", node_id)

@@ -7,8 +7,10 @@ from collections.abc import Iterator, Sequence
 from typing import TypedDict
 
 from elastickv.admin.changes import ELECTION_SECONDS, MAX_LAG, QUERY_SECONDS, transfer_leadership, with_leader
-from elastickv.admin.client import AdminClient, AdminError, Report
+from elastickv.admin.client import AdminError, Report
 from elastickv.admin.cluster import POLL_SECONDS, ask_members, learners_of, problems, summary
+from elastickv.admin.watching import Watcher
+from elastickv.long_work import Kind
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import Code
 
@@ -28,13 +30,14 @@ def defragment(
     node_ids: Sequence[str] = (),
     *,
     min_percent: int,
-    timeout: float,
+    timeout: float | None,
     secret: str = "",
     force: bool = False,
     dry_run: bool = False,
+    watcher: Watcher | None = None,
 ) -> Iterator[NodeChange]:
     """Defragment these nodes, or all, and yield the result of each. The leader comes last, after it has transferred its
-    leadership.
+    leadership. Without a timeout, each node may take as long as it makes progress.
 
     Raises AdminError. This happens before the first node if the cluster is not healthy, or any node has no space.
     Learners that are not among the nodes need not be healthy, because no write waits for them.
@@ -49,7 +52,7 @@ def defragment(
     def call(node_id: str, *, dry_run: bool) -> NodeChange:
         request = pb.DefragmentRequest(dry_run=dry_run, min_percent=min_percent)
         try:
-            with AdminClient(members[node_id], timeout, secret) as client:
+            with (watcher or Watcher()).client(members[node_id], Kind.DEFRAG, timeout, secret) as client:
                 done = client.call(request, pb.DefragmentResponse)
         except AdminError as error:
             raise AdminError(f"{node_id} cannot be defragmented: {error}", code=error.code) from None

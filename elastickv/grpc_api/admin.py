@@ -11,7 +11,8 @@ the token of an operation that must fail on a follower for success. For the same
 leader.
 
 An operation may take until the client's deadline, or for the node's request timeout if there is none. Adding a voter
-may take longer, because a new member first receives all data as a learner.
+without a deadline may take as long as the new member makes progress, because it first receives all data as a learner. A
+digest, a backup and a defragmentation end with their call.
 
 An operation continues when its client disconnects (`Futures`), so that no change is left half done.
 """
@@ -20,6 +21,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
@@ -30,7 +32,7 @@ from google.protobuf.message import Message
 
 from elastickv import legacy_messages
 from elastickv.errors import Fault, KvError
-from elastickv.grpc_api.calls import Callers, Methods, Rpc, is_forwarded, time_limit
+from elastickv.grpc_api.calls import OPEN_ENDED_KEY, Callers, Methods, Rpc, has_metadata, is_forwarded, time_limit
 from elastickv.grpc_api.errors import Context, Relayed, describe
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
@@ -39,6 +41,7 @@ from elastickv.kv.forwarding import MAX_PAUSE, execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
+from elastickv.long_work import NO_DEADLINE_SECONDS
 from elastickv.metadata import archives, backups
 from elastickv.observability.status import BACKUP_TASKS, ClusterStatus, MemberStatus
 from elastickv.pb import raftadmin_pb2 as pb
@@ -71,7 +74,7 @@ class AdminLimits:
     request_timeout: float = 5.0
     """The time for an operation whose client has set no deadline, in seconds."""
     join_timeout: float = 300.0
-    """The default timeout of AddVoter, which waits until the new member has caught up."""
+    """The time that a leader of an earlier release gets for a forwarded AddVoter without a deadline."""
     shutdown_linger: float = 1.0
     """After Shutdown the node waits this long for the client's calls of Await and Forget, in seconds."""
 
@@ -143,21 +146,24 @@ class RaftAdmin:
         return pb.Future(operation_token=self._futures.start(operation))
 
     async def _change(
-        self, request: Message, context: Context, change: Callable[..., Awaitable[int | None]], limit: float = 0.0
+        self, request: Message, context: Context, change: Callable[..., Awaitable[int | None]], *, is_long: bool = False
     ) -> pb.Future:
-        """Start an operation that must run on the leader. If the client has set no deadline, it may take `limit`
-        seconds, or the request timeout."""
+        """Start an operation that must run on the leader. If the client has set no deadline, it may take the request
+        timeout, or, if it `is_long`, as long as it makes progress."""
         self._forward_only_once(context)
-        timeout = time_limit(context, limit or self._limits.request_timeout)
+        timeout = time_limit(context, self._limits.join_timeout if is_long else self._limits.request_timeout)
+        is_open_ended = is_long and (context.time_remaining() is None or has_metadata(context, OPEN_ENDED_KEY))
         method = Method(f"/RaftAdmin/{type(request).__name__.removesuffix('Request')}", pb.Future, write=True)
 
         async def start(_: float) -> pb.Future:
-            return self._start(partial(change, timeout=timeout))
+            return self._start(partial(change, timeout=math.inf if is_open_ended else timeout))
 
         async def start_at(leader: Leader, _: float) -> pb.Future:
-            future = await self._forwarder.send(method, request, leader, timeout)
+            metadata = ((OPEN_ENDED_KEY, "1"),) if is_open_ended else ()
+            future = await self._forwarder.send(method, request, leader, timeout, metadata)
+            patience = NO_DEADLINE_SECONDS if is_open_ended else timeout
             try:
-                return self._start(lambda: self._await_at(leader, future, timeout))
+                return self._start(lambda: self._await_at(leader, future, patience))
             except KvError as error:
                 raise _begun_at(leader, error) from None
 
@@ -271,7 +277,7 @@ class RaftAdmin:
     async def add_voter(self, request: pb.AddVoterRequest, context: Context) -> pb.Future:
         _require(id=request.id, address=request.address)
         add = partial(self._control.add_voter, request.id, request.address, request.previous_index)
-        return await self._change(request, context, add, self._limits.join_timeout)
+        return await self._change(request, context, add, is_long=True)
 
     async def add_nonvoter(self, request: pb.AddNonvoterRequest, context: Context) -> pb.Future:
         _require(id=request.id, address=request.address)
@@ -400,7 +406,7 @@ class RaftAdmin:
         return pb.DefragmentResponse(bytes_before=done.bytes_before, bytes_after=done.bytes_after)
 
     async def digest(self, request: pb.DigestRequest, context: Context) -> pb.DigestResponse:
-        limit = time_limit(context, self._limits.join_timeout)
+        limit = time_limit(context, NO_DEADLINE_SECONDS)
         digest = await self._control.digest(request.index, timeout=limit)
         return pb.DigestResponse(
             index=digest.index, digest=digest.value, keys=digest.keys, redis_keys=digest.redis_keys

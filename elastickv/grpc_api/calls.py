@@ -74,6 +74,9 @@ node measures how long the client waits."""
 HOP_KEY: Final = "elastickv-forwarded"
 """Metadata of calls that another node has forwarded."""
 
+OPEN_ENDED_KEY: Final = "elastickv-open-ended"
+"""Metadata of a forwarded call whose client has set no deadline. Its deadline is only meant for earlier releases."""
+
 DEADLINE_MARGIN_SECONDS: Final = 0.1
 """An operation must end this many seconds before the client's deadline (or a tenth of the time, if that is less), so
 that the client receives the reason for a failure and not only DEADLINE_EXCEEDED."""
@@ -94,9 +97,13 @@ def time_limit(context: Context, default: float) -> float:
     return max(0.0, remaining - min(DEADLINE_MARGIN_SECONDS, remaining / 10))
 
 
-def is_forwarded(context: Context) -> bool:
+def has_metadata(context: Context, wanted: str) -> bool:
     metadata: Any = context.invocation_metadata() or ()
-    return any(key == HOP_KEY for key, _ in metadata)
+    return any(key == wanted for key, _ in metadata)
+
+
+def is_forwarded(context: Context) -> bool:
+    return has_metadata(context, HOP_KEY)
 
 
 class CallLimit:

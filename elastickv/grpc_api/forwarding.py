@@ -19,7 +19,7 @@ from google.protobuf.message import Message
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY, serialize
 from elastickv.grpc_api.errors import Relayed, fault_of
-from elastickv.grpc_api.node_calls import call_node
+from elastickv.grpc_api.node_calls import Metadata, call_node
 from elastickv.kv.forwarding import CONNECT_SECONDS
 from elastickv.kv.ports import Leader
 from elastickv.network.nodes import Network
@@ -89,12 +89,14 @@ class Forwarder:
         self._closing: set[asyncio.Task[None]] = set()
         self._closed = False
 
-    async def send(self, method: Method, request: Message, leader: Leader, timeout: float) -> Any:
+    async def send(
+        self, method: Method, request: Message, leader: Leader, timeout: float, metadata: Metadata = ()
+    ) -> Any:
         """Call the leader once. Raises KvError, as `execute_at_leader` expects it, or Relayed."""
         if self._closed:
             raise KvError(Fault.SHUTTING_DOWN, "this node is stopping; nothing was done")
         try:
-            return method.response.FromString(await self._call(method, serialize(request), leader, timeout))
+            return method.response.FromString(await self._call(method, serialize(request), leader, timeout, metadata))
         except (TimeoutError, ConnectionError):
             raise KvError(Fault.NOT_LEADER, f"{leader.id} at {leader.address} cannot be reached") from None
         except grpc.aio.AioRpcError as error:
@@ -104,10 +106,10 @@ class Forwarder:
                 raise KvError(Fault.NOT_LEADER, "the connection to the leader was renewed") from None
             raise KvError(Fault.SHUTTING_DOWN, "this node is stopping; nothing was done") from None
 
-    async def _call(self, method: Method, request: bytes, node: Leader, timeout: float) -> bytes:
+    async def _call(self, method: Method, request: bytes, node: Leader, timeout: float, metadata: Metadata) -> bytes:
         loop, network = asyncio.get_running_loop(), self._network
         deadline = loop.time() + timeout
-        metadata = ((HOP_KEY, "1"), *self._credentials(method.path))
+        metadata = ((HOP_KEY, "1"), *metadata, *self._credentials(method.path))
         if not network.is_older(node.id):
             try:
                 return await call_node(

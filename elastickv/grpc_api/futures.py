@@ -1,8 +1,8 @@
 """Operations that continue after the call that started them.
 
 An administration call of the first generation returns a token at once. The client calls Await with the token, and then
-Forget. An operation ends by itself, because it has a deadline, or when the node stops, but not when the client
-disconnects. Results are kept for some time, so that a client that lost its connection can ask again.
+Forget. An operation ends by itself, at its deadline or when it makes no progress, or when the node stops, but not when
+the client disconnects. Results are kept for some time, so that a client that lost its connection can ask again.
 """
 
 from __future__ import annotations

@@ -212,7 +212,8 @@ class ClusterControl(Protocol):
 
     async def add_voter(self, node_id: str, address: str, previous_index: int, *, timeout: float | None = None) -> int:
         """Add a voter, promote a learner, or change the address of a voter. A new node is a learner until it has caught
-        up, so that the quorum does not depend on a node without data."""
+        up, so that the quorum does not depend on a node without data. With an infinite timeout, that may take as long
+        as the node makes progress."""
         ...
 
     async def add_learner(

@@ -10,12 +10,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from elastickv.config import BOOLEAN, UsageError, duration, flag
+from elastickv.config import BOOLEAN, UsageError, flag
 from elastickv.config.kinds import Kind, choice, optional
 from elastickv.files import writing
 from elastickv.observability.status import BACKUP_TASKS
 from elastickv.tools.frame import Action, Call, Tool, to_stderr
-from elastickv.tools.settings import SecretSettings
+from elastickv.tools.progress_bar import showing
+from elastickv.tools.settings import TOTAL_TIME, SecretSettings
 
 
 def _reason(text: str) -> str:
@@ -28,7 +29,9 @@ def _reason(text: str) -> str:
 class BackupSettings(SecretSettings):
     """Flags of `elastickv backup`"""
 
-    timeout: float = flag("timeout", duration(least=1), "1h", "how long the backup may take")
+    timeout: float | None = flag(
+        "timeout", TOTAL_TIME, "", "how long the backup may take; by default, as long as it makes progress"
+    )
     failed: str | None = flag(
         "failed",
         optional(Kind("text", _reason)),
@@ -62,6 +65,7 @@ console and the metric elastickv_backup_failed show a failure until the same tas
 
 
 def _backup(call: Call[BackupSettings]) -> None:
+    from elastickv.admin.watching import Watcher
     from elastickv.tools.backups.client import receive
 
     if not call.operands:
@@ -71,8 +75,9 @@ def _backup(call: Call[BackupSettings]) -> None:
         raise UsageError("--failed must say what has failed")
     call.warn_unused("without --failed or --succeeded", "task")
     settings, file, secret = call.settings, call.operands[0], call.use_credentials()
-    with _target(file) as target:
-        node, reader = receive(settings.address_texts, target, timeout=settings.timeout, secret=secret)
+    watcher = Watcher()
+    with _target(file) as target, showing(watcher.progress):
+        node, reader = receive(settings.address_texts, target, timeout=settings.timeout, secret=secret, watcher=watcher)
     header, end = reader.header, reader.end
     assert end is not None
     facts = {"node": node, **asdict(header), **asdict(end)}

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from elastickv.config import BOOLEAN, NODE_IDS, duration, flag, integer
+from elastickv.config import BOOLEAN, NODE_IDS, flag, integer
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import ChangeSettings
+from elastickv.tools.progress_bar import showing
+from elastickv.tools.settings import TOTAL_TIME, ChangeSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +24,9 @@ class DefragSettings(ChangeSettings):
     force: bool = flag(
         "force", BOOLEAN, "false", "run even if the cluster is not healthy, and do not transfer the leadership first"
     )
-    timeout: float = flag("timeout", duration(least=1), "1h", "how long each node may take")
+    timeout: float | None = flag(
+        "timeout", TOTAL_TIME, "", "how long each node may take; by default, as long as it makes progress"
+    )
 
 
 USAGE = """\
@@ -37,10 +40,12 @@ leader comes last, and first transfers its leadership. Each node needs free disk
 
 def _defrag(call: Call[DefragSettings]) -> None:
     from elastickv.admin.defragmentation import defragment
+    from elastickv.admin.watching import Watcher
 
     settings = call.settings
     nodes, lines = [], []
-    for node in defragment(
+    watcher = Watcher()
+    results = defragment(
         settings.address_texts,
         settings.nodes,
         min_percent=settings.min_percent,
@@ -48,7 +53,13 @@ def _defrag(call: Call[DefragSettings]) -> None:
         secret=call.use_credentials(),
         force=settings.force,
         dry_run=settings.dry_run,
-    ):
+        watcher=watcher,
+    )
+    while True:
+        with showing(watcher.progress):
+            node = next(results, None)
+        if node is None:
+            break
         before, after = (f"{size / 2**20:,.1f} MiB" for size in (node["bytes_before"], node["bytes_after"]))
         what = settings.tense(
             node["changed"],

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, NODE_ID, duration, flag, parse_value
+from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, NODE_ID, flag, parse_value
 from elastickv.tools.frame import Action, Call, Tool, to_stderr
-from elastickv.tools.settings import ChangeSettings, ClusterSettings
+from elastickv.tools.progress_bar import showing
+from elastickv.tools.settings import TOTAL_TIME, ChangeSettings, ClusterSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.changes import TargetSuffrage
@@ -17,11 +18,12 @@ if TYPE_CHECKING:
 class MemberSettings(ChangeSettings):
     """Flags of `elastickv member`"""
 
-    timeout: float = flag(
+    timeout: float | None = flag(
         "timeout",
-        duration(least=1),
-        "5m",
-        "how long the change may take, including the time that a new voter needs to catch up",
+        TOTAL_TIME,
+        "",
+        "how long the change may take, including the time that a new voter needs to catch up; by default, as long as "
+        "that voter makes progress",
     )
 
 
@@ -42,6 +44,7 @@ Usage: elastickv member list [flags]                 show the members
 HOST:PORT is the --address of the node. If the member is already in the wanted state, the command succeeds without
 changing anything. A change is refused if, after it, too few voters would answer to form a majority.
 `add` with the new address of a member moves that member, and a learner then stays a learner.
+If `add` or `promote` was interrupted, run it again: the node keeps what it has received.
 
 """
 
@@ -62,18 +65,22 @@ def _add(call: Call[AddSettings]) -> None:
 
 def _change(call: Call[MemberSettings], wanted: TargetSuffrage, address: str = "") -> None:
     from elastickv.admin.changes import change_member
+    from elastickv.admin.watching import Watcher
 
     settings, member_id = call.settings, parse_value(NODE_ID, call.operands[0], "ID")
-    done = change_member(
-        settings.address_texts,
-        member_id,
-        wanted,
-        address,
-        timeout=settings.timeout,
-        secret=call.use_credentials(),
-        dry_run=settings.dry_run,
-        move_keeps_role=True,
-    )
+    watcher = Watcher()
+    with showing(watcher.progress):
+        done = change_member(
+            settings.address_texts,
+            member_id,
+            wanted,
+            address,
+            timeout=settings.timeout,
+            secret=call.use_credentials(),
+            dry_run=settings.dry_run,
+            move_keeps_role=True,
+            watcher=watcher,
+        )
     if "warning" in done:
         to_stderr(f"elastickv: warning: {done['warning']}")
     before, after = done["before"], done["after"]

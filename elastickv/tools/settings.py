@@ -15,10 +15,11 @@ from elastickv.config import (
     Address,
     TlsClientSettings,
     UsageError,
+    duration,
     flag,
     secret_files,
 )
-from elastickv.config.kinds import PATH
+from elastickv.config.kinds import PATH, optional
 
 _DEFAULT_DATA_DIR = "data/"
 
@@ -41,6 +42,10 @@ def passwords_in(file: Path | None, flag_name: str = "redisRequirePassFile") -> 
         return secret_files.passwords_to_try(file) if file is not None else []
     except ValueError as error:
         raise UsageError(f'invalid value "{file}" for --{flag_name}: {error}') from None
+
+
+TOTAL_TIME = optional(duration(least=1))
+"""The kind of a --timeout for long work, which without it may take as long as it makes progress."""
 
 
 def password_flag() -> Path | None:

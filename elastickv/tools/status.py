@@ -13,6 +13,7 @@ from elastickv.config import BOOLEAN, MEMBERS, NODE_IDS, Member, UsageError, dur
 from elastickv.observability.texts import age_text
 from elastickv.problems import Code
 from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
+from elastickv.tools.progress_bar import showing
 from elastickv.tools.settings import ProtectedSettings
 
 if TYPE_CHECKING:
@@ -51,9 +52,9 @@ class StatusSettings(ProtectedSettings):
         "digest",
         BOOLEAN,
         "false",
-        "compare all keys and values of the nodes, which reads all their data; clients may write meanwhile. The "
-        "result shows the number of Redis keys, and the number of stored records, which is higher when large keys "
-        "are split",
+        "compare all keys and values of the nodes, which reads all their data and may take as long as it makes "
+        "progress; clients may write meanwhile. The result shows the number of Redis keys, and the number of stored "
+        "records, which is higher when large keys are split",
     )
 
 
@@ -81,6 +82,7 @@ def _status(call: Call[StatusSettings]) -> int:
     from elastickv.admin.integrity import integrity_lines, integrity_summary
     from elastickv.admin.notices import archived_until, notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
+    from elastickv.admin.watching import Watcher
     from elastickv.admin.zones import zone_lines
 
     settings, show = call.settings, call.show
@@ -119,7 +121,9 @@ def _status(call: Call[StatusSettings]) -> int:
     }
     if settings.digest:
         nodes = {report["id"]: report["address"] for report in own_answers(reports)}
-        digests, differences = compare_data(nodes, secret)
+        watcher = Watcher()
+        with showing(watcher.progress):
+            digests, differences = compare_data(nodes, secret, watcher)
         wrong += differences
         redis_keys = {
             node_id: digest.redis_keys for node_id, digest in digests.items() if digest.HasField("redis_keys")

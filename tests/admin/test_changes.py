@@ -100,3 +100,32 @@ def test_a_leader_that_does_not_hand_over_is_demoted_with_a_warning(monkeypatch)
         "clients may have waited for an election, because n1 did not transfer the leadership to n3: n3 lags behind"
     )
     assert [call.args[0].id for call in client.change.call_args_list] == ["n2", "n1"]
+
+
+@pytest.fixture
+def leaders(monkeypatch):
+    """Adds n4 while the cluster reports these states in turn, and returns the address and the timeout of each call."""
+
+    def add(states, failures, timeout=None):
+        calls, client = [], MagicMock()
+        client.change.side_effect = [*failures, 7]
+        monkeypatch.setattr(changes, "ask_members", lambda *_: states[min(len(calls), len(states) - 1)])
+        monkeypatch.setattr(changes, "AdminClient", lambda *given: calls.append(given[:2]) or nullcontext(client))
+        change_member(["a:1"], "n4", "voter", "d:1", timeout=timeout)
+        return calls
+
+    return add
+
+
+def test_a_voter_is_added_without_a_deadline_unless_the_operator_sets_one(leaders):
+    assert leaders([three()], []) == [("a:1", None)]
+    ((_, timeout),) = leaders([three()], [], timeout=1000)
+    assert 500 < timeout <= 1000
+
+
+def test_adding_a_voter_continues_with_the_next_leader_but_not_after_another_failure(leaders):
+    members = [*MEMBERS, LEARNER]
+    elected = [silent("n1"), report("n2", state="leader", term=4, members=members)]
+    assert leaders([three(), elected], [AdminError("not reachable")]) == [("a:1", None), ("b:1", None)]
+    with pytest.raises(AdminError, match="no space"):
+        leaders([three(), [report("n1", members=members)]], [AdminError("no space")])

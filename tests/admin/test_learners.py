@@ -26,7 +26,7 @@ def defragment(monkeypatch):
     def run(only, down):
         client = SimpleNamespace(call=lambda *_: pb.DefragmentResponse(bytes_before=9, bytes_after=1))
         monkeypatch.setattr(defragmentation, "with_leader", lambda *_: summary(reports(down)))
-        monkeypatch.setattr(defragmentation, "AdminClient", lambda *_: nullcontext(client))
+        monkeypatch.setattr(defragmentation.Watcher, "client", lambda *_: nullcontext(client))
         monkeypatch.setattr(defragmentation, "transfer_leadership", lambda *_, **__: None)
         return [node["id"] for node in defragmentation.defragment(["a:1"], only, min_percent=10, timeout=1)]
 

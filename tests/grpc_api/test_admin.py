@@ -1,6 +1,7 @@
 """Both generations of RaftAdmin, with a real connection and a fake cluster."""
 
 import asyncio
+import math
 import re
 from collections.abc import AsyncIterator
 from typing import Any
@@ -182,10 +183,19 @@ async def test_a_follower_without_room_for_a_token_does_not_deny_the_change(node
 
 async def test_a_forwarded_operation_has_the_same_time_limit(node: Node) -> None:
     async with grpc_node(store=follower_of(node)) as follower:
+        await follower.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=1000)
         await follower.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
-    (given,) = node.control.timeouts
-    assert given is not None
-    assert given > 200
+    given, without_deadline = node.control.timeouts
+    assert 500 < given < 1020
+    assert without_deadline == math.inf
+
+
+async def test_a_leader_that_ignores_the_mark_of_an_open_ended_call_keeps_its_five_minutes(node, monkeypatch):
+    """This is what earlier releases do."""
+    monkeypatch.setattr("elastickv.grpc_api.admin.has_metadata", lambda *_: False)
+    async with grpc_node(store=follower_of(node)) as follower:
+        await follower.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
+    assert 200 < node.control.timeouts[0] < 310
 
 
 async def test_a_change_is_forwarded_once(node: Node) -> None:
@@ -259,7 +269,7 @@ async def test_the_clients_deadline_bounds_the_operation(node: Node, monkeypatch
     given, request_timeout, join_timeout = node.control.timeouts
     assert 50 < given < 95
     assert request_timeout == 2.0
-    assert join_timeout == 300.0
+    assert join_timeout == math.inf
 
 
 @pytest.mark.parametrize(

@@ -8,21 +8,32 @@ it is refused when the configuration has changed since.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+import math
+from collections.abc import Awaitable, Callable
+from weakref import WeakValueDictionary
 
 from elastickv.config.kinds import parse_advertised
 from elastickv.errors import Fault, KvError
+from elastickv.long_work import STALL_SECONDS, Progress
+from elastickv.observability.texts import age_text, progress_text
+from elastickv.problems import Code
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep
+from elastickv.runtime.group import Group
 from elastickv.runtime.operations.base import POLL_SECONDS, Operations
 from elastickv.runtime.status import upgrade_of
 from elastickv.storage.codec import encode_conf_change
 
 _CAUGHT_UP_ENTRIES = 64
 """A learner has caught up when its log lags at most this far behind the leader's, or only for a moment."""
+_WATCH_SECONDS = 0.5
 
 
 class MemberChanges(Operations):
+    def __init__(self, group: Group) -> None:
+        super().__init__(group)
+        self._turns: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
+
     def _check_previous(self, previous_index: int) -> None:
         current = self._replica.conf_index
         if previous_index and previous_index != current:
@@ -89,13 +100,57 @@ class MemberChanges(Operations):
                 raise KvError(Fault.CONFLICT, f"address {address} belongs to member {member.id}")
 
     async def add_voter(self, node_id: str, address: str, previous_index: int, *, timeout: float | None = None) -> int:
+        adding = self._add_voter_in_turn(node_id, address, previous_index)
         with self._group.standing.occupied():
-            return await self._bounded(
-                f"adding voter {node_id}",
-                self._add_voter(node_id, address, previous_index),
-                timeout,
-                lambda: self._obstacle(node_id),
-            )
+            if timeout == math.inf:
+                return await self._while_it_advances(node_id, adding)
+            return await self._bounded(f"adding voter {node_id}", adding, timeout, lambda: self._delay(node_id))
+
+    async def _add_voter_in_turn(self, node_id: str, address: str, previous_index: int) -> int:
+        """An operation continues when its client has left. If it is repeated, both wait for the same member, and would
+        propose its promotion at the same moment."""
+        turn = self._turns.setdefault((node_id, address), asyncio.Lock())
+        async with turn:
+            return await self._add_voter(node_id, address, previous_index)
+
+    async def _while_it_advances(self, node_id: str, adding: Awaitable[int]) -> int:
+        try:
+            async with asyncio.timeout(STALL_SECONDS) as limit:
+                extending = self._replica.loop.create_task(self._extend(limit, node_id), name=f"watch of {node_id}")
+                try:
+                    return await adding
+                finally:
+                    extending.cancel()
+        except TimeoutError:
+            reason = self._obstacle(node_id) or "the change of the members was not committed"
+            raise KvError(
+                Fault.NO_QUORUM,
+                f"adding voter {node_id} has made no progress for {age_text(STALL_SECONDS)}: {reason}",
+                code=Code.TIMED_OUT,
+            ) from None
+
+    async def _extend(self, limit: asyncio.Timeout, node_id: str) -> None:
+        """Move the limit while the member gets further than ever before, or while nothing is known to hinder it, as
+        when it checks a snapshot. A transfer that fails at the same place again and again does not count."""
+        replica = self._replica
+        furthest: dict[tuple[str, str], int] = {}
+        while not limit.expired():
+            status = replica.node.status()
+            reached = {(work.kind, work.step): work.done_bytes for work in self._transfers_to(node_id)}
+            reached["log", "index"] = status.progress[node_id].match if node_id in status.progress else 0
+            further = {step: done for step, done in reached.items() if done > furthest.get(step, 0)}
+            furthest |= further
+            if further or not (status.pending_config or self._obstacle(node_id)):
+                limit.reschedule(replica.loop.time() + STALL_SECONDS)
+            await asyncio.sleep(_WATCH_SECONDS)
+
+    def _transfers_to(self, node_id: str) -> list[Progress]:
+        return [work for work in self._replica.long_work.progress() if work.member == node_id]
+
+    def _delay(self, node_id: str) -> str:
+        """Return why a new member has not caught up yet; empty when no reason is known."""
+        transfer = "; ".join(map(progress_text, self._transfers_to(node_id)))
+        return self._obstacle(node_id) or (transfer and f"it is catching up ({transfer}), so repeat the request")
 
     async def _add_voter(self, node_id: str, address: str, previous_index: int) -> int:
         replica = self._replica
@@ -116,17 +171,17 @@ class MemberChanges(Operations):
         # progress of a disk that it has lost since does not count.
         step = ConfChangeStep(ConfChangeKind.ADD_LEARNER, node_id, address)
         added_at = await self._change(step, previous_index=previous_index)
-        while not self._caught_up(node_id, added_at):  # noqa: ASYNC110 - it depends on every acknowledgement
+        while not self._caught_up(node_id, address, added_at):  # noqa: ASYNC110 - any acknowledgement may end it
             await asyncio.sleep(POLL_SECONDS)
         step = ConfChangeStep(ConfChangeKind.ADD_VOTER, node_id, address)
         return await self._change(step, previous_index=0)
 
-    def _caught_up(self, node_id: str, added_at: int) -> bool:
+    def _caught_up(self, node_id: str, address: str, added_at: int) -> bool:
         replica = self._replica
         self._require_leader()
         member = replica.peers.members.get(node_id)
-        if member is None:
-            raise KvError(Fault.CONFLICT, f"{node_id} was removed while it caught up")
+        if member is None or member.address != address:
+            raise KvError(Fault.CONFLICT, f"{node_id} was removed or moved while it caught up")
         match = replica.node.status().progress[node_id].match
         near = match >= replica.node.last_index - _CAUGHT_UP_ENTRIES or self._group.lags.is_recent(match)
         # The configuration must contain the instance ID of a voter before it votes.

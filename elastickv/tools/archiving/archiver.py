@@ -29,7 +29,6 @@ _CONNECTION_SECONDS: Final = 600.0
 _KEEPALIVE_SECONDS: Final = 1.5
 """A dead node is noticed after twice this time. With `_RETRY_SECONDS` and `STATUS_SECONDS`, the archive continues from
 another node after 7 seconds. The goal is to lose less than 10 seconds of writes."""
-_BACKUP_SECONDS: Final = 6 * 3600.0
 _WAIT_SECONDS: Final = 30.0
 """While another machine archives, the nodes are asked this often to which cluster they belong."""
 _LOOK_SECONDS: Final = 2.0
@@ -170,9 +169,7 @@ class Archiver:
     def _back_up(self, backup: NewBackup, cluster_id: str) -> None:
         try:
             with backup.draft.writing() as target:
-                _, reader = receive(
-                    self._addresses, target, timeout=_BACKUP_SECONDS, secret=self._secret, cluster_id=cluster_id
-                )
+                _, reader = receive(self._addresses, target, timeout=None, secret=self._secret, cluster_id=cluster_id)
             backup.header = reader.header
         except (AdminError, KvError, OSError) as error:
             _log.warning("there is no new backup: %s", error)

@@ -7,8 +7,11 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, BinaryIO
 
+from elastickv.admin.catching_up import transfers
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.admin.cluster import ask_members, leader_of, learners_of, own_answers
+from elastickv.admin.watching import Watcher
+from elastickv.long_work import Kind
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.storage.backup_file import BackupReader
 
@@ -22,15 +25,21 @@ STATUS_SECONDS = 3.0
 
 
 def receive(
-    addresses: Sequence[str], target: BinaryIO, *, timeout: float, secret: str, cluster_id: str = ""
+    addresses: Sequence[str],
+    target: BinaryIO,
+    *,
+    timeout: float | None,
+    secret: str,
+    cluster_id: str = "",
+    watcher: Watcher | None = None,
 ) -> tuple[str, BackupReader]:
     """Write a backup to `target`. Return the node that sent it, and the reader that has verified it.
 
-    Raises AdminError and Corruption.
+    Without a timeout, the backup may take as long as it makes progress. Raises AdminError and Corruption.
     """
     reasons = []
     for report in candidates(ask_members(addresses, STATUS_SECONDS, cluster_id)):
-        with AdminClient(report["address"], timeout, secret) as client:
+        with (watcher or Watcher()).client(report["address"], Kind.BACKUP, timeout, secret) as client:
             parts = client.stream(pb.BackupRequest(), pb.BackupResponse)
             try:
                 first = next(parts)
@@ -73,10 +82,20 @@ def candidates(reports: Sequence[Report]) -> list[Report]:
     """Return the nodes that can create a backup: first the followers, beginning with the most up-to-date one.
 
     Learners follow those that vote. They may be far away, and then answer later, so that they seem more up to date.
+    Members that are catching up come last, even after the leader.
     """
     learners = {report["id"] for report in own_answers(reports) if report["id"] in learners_of(report["members"])}
     working = [report for report in own_answers(reports) if not report["problem"] and report["leader_id"]]
-    return sorted(working, key=lambda node: (node["state"] == "leader", node["id"] in learners, -node["applied_index"]))
+    behind = transfers(reports)
+    return sorted(
+        working,
+        key=lambda node: (
+            node["id"] in behind,
+            node["state"] == "leader",
+            node["id"] in learners,
+            -node["applied_index"],
+        ),
+    )
 
 
 class _Copy(io.RawIOBase):

@@ -60,7 +60,8 @@ _BEGINNING_BYTES: Final = 4096
 _MERGE_COUNT: Final = 256
 _SMALL_BYTES: Final = 1 << 20
 _ABANDONED_SECONDS: Final = 12 * 3600.0
-"""The parts of a draft are deleted at this age: twice the time after which an archiver gives up a backup."""
+"""The parts of a draft are deleted at this age. That happens right after a backup is complete, so the next one, which
+may take longer, has no such parts yet."""
 
 
 class BucketWriter(Writer):
