@@ -90,6 +90,11 @@ class Work:
                 while len(marks) > 2 and now - marks[1][0] >= _RATE_SECONDS:
                     marks.popleft()
 
+    def extend(self, size_bytes: int) -> None:
+        """Note that the present step has grown by this much."""
+        with self._lock:
+            self._total_bytes += size_bytes
+
     def end(self) -> None:
         self.has_ended = True
 

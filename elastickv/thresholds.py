@@ -392,6 +392,12 @@ class Thresholds:
     """This many older records, of at most `commit_bytes`, get their checksums in one commit."""
     log_mark_bytes: int = _threshold(1 << 20, least=1)
     """The size of the log is noted at this distance, to find how many entries may be kept."""
+    log_place_bytes: int = _threshold(64 << 10, least=0)
+    """Adjacent records of the log up to this size are found and read together."""
+    log_step_files: int = _threshold(2, least=1)
+    """The log is truncated by about this many files between two appends."""
+    append_entries: int = _threshold(1024, least=1)
+    """A message to a follower has at most this many entries."""
     lag_marks: int = _threshold(512, least=2)
     """When the leader has noted more times of commits, it joins those that are close to each other."""
     log_batch_bytes: int = _threshold(16 << 20, least=1)

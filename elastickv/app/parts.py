@@ -37,7 +37,7 @@ from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk.space import snapshot_reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.settings import BUFFER_SECONDS, FLUSH_SECONDS, GroupSettings
+from elastickv.runtime.settings import BUFFER_SECONDS, FLUSH_SECONDS, LOG_RETAIN, GroupSettings
 from elastickv.runtime.store import GroupStore
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.transport.settings import TransportSettings
@@ -111,7 +111,7 @@ class Parts:
             node_secret=self._redis_secret,
             data_dir=str(self.data_dir.path),
             config_file=str(settings.node.config or ""),
-            log_retain=raft.log_retain,
+            log_retain=LOG_RETAIN if raft.log_retain is None else raft.log_retain,
             shutdown_timeout=settings.node.shutdown_timeout,
             tls=self.tls,
         )

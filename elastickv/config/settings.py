@@ -168,17 +168,20 @@ class RaftSettings:
         "10000",
         "number of applied entries after which the Raft log is truncated",
     )
-    log_retain: int = flag(
+    log_retain: int | None = flag(
         "raftLogRetain",
-        integer(least=0, most=10**9),
-        "5000",
-        "number of applied entries that stay in the Raft log, so that a follower that lags a little needs no snapshot",
+        optional(integer(least=0, most=10**9)),
+        "",
+        "number of applied entries that stay in the Raft log, so that a follower that lags needs no snapshot. Without "
+        "this flag: 5000, and up to two million while a member lacks them",
     )
-    log_retain_bytes: int = flag(
+    log_retain_bytes: int | None = flag(
         "raftLogRetainBytes",
-        size(least=0, most=1 << 40),
-        "64mb",
-        "size of the applied entries that stay in the Raft log; the lower of this limit and --raftLogRetain applies",
+        optional(size(least=0, most=1 << 40)),
+        "",
+        "size of the applied entries that stay in the Raft log; the lower of this limit and --raftLogRetain applies. "
+        "Without this flag: 64mb, and while a member lacks them up to half the size of the data, but at most 4gb and "
+        "a quarter of the spare disk space",
     )
 
     @property

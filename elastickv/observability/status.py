@@ -12,7 +12,7 @@ _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
     "strangers", "leader_zones", "member_zones", "member_lags", "warning_codes", "cannot_catch_up_codes",
-    "not_ready_codes", "not_ready_faults", "archivers", "long_work",
+    "not_ready_codes", "not_ready_faults", "archivers", "long_work", "absence_seconds_left",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
 
@@ -92,6 +92,9 @@ class Facts(TypedDict, total=False):
     """On the leader: the voter that would get the leadership in a transfer now."""
     member_lags: dict[str, Lag]
     """On the leader: how far each member lags behind."""
+    absence_seconds_left: dict[str, float | None]
+    """On the leader: for how long each member may stay away until it needs a snapshot, at the present rate of writes.
+    0 if it needs one already; None if nothing is written."""
     long_work: list[WorkReport]
     """The node's work that reads or copies all data, such as a snapshot or a backup; empty for earlier releases."""
     strangers: list[Stranger]
@@ -264,6 +267,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "leader_zone_obstacle": stats.get("leader_zone_obstacle", ""),
         "successor": stats.get("successor", ""),
         "member_lags": json.loads(stats.get("member_lags", "{}")),
+        "absence_seconds_left": json.loads(stats.get("absence_seconds_left", "{}")),
         "long_work": json.loads(stats.get("long_work", "[]")),
         "strangers": json.loads(stats.get("strangers", "[]")),
         "time_error_seconds": float(stats.get("time_error_seconds", "0")),

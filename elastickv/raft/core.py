@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import random
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from elastickv.raft import confchange
@@ -87,6 +87,8 @@ class Core:
         self.acknowledged: Mapping[NodeId, int] = {}
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""
+        self.may_read: Callable[[int], bool] | None = None
+        """Whether the leader may read the entries from an index on for a follower now (`RawNode.pace_reads`)."""
         self.diverged = False
         """A leader has replaced entries that this node has committed. This is only possible after other nodes have lost
         the entries, so the caller must not use the state any more."""

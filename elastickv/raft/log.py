@@ -18,6 +18,7 @@ from mypy_extensions import mypyc_attr
 from elastickv.raft.storage import Compacted, LogStorage, StorageError, Unavailable
 from elastickv.raft.types import Entry, EntryKind, SnapshotMeta
 from elastickv.raft.unstable import Unstable
+from elastickv.thresholds import THRESHOLDS
 
 
 @mypyc_attr(native_class=False)
@@ -112,7 +113,8 @@ class RaftLog:
         return [*stored, *limit_size(tail[: high - offset], remaining, at_least_one=False)]
 
     def entries_from(self, low: int, max_bytes: int) -> Sequence[Entry]:
-        return self.slice(low, self.last_index + 1, max_bytes)
+        """Return the entries for one append."""
+        return self.slice(low, min(self.last_index + 1, low + THRESHOLDS.append_entries), max_bytes)
 
     # -- appending ------------------------------------------------------------------------------------------------
 

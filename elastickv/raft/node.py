@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import random
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from elastickv.raft import candidate, follower, leader, membership, replication
 from elastickv.raft.config import RaftConfig
@@ -125,6 +125,16 @@ class RawNode:
         """Send the entries that were proposed with `majority_only` to the other followers."""
         if self._core.delayed_from:
             replication.send_delayed(self._core)
+
+    def pace_reads(self, may_read: Callable[[int], bool]) -> None:
+        """Ask `may_read` before stored entries are read for a follower, with the index of the first one. After a
+        refusal, the caller soon calls `resume_reads`."""
+        self._core.may_read = may_read
+
+    def resume_reads(self) -> None:
+        """Send the entries that `pace_reads` has held back."""
+        if self._core.role is Role.LEADER:
+            replication.catch_up_all(self._core)
 
     def propose_config(self, data: bytes) -> int:
         """Append a membership change, which the caller has encoded; b"" leaves a joint configuration."""

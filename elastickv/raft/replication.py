@@ -37,6 +37,8 @@ def send_append(core: Core, to: NodeId, progress: Progress, *, allow_empty: bool
     try:
         prev_term = log.term(progress.next - 1)
         if progress.state is not ProgressState.REPLICATE or not progress.inflights.full:
+            if progress.next < log.unstable.offset and core.may_read is not None and not core.may_read(progress.next):
+                return False
             entries = tuple(log.entries_from(progress.next, core.config.max_append_bytes))
     except Compacted:
         return send_snapshot(core, to, progress)
@@ -92,6 +94,10 @@ def append_to_majority(core: Core) -> None:
 
 def send_delayed(core: Core) -> None:
     core.delayed_from = 0
+    catch_up_all(core)
+
+
+def catch_up_all(core: Core) -> None:
     for to, progress in core.tracker.peers:
         catch_up(core, to, progress)
 

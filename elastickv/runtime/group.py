@@ -58,10 +58,13 @@ from elastickv.runtime.members.membership import Membership
 from elastickv.runtime.members.zones import Zones
 from elastickv.runtime.pacing import Pacing
 from elastickv.runtime.read_rounds import ReadRounds
+from elastickv.runtime.repair.backpressure import Backpressure
+from elastickv.runtime.repair.catching_up import CatchingUp
 from elastickv.runtime.repair.damaged_log import DamagedLog
 from elastickv.runtime.repair.emergency_stop import EmergencyStop
 from elastickv.runtime.repair.healing import StateRepair
 from elastickv.runtime.repair.making_room import make_room
+from elastickv.runtime.repair.old_entries import OldEntries
 from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
@@ -147,6 +150,10 @@ class Group:
         self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check, self.damaged_log.check]
         """Called about twice a second."""
         self.stragglers = Stragglers(replica, self.snapshots)
+        self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
+        self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
+        replica.node.pace_reads(self._old_entries.may_read)
+        self._backpressure = Backpressure(replica, self.flushing, _MEMTABLES * replica.settings.memtable_bytes)
         self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.leaderless = Leaderless(replica, transport)
@@ -198,6 +205,7 @@ class Group:
     def _log_created(self) -> None:
         """Begin with the first entry of a new cluster."""
         self.replica.log_created()
+        self.replica.node.pace_reads(self._old_entries.may_read)
         self.process_ready()
         self.replica.node.campaign()
         self.process_ready()
@@ -289,6 +297,7 @@ class Group:
             self.executor.check_deadlines()
             self.rounds.expire()
             self.stragglers.check(now)
+            self.catching_up.check(now)
             self.succession.check(now, may_transfer=self.executor.serving and not self.standing.tasks)
             if self.executor.serving:
                 replica.clock.follow_majority(replica.peers.voters)
@@ -365,6 +374,11 @@ class Group:
                 self.rounds.answer(message)
                 return
             self.rounds.open_soon()
+        elif message.entries and message.index + len(message.entries) <= message.commit:
+            admitted = self._backpressure.admit(message, now)
+            if admitted is None:
+                return
+            message = admitted
         replica.node.step(message)
         self.schedule_processing()
 

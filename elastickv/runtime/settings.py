@@ -13,6 +13,7 @@ from elastickv.storage.disk_log import SEGMENT_BYTES
 FLUSH_SECONDS = 5.0
 BUFFER_SECONDS = 300.0
 MEMTABLE_BYTES = 32 << 20
+LOG_RETAIN = 5_000
 
 
 def memtable_most_bytes(memory_bytes: int) -> int:
@@ -49,10 +50,13 @@ class GroupSettings:
     clients wait."""
     snapshot_entries: int = 10_000
     """Applied entries after which the log is truncated."""
-    log_retain: int = 5_000
-    """Applied entries that stay in the log, so that a follower that lags a little needs no snapshot."""
-    log_retain_bytes: int = 64 << 20
+    log_retain: int | None = None
+    """Applied entries that stay in the log, so that a follower that lags needs no snapshot. None: at least
+    `least_log_retain`, and more while a member needs them (`disk.truncation`)."""
+    log_retain_bytes: int | None = None
     """Like `log_retain`, in bytes; the lower of the two limits applies."""
+    least_log_retain: int = LOG_RETAIN
+    least_log_retain_bytes: int = 64 << 20
     flush_interval: float = FLUSH_SECONDS
     memtable_bytes: int = MEMTABLE_BYTES
     memtable_most_bytes: int = 0

@@ -111,6 +111,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "member_lags": {
                 member_id: _lag(group, member_id, progress.match) for member_id, progress in status.progress.items()
             },
+            "absence_seconds_left": group.catching_up.absence_seconds_left(),
             "long_work": [cast(WorkReport, asdict(work)) for work in replica.long_work.progress()],
             "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,

@@ -29,10 +29,10 @@ from __future__ import annotations
 
 import logging
 import threading
-from bisect import bisect_right
-from collections.abc import Sequence
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from pathlib import Path
 from typing import NamedTuple
 
@@ -43,6 +43,7 @@ from elastickv.raft.types import NO_NODE, ConfState, Entry, HardState, SnapshotM
 from elastickv.storage.codec import Corruption
 from elastickv.storage.durable import DISK_ERRORS, disk_error, disk_faults, make_directory
 from elastickv.storage.log_segment import SUFFIX, Record, Segment, new_path
+from elastickv.thresholds import THRESHOLDS
 
 logger = logging.getLogger(__name__)
 
@@ -53,18 +54,24 @@ SEGMENT_BYTES = 16 << 20
 """A file gets new records until it has this size. So a record is never split, however large it is."""
 STEPS = 16
 """In how many steps a new file grows to SEGMENT_BYTES."""
+SPARE_SEGMENTS = 16
+"""At most this many files without needed entries are kept for later use."""
+READ_AHEAD_BYTES = 4 << 20
 
 _first = itemgetter(0)
 
 
 class _Place(NamedTuple):
-    """The location of a record with entries."""
+    """The location of adjacent records whose entries continue each other. Small records share a place, so that a long
+    log needs little memory and few reads."""
 
     first: int
-    """Index of the first entry in the record."""
+    """Index of the first entry in the first record."""
     segment: Segment
     offset: int
     size: int
+    position: int
+    """`DiskLog.written_bytes` before the first record."""
 
 
 class Unreadable(NamedTuple):
@@ -101,7 +108,9 @@ class DiskLog:
         self._runs: list[tuple[int, int]] = []
         """(first index, term) of each run of entries with the same term, in order."""
         self._places: list[_Place] = []
-        """The records with entries, in order. The last entries of a record may have been replaced by the next one."""
+        """The records with entries, in order. The last entries of a place may have been replaced by the next one."""
+        self.written_bytes = 0
+        """The size of all records with entries that were found at the start, or written since."""
         self._recent: list[Entry] = []
         """The newest entries, up to `_last`."""
         self._recent_bytes = 0
@@ -177,6 +186,39 @@ class DiskLog:
             if self._newest is None:
                 return 0
             return _size_of(self._segments[self._unneeded() :]) - self._newest.size + self._end
+
+    def bytes_after(self, index: int) -> int:
+        """Return about how large the records with the entries after this one are."""
+        with self._lock:
+            if index >= self._last or not self._places:
+                return 0
+            at = max(bisect_right(self._places, index + 1, key=_first) - 1, 0)
+            place = self._places[at]
+            count = (self._places[at + 1].first if at + 1 < len(self._places) else self._last + 1) - place.first
+            return self.written_bytes - place.position - place.size * max(index + 1 - place.first, 0) // count
+
+    def index_before(self, size_bytes: int) -> int:
+        """Return an early entry after which the records have at most this size."""
+        with self._lock:
+            at = bisect_left(self._places, self.written_bytes - size_bytes, key=attrgetter("position"))
+            return max(self._places[at].first - 1, self._compacted_index) if at < len(self._places) else self._last
+
+    def is_cached(self, index: int) -> bool:
+        """Report whether the entries from this one on can be had without reading a file."""
+        with self._lock:
+            return index > self._last - len(self._recent)
+
+    def read_ahead(self, index: int) -> None:
+        """Let the kernel load the records from this entry on, which will be read soon."""
+        with self._lock:
+            if not self._compacted_index < index <= self._last:
+                return
+            place = self._places[bisect_right(self._places, index, key=_first) - 1]
+            place.segment.read_ahead(place.offset, min(READ_AHEAD_BYTES, place.segment.size - place.offset))
+            rest = place.offset + READ_AHEAD_BYTES - place.segment.size
+            if rest > 0 and place.segment is not self._newest:
+                following = self._segments[self._segments.index(place.segment) + 1]
+                following.read_ahead(0, min(rest, following.size))
 
     def limit_files(self, size: int | None) -> None:
         """Keep further files small while there is little disk space, because only whole files are freed. None restores
@@ -260,7 +302,14 @@ class DiskLog:
         # Space for later use is kept, but not more than the log needs now. Small files are kept in any case, so that
         # the log can go on if the state takes the rest of the disk.
         is_limited = self._segment_bytes < self._usual_segment_bytes
-        self._remove_unneeded(2 * self._segment_bytes if is_limited else _size_of(self._segments[self._unneeded() :]))
+        spare_bytes = min(_size_of(self._segments[self._unneeded() :]), SPARE_SEGMENTS * self._segment_bytes)
+        self._remove_unneeded(2 * self._segment_bytes if is_limited else spare_bytes)
+
+    def compaction_step(self, to_index: int) -> int:
+        """Return how far to compact at first on the way to `to_index`, so that only a few files are removed at once."""
+        step_bytes = THRESHOLDS.log_step_files * self._usual_segment_bytes
+        index = self.index_before(self.bytes_after(self._compacted_index) - step_bytes)
+        return min(to_index, index) if self._compacted_index < index < self._last else to_index
 
     def discard_unreadable(self, to_index: int) -> None:
         """Compact the log, and remove the file of the unreadable record unless it has later entries. On a full disk
@@ -312,8 +361,7 @@ class DiskLog:
         for path in self._directory.glob(f"*{SUFFIX}"):
             segment = Segment(path, self._segment_bytes // STEPS)
             self._segments.append(segment)
-            first = next(segment.records(), None)
-            found.append((first[0].number if first else 0, segment))
+            found.append((segment.first_number(), segment))
         sync_path(self._directory)
         found.sort(key=itemgetter(0))
         for _, segment in found:
@@ -405,8 +453,9 @@ class DiskLog:
             self._end = end
             self._hard_state = record.hard_state
             index = record.previous_index
+            replaces_entries = index < self._last
             if self._compacted_index <= index <= self._last and self._term_of(index) == record.previous_term:
-                if index < self._last:
+                if replaces_entries:
                     self._truncate(index)
             else:
                 # After a snapshot or damaged records, the log begins again. If the previous entry were the same, all
@@ -415,10 +464,23 @@ class DiskLog:
                 self._compacted_term = record.previous_term
                 self._runs, self._places, self._recent, self._recent_bytes = [], [], [], 0
             if record.entries:
-                self._places.append(_Place(index + 1, segment, offset, end - offset))
+                self._add_place(index + 1, segment, offset, end - offset, may_join=not replaces_entries)
                 self._extend(record.entries)
 
     # -- what the lock protects; the caller holds it ------------------------------------------------------------------
+
+    def _add_place(self, first: int, segment: Segment, offset: int, size: int, *, may_join: bool) -> None:
+        last = self._places[-1] if may_join and self._places else None
+        if (
+            last is not None
+            and last.segment is segment
+            and last.offset + last.size == offset
+            and last.size + size <= min(THRESHOLDS.log_place_bytes, self._usual_segment_bytes // STEPS)
+        ):
+            self._places[-1] = _Place(last.first, segment, last.offset, last.size + size, last.position)
+        else:
+            self._places.append(_Place(first, segment, offset, size, self.written_bytes))
+        self.written_bytes += size
 
     def _truncate(self, index: int) -> None:
         """Remove the entries after `index`."""
@@ -472,7 +534,7 @@ class DiskLog:
             place = self._places[at]
             at += 1
             end = min(high, self._places[at].first) if at < len(self._places) else high
-            for entry in self._read_record(place, low).entries[low - place.first : end - place.first]:
+            for entry in self._read_place(place, low, end):
                 taken += len(entry.data)
                 if found and taken > max_bytes:
                     return found
@@ -480,13 +542,17 @@ class DiskLog:
             low = end
         return found
 
-    def _read_record(self, place: _Place, index: int) -> Record:
-        """Read the record that contains the entry `index`. Raises Corruption, and notes the record in `unreadable`."""
-        where = f"the record at byte {place.offset} of {place.segment.path}"
+    def _read_place(self, place: _Place, index: int, end: int) -> Iterator[Entry]:
+        """Yield the entries from `index` to before `end`. Raises Corruption, and notes the record in `unreadable`."""
+        where = f"a record in the {place.size} bytes from byte {place.offset} of {place.segment.path}"
         try:
-            record = place.segment.read(place.offset, place.size)
-            if record is not None:
-                return record
+            for record in place.segment.read(place.offset, place.size):
+                first = record.previous_index + 1
+                if first <= index < first + len(record.entries):
+                    yield from record.entries[index - first : end - first]
+                    index = first + len(record.entries)
+                    if index >= end:
+                        return
             reason = f"log entry {index} is damaged: {where}"
         except OSError as error:
             reason = f"log entry {index} is damaged: {where} cannot be read: {error.strerror}"

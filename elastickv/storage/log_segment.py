@@ -27,6 +27,7 @@ import os
 import secrets
 import struct
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -47,6 +48,7 @@ _ENTRY = struct.Struct("<QQB")
 _pack_entry = _ENTRY.pack
 _checksum = xxhash.xxh3_64_intdigest
 _KINDS = {int(kind): kind for kind in EntryKind}
+_READ_AHEAD_PIECE_BYTES = 128 << 10
 
 
 @dataclass(slots=True)
@@ -127,6 +129,18 @@ def decode(marker: bytes, data: bytes, offset: int = 0) -> tuple[Record, int] | 
     return Record(number, HardState(term, vote, commit), previous_index, previous_term, entries), end
 
 
+def _records_in(marker: bytes, data: bytes) -> Iterator[tuple[Record, int, int]]:
+    offset = data.find(marker)
+    while offset >= 0:
+        found = decode(marker, data, offset)
+        if found is None:
+            offset = data.find(marker, offset + 1)
+            continue
+        record, end = found
+        yield record, offset, end
+        offset = data.find(marker, end)
+
+
 def new_path(directory: Path) -> Path:
     """Return the name of a new file."""
     return directory / f"{secrets.token_hex(8)}{SUFFIX}"
@@ -168,23 +182,29 @@ class Segment:
         os.fdatasync(self._descriptor)
         return end
 
-    def read(self, offset: int, size: int) -> Record | None:
-        """Return a record, or None when it is damaged."""
-        found = decode(self._marker, os.pread(self._descriptor, size, offset))
-        return None if found is None else found[0]
+    def read(self, offset: int, size: int) -> list[Record]:
+        """Return the intact records in this part of the file."""
+        return [record for record, _, _ in _records_in(self._marker, os.pread(self._descriptor, size, offset))]
+
+    def read_ahead(self, offset: int, size: int) -> None:
+        """Let the kernel load this part of the file, without waiting for it."""
+        with suppress(OSError):  # the read itself reports it
+            # The kernel shortens a request to what the disk takes at once.
+            for start in range(offset, offset + size, _READ_AHEAD_PIECE_BYTES):
+                os.posix_fadvise(self._descriptor, start, _READ_AHEAD_PIECE_BYTES, os.POSIX_FADV_WILLNEED)
+
+    def first_number(self) -> int:
+        """Return the number of the first intact record, or 0. Usually this reads only that record."""
+        head = os.pread(self._descriptor, _FIXED_BYTES, 0)
+        if len(head) == _FIXED_BYTES and head.startswith(self._marker):
+            size = min(_HEAD.unpack_from(head, _START.size)[0], self.size)
+            if found := decode(self._marker, os.pread(self._descriptor, size, 0)):
+                return found[0].number
+        return next((record.number for record, _, _ in self.records()), 0)
 
     def records(self) -> Iterator[tuple[Record, int, int]]:
         """Yield each intact record with its start offset and its end offset."""
-        data = self.path.read_bytes()
-        offset = data.find(self._marker)
-        while offset >= 0:
-            found = decode(self._marker, data, offset)
-            if found is None:
-                offset = data.find(self._marker, offset + 1)
-                continue
-            record, end = found
-            yield record, offset, end
-            offset = data.find(self._marker, end)
+        return _records_in(self._marker, self.path.read_bytes())
 
     def close(self) -> None:
         os.close(self._descriptor)

@@ -247,6 +247,11 @@ class LogWriter:
             case _Compact(to_index, discards_unreadable):
                 if discards_unreadable:
                     self._log.discard_unreadable(to_index)
+                elif (step := self._log.compaction_step(to_index)) < to_index:
+                    # Removing gigabytes of files takes seconds, for which appends must not wait.
+                    self._log.compact(step)
+                    self._queue.put(item)
+                    return True
                 else:
                     self._log.compact(to_index)
                 self._report(1, 0)

@@ -68,7 +68,7 @@ async def test_a_follower_gets_a_snapshot_for_a_record_that_the_leader_cannot_re
         await eventually(lambda: leader.group.replica.data_dir.repairs)
         assert [Code.LOG_DAMAGED] in warnings, "the status says so until the file is removed"
         assert not leader.control.status().facts["warnings"]
-        assert "is damaged: the record at byte" in leader.group.replica.data_dir.repairs[0][1]
+        assert "is damaged: a record in the" in leader.group.replica.data_dir.repairs[0][1]
         assert caplog.text.count("the log cannot be read") == 1
         assert not any(OLD_VALUE[1:] in path.read_bytes() for path in leader.group.replica.data_dir.log_dir.iterdir())
 

@@ -7,6 +7,7 @@ import errno
 import os
 import threading
 import time
+from itertools import pairwise
 from pathlib import Path
 from random import Random
 
@@ -17,6 +18,7 @@ from elastickv.raft.storage import SnapshotPending, StorageError
 from elastickv.raft.types import ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage.codec import Corruption
 from elastickv.storage.disk_log import SEGMENT_BYTES, STEPS, DiskLog
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.small_disk import SmallDisk
 
 NO_LIMIT = 1 << 62
@@ -192,6 +194,49 @@ def test_space_that_is_not_needed_soon_is_returned_to_the_file_system(tmp_path: 
     assert log.size_bytes() < 20_000
     assert sum(file.stat().st_size for file in files(tmp_path)) == log.size_bytes()
     assert read(log) == entries(102, 105, size=1000)
+    log.close()
+
+
+def test_small_records_share_their_place_in_memory_and_are_measured(tmp_path: Path) -> None:
+    log = DiskLog(tmp_path, cache_bytes=0)
+    expected = entries(1, 500, size=300)
+    for entry in expected:
+        log.persist(None, [entry])
+    for entry in entries(491, 495, term=2, size=300):
+        log.persist(None, [entry])
+        expected[entry.index - 1 :] = [entry]
+    log.close()
+    log = DiskLog(tmp_path, cache_bytes=0)
+    assert len(log._places) < 6
+    assert all(log.entries(index, 496, NO_LIMIT) == expected[index - 1 :] for index in (1, 2, 200, 490, 491, 495))
+    assert log.bytes_after(0) == log.used_bytes()
+    assert log.bytes_after(250) == pytest.approx(log.used_bytes() / 2, rel=0.05)
+    assert 100_000 - THRESHOLDS.log_place_bytes < log.bytes_after(log.index_before(100_000)) <= 100_000
+    assert (log.index_before(0), log.index_before(NO_LIMIT), log.bytes_after(495)) == (495, 0, 0)
+    log.close()
+
+
+def test_a_start_reads_each_file_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    log = DiskLog(tmp_path, segment_bytes=10_000)
+    for index in range(1, 51):
+        log.persist(None, entries(index, index, size=1000))
+    log.close()
+    whole_reads, read_bytes = [], Path.read_bytes
+    monkeypatch.setattr(Path, "read_bytes", lambda path: whole_reads.append(path) or read_bytes(path))
+    DiskLog(tmp_path, segment_bytes=10_000).close()
+    assert sorted(whole_reads) == files(tmp_path)
+
+
+def test_a_long_log_is_compacted_a_few_files_at_a_time(tmp_path: Path) -> None:
+    log = DiskLog(tmp_path, segment_bytes=2000)
+    for index in range(1, 121):
+        log.persist(None, entries(index, index, size=1000))
+    counts = [len(files(tmp_path))]
+    while log.first_index() <= 119:
+        log.compact(log.compaction_step(119))
+        counts.append(len(files(tmp_path)))
+    assert (counts[0], counts[-1]) == (60, 2), "one file is kept for later use"
+    assert max(before - after for before, after in pairwise(counts)) <= 3 * THRESHOLDS.log_step_files
     log.close()
 
 

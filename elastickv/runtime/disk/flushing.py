@@ -79,6 +79,7 @@ class Flusher:
         self.buffering = Buffering(replica)
         self.durations = Durations()
         """How long the flushes took."""
+        self.commits = 0
         self.busy = False
         self.writing_since: float | None = None
         """When the commit in progress began, in monotonic time; None between commits."""
@@ -256,6 +257,7 @@ class Flusher:
             self.writing_since = None
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
+        self.commits += 1
         self._reserve.after_commit()
         if pause:
             await self._pause(began)
@@ -440,6 +442,7 @@ class Flusher:
         if space is None:
             return
         self.buffering.adapt(space)
+        self._truncation.adapt(space)
         spare = min(room.free - 2 * room.reserve for room in space.rooms)
         self._space_check_bytes = min(_SPACE_CHECK_BYTES, max(space.allowance, spare // _SPARE_SHARE))
         has_room = reserve.broken or space.tightest.free >= space.tightest.reserve

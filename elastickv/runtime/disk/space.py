@@ -53,6 +53,22 @@ class DiskSpace:
     """How many bytes may wait for a flush while the space is `scarce`. They take space in the log, and then new pages
     in the state, because LMDB never overwrites a page that is in use."""
 
+    log_room: Room
+    """The space for the log. On a shared file system, it may be more or less than that for the state."""
+
+    @property
+    def spare_for_log(self) -> int:
+        """By how much the log can grow until the space is `scarce` at the earliest. May be negative."""
+        rooms = (room for room in (self.log_room, *self.rooms) if room.path == self.log_room.path)
+        return min(room.free - 2 * room.reserve for room in rooms)
+
+    @property
+    def log_must_shrink(self) -> bool:
+        """Whether writes will soon be refused if the log goes on growing."""
+        log_room = self.log_room
+        rooms = (room for room in self.rooms if room.path == log_room.path)
+        return log_room.free < log_room.reserve // 2 or any(4 * room.free < 5 * room.reserve for room in rooms)
+
     @property
     def commit_keys(self) -> int:
         """How many keys one commit of the state may change while the space is `scarce`. Each may need a new page."""
@@ -127,6 +143,5 @@ def measure(replica: Replica) -> DiskSpace:
     worth_compacting = pages_are_wasted and unused > max(used, state_room.reserve // 4) and 2 * used < free[state_disk]
     only_deletions_fit = log_lacks_room or state_room.free < state_room.reserve // _LOG_SHARE
     allowance = min(state_room.reserve, log_room.reserve, max(log_room.free, 0)) // _ALLOWANCE_SHARE
-    return DiskSpace(
-        tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, max(allowance, _PAGE_BYTES)
-    )
+    allowance = max(allowance, _PAGE_BYTES)
+    return DiskSpace(tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, allowance, log_room)

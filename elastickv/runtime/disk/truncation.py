@@ -2,25 +2,44 @@
 
 The log is never truncated beyond the applied index of the state on disk. Before that index, it keeps entries for slow
 followers, for the receivers of snapshots and for archives, as far as the disk space allows.
+
+Some entries always stay (`least`). More stay only while a member lacks them (`most`), so the log of a healthy cluster
+is short. Followers keep them too, because they may lead next; they know from `members.acknowledged` what each member
+has.
 """
 
 from __future__ import annotations
 
 import logging
 from collections import deque
+from typing import NamedTuple
 
+from elastickv.marks import reached
+from elastickv.raft.types import NodeId
 from elastickv.runtime.disk.reserve import Reserve
+from elastickv.runtime.disk.space import DiskSpace
 from elastickv.runtime.replica import Replica
 from elastickv.storage.log_writer import LogWriter
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
+MOST_BYTES = 4 << 30
+MOST_ENTRIES = 2_000_000
+"""The limits for what is kept for absent members and archives, because a node reads the whole log when it starts."""
 ARCHIVE_SHARE = 0.1
-ARCHIVE_BYTES = 4 << 30
-ARCHIVE_ENTRIES = 1_000_000
-"""The log keeps entries for an archive while it has at most this share of its disk, size and length. A node reads the
-whole log when it starts, and needs memory for each record."""
+"""The log keeps entries for an archive while it has at most this share of its disk."""
+_STATE_SHARE = 2
+"""A member must also apply the entries, so a snapshot is cheaper than a log of more than half the size of the data."""
+_DISK_SHARE = 4
+"""The entries for absent members may take a quarter of the spare disk space."""
+
+
+class Amount(NamedTuple):
+    """An amount of log entries."""
+
+    entries: int
+    size_bytes: int
 
 
 class Truncation:
@@ -34,7 +53,38 @@ class Truncation:
         self._marks: deque[tuple[int, int]] = deque()
         """(applied index, size of all entries up to it), about one per megabyte, to truncate the log by size."""
         self._too_old = 0
-        """The index up to which the entries exceed `log_retain_bytes`, and so are not kept for slow followers."""
+        """The index up to which the entries exceed the size of `least`."""
+        settings = replica.settings
+        self.least = Amount(
+            settings.least_log_retain if settings.log_retain is None else settings.log_retain,
+            settings.least_log_retain_bytes if settings.log_retain_bytes is None else settings.log_retain_bytes,
+        )
+        """What stays in the log even if no member needs it, unless the disk space is scarce."""
+        self.most = Amount(MOST_ENTRIES, MOST_BYTES)
+        """What stays in the log for a member that lacks it."""
+        self._space: DiskSpace | None = None
+
+    def adapt(self, space: DiskSpace) -> None:
+        """Set `most` according to the size of the data, the free space and the operator's limits."""
+        replica = self._replica
+        entries, size_bytes = replica.settings.log_retain, replica.settings.log_retain_bytes
+        self._space = space
+        self.most = Amount(
+            MOST_ENTRIES if entries is None else min(entries, MOST_ENTRIES),
+            min(
+                MOST_BYTES if size_bytes is None else min(size_bytes, MOST_BYTES),
+                replica.engine.used_bytes() // _STATE_SHARE,
+                0 if space.scarce else max(space.spare_for_log + replica.log.used_bytes(), 0) // _DISK_SHARE,
+            ),
+        )
+
+    def positions(self) -> dict[NodeId, int]:
+        """Return the last entry that each member is known to have."""
+        replica = self._replica
+        known = {member: replica.node.acknowledged.get(member, 0) for member in replica.peers.members}
+        known[replica.settings.node_id] = replica.log.last_index()
+        matches = {member: progress.match for member, progress in replica.node.status().progress.items()}
+        return {member: matches.get(member) or index for member, index in known.items()}
 
     def note_applied(self, index: int, size_bytes: int) -> None:
         """Note that entries of this size were applied, up to `index`."""
@@ -53,14 +103,14 @@ class Truncation:
             return False  # the log writer may have ended already; the log is truncated after the next start
         settings = replica.settings
         # The applied entries that stay in the log for slow followers are limited in number and in size.
-        while marks and self.logged_bytes - marks[0][1] > settings.log_retain_bytes:
+        while marks and self.logged_bytes - marks[0][1] > self.least.size_bytes:
             self._too_old = marks.popleft()[0]
-        kept_for_followers = 0 if scarce else settings.log_retain
+        kept_for_followers = 0 if scarce else self.least.entries
         index = max(self._too_old, replica.machine.index - kept_for_followers)
-        index = min(index, flushed_index, replica.log.needed_from())
+        index = min(index, flushed_index, self._needed_after_snapshots())
         urgent = self._too_old > self._truncated_to or scarce
         due_at = self._truncated_to + (1 if urgent else settings.snapshot_entries)
-        if index < due_at or (index := self._spare_for_archives(index)) < due_at:
+        if index < due_at or (index := self._spare_for_archives(self._spare_for_members(index))) < due_at:
             return False
         self._truncated_to = index
         self._writer.compact(index)
@@ -69,10 +119,34 @@ class Truncation:
     def truncate_now(self, flushed_index: int) -> None:
         """Truncate the log, and keep no entries for slow followers, because an administrator has asked for
         a snapshot."""
-        index = self._spare_for_archives(min(flushed_index, self._replica.log.needed_from()))
+        index = self._spare_for_archives(min(flushed_index, self._needed_after_snapshots()))
         if index >= self._truncated_to:
             self._truncated_to = index
             self._writer.compact(index)
+
+    def _needed_after_snapshots(self) -> int:
+        """Return up to which entry the log may be truncated, so that the receivers of snapshots can continue.
+
+        No other limit applies to these entries than the disk, because without them a snapshot was sent in vain."""
+        log, space = self._replica.log, self._space
+        index = log.needed_from()
+        if space is None or not space.log_must_shrink or log.bytes_after(index) <= space.log_room.reserve // 4:
+            return index
+        if index >= self._truncated_to - 1:
+            _log.warning("the log entries after the snapshot at %d are no longer kept: %s", index, space.log_room)
+        return log.last_index()
+
+    def _spare_for_members(self, index: int) -> int:
+        """Return up to which entry the log may be truncated instead of `index`, so that absent members can continue.
+
+        A member that needs a snapshot anyway counts too, because only the leader knows at which entry it gets one."""
+        log, most = self._replica.log, self.most
+        needed_after = min(self.positions().values())
+        kept_after = max(needed_after, log.last_index() - most.entries, log.index_before(most.size_bytes))
+        if kept_after >= index:
+            return index
+        reached("the log keeps more entries for a member that is behind")
+        return kept_after
 
     def _spare_for_archives(self, index: int) -> int:
         """Return up to which entry the log may be truncated instead of `index`, so that archives can continue.
@@ -87,8 +161,8 @@ class Truncation:
         if not needed:
             return index
         disk_bytes = replica.data_dir.space_of(replica.data_dir.log_dir)[1]
-        too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, ARCHIVE_BYTES)
-        if not (self._reserve.scarce or too_large or log.last_index() - min(needed) > ARCHIVE_ENTRIES):
+        too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, MOST_BYTES)
+        if not (self._reserve.scarce or too_large or log.last_index() - min(needed) > MOST_ENTRIES):
             return min(needed) - 1
         _log.warning(
             "the log entries from %d on are no longer kept for the archive: they need too much space", min(needed)

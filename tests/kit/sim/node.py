@@ -163,6 +163,7 @@ class SimProcess(Node):
             flush_chunk_keys=profile.flush_chunk_keys,
             log_cache_bytes=profile.log_cache_bytes,
             log_segment_bytes=4 << 10,
+            least_log_retain=profile.log_retain,
             stable_timeouts=machine.cluster.zones.stable_timeouts,
         )
         if profile.buffer_bytes:
@@ -289,7 +290,7 @@ class SimNode:
                 max_entry_bytes=cluster.entry_bytes,
                 max_inflight_bytes=1 << 10,
                 snapshot_entries=profile.snapshot_entries,
-                log_retain=profile.log_retain,
+                log_retain=None if profile.scales_log else profile.log_retain,
             ),
             grpc=GrpcSettings(address=parse_address(self.address)),
             redis=RedisSettings(

@@ -60,6 +60,11 @@ class Profile:
     break_seconds: float = 0.0
     """Mean time between two breaks of relay streams, or 0. Only Redis clients use these streams."""
 
+    @property
+    def scales_log(self) -> bool:
+        """Whether --raftLogRetain is not set, so that the log keeps more than `log_retain` for absent members."""
+        return self.log_retain == 5
+
 
 FAULTS = (
     "crash",

@@ -67,14 +67,14 @@ def damage_record(way: Way, call: Call, segment: Segment, offset: int, size: int
     at a start is a loss of data, which needs an operator. So then only this one read is wrong."""
     if way is not Way.WRONG_BYTES:
         raise_error(way, call)
-    record = call(segment, offset, size)
-    commits = [later.hard_state.commit for later, begin, _ in segment.records() if begin > offset]
-    if record is not None and max(commits, default=0) >= record.entries[-1].index:
+    records = call(segment, offset, size)
+    commits = [later.hard_state.commit for later, begin, _ in segment.records() if begin >= offset + size]
+    if records and max(commits, default=0) >= records[-1].entries[-1].index:
         last_byte = os.pread(segment._descriptor, 1, offset + size - 1)
         with segment.path.open("r+b") as file:
             file.seek(offset + size - 1)
             file.write(bytes([last_byte[0] ^ 1]))
-    return None
+    return []
 
 
 def damage_block(way: Way, call: Call, *arguments: Any) -> Any:
