@@ -409,6 +409,14 @@ class Thresholds:
     past_step_pairs: int = _threshold(512, least=1)
     """Backups and digests read this many pairs in one step."""
     past_step_bytes: int = _threshold(256 << 10, least=1)
+    compared_ranges: int = _threshold(1024, least=4)
+    """The members compare their states in about this many ranges, unless these would be too small or too large."""
+    least_range_bytes: int = _threshold(1 << 20, least=512)
+    """Each range costs a log entry, and each member reads the log since its last flush for it."""
+    most_range_bytes: int = _threshold(16 << 20, least=512)
+    """While a range is read, the file grows by the pages that flushes write."""
+    least_reclaimed_bytes: int = _threshold(1 << 20, least=0)
+    """A state with fewer free pages is not defragmented."""
     paced_entry_bytes: int = _threshold(16 << 10, least=0)
     """A larger entry is sent to all followers at once, because batches of such entries would save little."""
 

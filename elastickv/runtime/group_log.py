@@ -37,13 +37,16 @@ class GroupLog(DiskLog):
 
     kept_after: int | None = None
     """The index of the oldest snapshot whose receiver still needs the entries after it."""
+    kept_for_draft: int | None = None
+    """The index after which a defragmentation still needs the entries."""
 
     caught_up_to: int | None = None
     """The last entry of the slowest member that has installed a snapshot, and is getting the entries after it."""
 
     def needed_from(self) -> int:
-        """Return the index up to which the log may be truncated without making a snapshot useless."""
-        return min(index for index in (self.last_index(), self.kept_after, self.caught_up_to) if index is not None)
+        """Return the index up to which the log may be truncated without making a snapshot or a draft useless."""
+        needed = (self.last_index(), self.kept_after, self.caught_up_to, self.kept_for_draft)
+        return min(index for index in needed if index is not None)
 
     def set_snapshot(self, meta: SnapshotMeta | None) -> None:
         super().set_snapshot(meta)

@@ -201,6 +201,11 @@ class LmdbEngine:
         """Replace the file by a copy without free pages, unless `stop` is set before. Snapshots become invalid."""
         self._environment.compact(stop or threading.Event())
 
+    def use_draft(self, draft: Path) -> None:
+        """Replace the file by that of a closed engine in this directory, which must have the same `applied`. Snapshots
+        become invalid."""
+        self._environment.use_draft(draft)
+
     def keep_only(self, start: bytes, end: bytes) -> None:
         """Replace the file by one that has only this small range of keys. Snapshots become invalid."""
         with closing(self.snapshot()) as state:

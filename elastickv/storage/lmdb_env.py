@@ -43,7 +43,8 @@ from elastickv.storage.durable import (
 )
 from elastickv.storage.file_systems import release_deleted
 from elastickv.storage.lmdb_cold_pages import ColdPages
-from elastickv.storage.lmdb_copy import BLOCK_BYTES, LmdbCopy
+from elastickv.storage.lmdb_copy import LmdbCopy
+from elastickv.storage.lmdb_drafts import DRAFT, begin_draft, write_copy
 from elastickv.storage.lmdb_read_ahead import ReadAhead
 from elastickv.storage.page_cache import CachedFile
 
@@ -58,8 +59,6 @@ MIN_MAP_BYTES = 64 << 20
 READER_TABLE_BYTES = 64 << 10
 """Space for a thousand readers of 64 bytes each. LMDB derives the size of the table from the length of the file."""
 
-_UNSYNCED_BYTES = 16 << 20
-"""A copy is synced in steps, because syncs of the log may have to wait for all that the disk has not written yet."""
 _MAX_UNWRITTEN_BYTES = 16 << 30
 """How far the last page may lie beyond the end of the file. An intact file may lack its last pages, if one transaction
 has allocated and freed them."""
@@ -208,37 +207,38 @@ class LmdbEnvironment:
         """Replace the file by a copy without free pages, unless `stop` is set before. See `replace_file`."""
 
         def write(directory: Path) -> None:
-            with closing(self.copy()) as copy, (directory / DATA_FILE).open("wb") as file:
-                while block := copy.read(file.tell(), BLOCK_BYTES, stop):
-                    file.write(block)
-                    if file.tell() % _UNSYNCED_BYTES == 0:
-                        os.fsync(file.fileno())
+            with closing(self.copy()) as copy:
+                write_copy(copy, directory / DATA_FILE, stop)
 
         self.replace_file(write)
 
     def replace_file(self, write: Callable[[Path], None]) -> None:
-        """Replace the file atomically by the one that `write` creates in an empty directory.
+        """Replace the file by the one that `write` creates in an empty directory. See `use_draft`."""
+        draft = self.directory / DRAFT
+        with disk_faults("to compact the database"):
+            try:
+                begin_draft(draft)
+                write(draft)
+                self.use_draft(draft)
+            finally:
+                remove_tree(draft)
+
+    def use_draft(self, draft: Path) -> None:
+        """Replace the file atomically by the one in this directory.
 
         Nothing else may write meanwhile. Raises KvError, and then the data are either the old or the new ones.
         """
-        draft = self.directory / "compact.draft"  # after a crash, the next start removes it
         file = self.directory / DATA_FILE
         with disk_faults("to compact the database"):
             # Freeing a large file takes long. Keeping the old file open delays that until readers no longer wait.
             with file.open("rb"):
+                sync_path(draft / DATA_FILE)
+                size = self.map_bytes()
                 try:
-                    remove_tree(draft)
-                    make_directory(draft)
-                    write(draft)
-                    sync_path(draft / DATA_FILE)
-                    size = self.map_bytes()
-                    try:
-                        rename(draft / DATA_FILE, file)
-                    finally:
-                        # Even if the sync has failed, later writes must go to the file that has the name now.
-                        self._replace(size, fallback=None)
+                    rename(draft / DATA_FILE, file)
                 finally:
-                    remove_tree(draft)
+                    # Even if the sync has failed, later writes must go to the file that has the name now.
+                    self._replace(size, fallback=None)
             release_deleted(self.directory)
 
     def map_bytes(self) -> int:

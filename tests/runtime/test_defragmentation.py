@@ -1,16 +1,23 @@
 """A node returns the free pages of its state to the file system."""
 
 import asyncio
+import random
+import shutil
 import threading
 from collections.abc import AsyncIterator, Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from elastickv.errors import KvError
+from elastickv.kv.layers import Layer
+from elastickv.kv.merging import merged
+from elastickv.kv.state_machine import merge_entries
+from elastickv.runtime.disk.defragmentation import _Defragmentation
 from elastickv.storage.lmdb_copy import LmdbCopy
-from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
-from tests.kit.event_loop import until_idle
+from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.clusters.group_cluster import GroupCluster, RunningNode, cluster
 from tests.kit.eventually import eventually
 from tests.kit.small_disk import SmallDisk, mounted
 
@@ -27,16 +34,16 @@ def disk(tmp_path: Path) -> Iterator[SmallDisk]:
 @pytest.fixture
 async def single(tmp_path: Path, disk: SmallDisk) -> AsyncIterator[GroupCluster]:
     """A node whose state has 1 MiB of data and 4 MiB of free pages."""
-    cluster = GroupCluster(tmp_path, size=1, changes={"disk_reserve_bytes": 8 * MIB, "memtable_bytes": MIB // 4})
-    await cluster.start()
+    made = GroupCluster(tmp_path, size=1, changes={"disk_reserve_bytes": 8 * MIB, "memtable_bytes": MIB // 4})
+    await made.start()
     for number in range(10):
-        await cluster.put(b"k%d" % number, VALUE)
-    node = await cluster.leader()
+        await made.put(b"k%d" % number, VALUE)
+    node = await made.leader()
     await node.group.flushing.flush()
     await node.store.execute(lambda view: view.delete_range(b"k2", b"l"))
     await node.group.flushing.flush()
-    yield cluster
-    await cluster.stop()
+    yield made
+    await made.stop()
 
 
 @pytest.fixture
@@ -65,17 +72,118 @@ async def test_what_is_written_during_the_copy_is_kept(
     node, free = await single.leader(), disk.free_bytes()
     expected = await node.control.defragment(dry_run=True)
     task = await begin(node, disk)
-    await single.put(b"k0", VALUE[::2])  # enough for a flush
-    node.group.flushing.tick(node.group.replica.clock.monotonic())
-    await until_idle()
+    await single.put(b"k0", VALUE[::2])
+    await node.control.snapshot()  # flushes, and would truncate the log
+    assert [work.kind for work in node.group.replica.long_work.progress()] == ["defrag"]
     gate.set()
     done = await task
-    assert done.bytes_after == pytest.approx(expected.bytes_after, abs=64 << 10)
+    assert not node.group.replica.long_work.progress()
+    assert done.bytes_after == pytest.approx(expected.bytes_after + len(VALUE[::2]), abs=64 << 10)
     assert min(done.bytes_before - done.bytes_after, disk.free_bytes() - free) > 3 * MIB
     await node.control.snapshot()
     await single.stop()
     await single.start()
     assert [await single.get(key) for key in (b"k0", b"k1", b"k2")] == [VALUE[::2], VALUE, None]
+
+
+@pytest.mark.parametrize("unbuffered_bytes", [16 << 10, 32 * MIB], ids=["write buffer", "no write buffer"])
+async def test_it_finishes_although_far_more_is_written_than_fits_into_memory(
+    tmp_path: Path, gate: threading.Event, monkeypatch: pytest.MonkeyPatch, unbuffered_bytes: int
+) -> None:
+    changes = {"memtable_bytes": 64 << 10, "unbuffered_bytes": unbuffered_bytes, "flush_chunk_keys": 16}
+    changes |= {"log_retain": 0, "snapshot_entries": 1}
+    async with cluster(tmp_path, 1, **changes) as single:
+        await single.start()
+        node, rng, model = await single.leader(), random.Random(1), {}
+        replica, state_dir = node.group.replica, tmp_path / "n1" / "state"
+
+        async def write(entries: int) -> None:
+            for _ in range(entries):
+                puts = {b"k%03d" % rng.randrange(1000): rng.randbytes(500) for _ in range(20)}
+                start = rng.randrange(990)
+                deleted = [b"k%03d" % number for number in range(start, start + rng.choice([1] + [0] * 20) * 9)]
+
+                def change(view, puts=puts, deleted=deleted) -> None:
+                    for key, value in puts.items():
+                        view.put(key, value)
+                    if deleted:
+                        view.delete_range(deleted[0], deleted[-1] + b"\0")
+
+                await node.store.execute(change)
+                model.update(puts)
+                for key in deleted:
+                    model.pop(key, None)
+
+        async def write_and_go_on(defragmentation: _Defragmentation) -> None:
+            await write(3)
+            await eventually(lambda: not node.group.flushing.busy)
+            await replace(defragmentation)
+
+        replace = _Defragmentation._replace
+        monkeypatch.setattr(_Defragmentation, "_replace", write_and_go_on)
+        await single.put(b"large", VALUE * 16)
+        await write(20)
+        await node.group.flushing.flush()
+        await node.store.execute(lambda view: view.delete(b"large"))
+        task = asyncio.create_task(node.control.defragment())
+        await eventually((state_dir / "compact.draft" / "data.mdb").exists)
+        await write(100)  # 15 times `memtable_bytes`
+        gate.set()
+        done = await task
+        assert done.bytes_after < done.bytes_before - 4 * MIB
+        assert bool(replica.view.buffer.key_count) is (unbuffered_bytes < MIB)
+        assert await node.store.execute(lambda view: dict(view.scan(b"k", b"l"))) == model
+
+        # What a crash would leave: the file with its own mark, and the log after that.
+        async with node.group.flushing.held():
+            (tmp_path / "crashed").mkdir()
+            shutil.copy(state_dir / "data.mdb", tmp_path / "crashed")
+            with closing(LmdbEngine(tmp_path / "crashed")) as engine:
+                assert engine.applied() == replica.engine.applied()
+                rest = Layer()
+                if engine.applied().index < replica.machine.index:
+                    merge_entries(rest, replica.log.entries(engine.applied().index + 1, replica.machine.index + 1, MIB))
+                pairs = merged([rest], engine.scan(b"k", b"l"), b"k", b"l", lambda _: None, reverse=False)
+                assert dict(pairs) == model
+        kept_index = replica.log.first_index()
+        await write(1)
+        await node.control.snapshot()
+        await eventually(lambda: replica.log.first_index() > kept_index + 1)
+
+
+async def test_it_says_when_it_cannot_keep_up(
+    single: GroupCluster, disk: SmallDisk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node, run_round = await single.leader(), _Defragmentation._round
+
+    async def slow_round(defragmentation: _Defragmentation) -> None:
+        await run_round(defragmentation)
+        await single.put(b"k0", VALUE + VALUE[::2])
+        await node.group.flushing.flush()
+
+    monkeypatch.setattr(_Defragmentation, "_round", slow_round)
+    with pytest.raises(KvError, match="clients write faster than the copy of the data can follow: it is 1 MiB behind"):
+        await node.control.defragment()
+    assert not (disk.path / "compact.draft").exists()
+
+
+async def test_the_last_round_does_not_make_writers_wait(single: GroupCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    node, run_round = await single.leader(), _Defragmentation._round
+
+    async def slow_round(defragmentation: _Defragmentation) -> None:
+        await run_round(defragmentation)
+        if defragmentation._holds_flushes:
+            await single.put(b"new", VALUE * 3 + bytes(1000))
+
+    monkeypatch.setattr(_Defragmentation, "_round", slow_round)
+    with pytest.raises(KvError, match="too many changes wait in memory"):
+        await node.control.defragment()
+
+
+async def test_a_second_request_waits_for_the_first(single: GroupCluster) -> None:
+    node = await single.leader()
+    results = await asyncio.gather(node.control.defragment(), node.control.defragment())
+    assert sorted(done.bytes_after < done.bytes_before for done in results) == [False, True]
 
 
 async def test_it_may_use_most_of_the_reserve_but_is_refused_without_space(
@@ -94,17 +202,25 @@ async def test_it_may_use_most_of_the_reserve_but_is_refused_without_space(
     assert disk.free_bytes() > 7 * MIB
 
 
-@pytest.mark.parametrize("cause", ["writes", "shutdown", "cancellation"])
+@pytest.mark.parametrize("cause", ["space", "damage", "shutdown", "cancellation"])
 async def test_it_is_given_up_without_harm(
     single: GroupCluster, disk: SmallDisk, gate: threading.Event, cause: str
 ) -> None:
     task = await begin(await single.leader(), disk)
-    if cause == "writes":
-        await single.put(b"new", VALUE * 3 + bytes(1000))
-        with pytest.raises(KvError, match="too many changes wait in memory"):
+    if cause == "space":
+        (disk.path / "more").write_bytes(bytes(disk.free_bytes() - MIB))
+        with pytest.raises(KvError, match="the writes meanwhile need more space than there is"):
             await task
+        (disk.path / "more").unlink()
+    elif cause == "damage":
+        (await single.leader()).group.replica.on_damage("a bad page")
+        with pytest.raises(KvError, match="a snapshot is replacing the state"):
+            await task
+        assert not (disk.path / "compact.draft").exists()
+        return
     elif cause == "shutdown":
         await single.stop()
+        assert not (disk.path / "compact.draft").exists()
         with pytest.raises(KvError):
             await task
         await single.start()

@@ -1,7 +1,11 @@
 """Returns the free pages of the state to the file system, while the node goes on working.
 
-The state is copied without them, and the copy replaces it with one rename. No flush runs meanwhile, so new changes stay
-in the log and in memory. After a crash, the node finds the old file or the new one, which have the same data.
+The state is copied without them to a *draft*. Flushes go on meanwhile, so the draft is then brought up to date from the
+log, in rounds. Only the last, short round holds the flushes back, and ends with the rename that replaces the state.
+
+The draft then has all changes that have left the applied and the frozen layer, also those in the write buffer. It gets
+the applied index of the old state, so some keys may be newer than its index, as during a flush (`flushing`). After a
+crash, the node finds the old file or the new one, and the log turns both into the same data.
 """
 
 from __future__ import annotations
@@ -9,22 +13,42 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Final
+from math import inf
+from typing import Final, TypeVar
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Defragmented
+from elastickv.kv.state_machine import merge_entries
+from elastickv.long_work import Kind, Work
+from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
+from elastickv.raft.storage import StorageError
+from elastickv.runtime.disk.buffering import chunks_of, sorted_pieces
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
-from elastickv.storage.durable import disk_faults
+from elastickv.storage.durable import disk_faults, remove_tree
+from elastickv.storage.engine import WriteBatch
+from elastickv.storage.lmdb_drafts import DRAFT, begin_draft, write_copy
+from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_env import DATA_FILE, MIN_MAP_BYTES
+from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
+T = TypeVar("T")
+
 _MEMTABLES: Final = 6
-"""The copy is given up when changes of this many times `memtable_bytes` wait for it. At 8, writes would wait."""
-_LEAST_BYTES: Final = 1 << 20
+"""The last round is given up when changes of this many times `memtable_bytes` wait for it. At 8, writes would wait."""
+_LAST_LAYERS: Final = 2
+"""The last round may begin when the draft lacks no more log than this many times the size of a layer."""
+_VAIN_ROUNDS: Final = 3
+"""The draft is given up after this many rounds that have not brought it closer to the state."""
+_KEPT_SHARE: Final = 4
+"""Defragmentation is often needed because the disk is full, so it leaves only the log's quarter of the reserve."""
 _GUARD_SECONDS: Final = 0.05
 
 
@@ -32,22 +56,13 @@ async def defragment(replica: Replica, flushing: Flusher, min_percent: int, *, d
     """See `ClusterControl.defragment`."""
     with suppress(KvError):  # a full disk fails the flush, but needs the defragmentation all the more
         await flushing.flush()
-    async with flushing.held():
+    async with flushing.defragmenting:
         expected = _expected(replica, min_percent)
         before = expected.bytes_before
         if dry_run or expected.bytes_after == before:
             return expected
-        engine, stop = replica.engine, threading.Event()
-        guard = replica.loop.create_task(_stop_when_needed(replica, stop), name="defragmentation guard")
-        try:
-            await on_thread(stop, engine.compact, stop)
-        except KvError:
-            if guard.done():
-                raise guard.result() from None
-            raise
-        finally:
-            guard.cancel()
-            engine.refresh()
+        with replica.long_work.begin(Kind.DEFRAG) as work:
+            await _Defragmentation(replica, flushing, work).run()
         after = measure(replica).state_bytes
     _log.info("defragmented the state", extra={"bytes_before": before, "bytes_after": after})
     return Defragmented(before, after)
@@ -55,14 +70,12 @@ async def defragment(replica: Replica, flushing: Flusher, min_percent: int, *, d
 
 def _expected(replica: Replica, min_percent: int) -> Defragmented:
     """Return the current size of the state and the expected size of its copy. Raises KvError if no copy can be made."""
-    if obstacle := _obstacle(replica):
-        raise obstacle
+    _refuse_if_busy(replica)
     with disk_faults("to tell its free space"):
         space, room = measure(replica), unallocated(replica)
-    if space.reclaimable_bytes < max(space.state_bytes * min_percent // 100, _LEAST_BYTES):
+    if space.reclaimable_bytes < max(space.state_bytes * min_percent // 100, THRESHOLDS.least_reclaimed_bytes):
         return Defragmented(space.state_bytes, space.state_bytes)
-    # Defragmentation is often needed because the disk is full, so most of the reserve may be used.
-    needed = replica.engine.used_bytes() + room.reserve // 4
+    needed = replica.engine.used_bytes() + room.reserve // _KEPT_SHARE
     if needed > room.free:
         raise KvError(
             Fault.DISK_FULL,
@@ -72,22 +85,180 @@ def _expected(replica: Replica, min_percent: int) -> Defragmented:
     return Defragmented(space.state_bytes, space.state_bytes - space.reclaimable_bytes)
 
 
-def _obstacle(replica: Replica) -> KvError | None:
+def _refuse_if_busy(replica: Replica) -> None:
     if replica.stopping:
-        return KvError(Fault.SHUTTING_DOWN)
+        raise KvError(Fault.SHUTTING_DOWN)
     if replica.paused or replica.awaits_snapshot:
-        return KvError(Fault.CONFLICT, "a snapshot is replacing the state of this node")
-    if replica.view.unflushed_bytes > _MEMTABLES * replica.settings.memtable_bytes:
-        return KvError(
-            Fault.OVERLOAD,
-            "too many changes wait in memory for the copy of the data; repeat this when clients write less, or raise "
-            "--storageMemtableBytes",
-        )
-    return None
+        raise KvError(Fault.CONFLICT, "a snapshot is replacing the state of this node")
 
 
-async def _stop_when_needed(replica: Replica, stop: threading.Event) -> KvError:
-    while (obstacle := _obstacle(replica)) is None:  # noqa: ASYNC110  # there is no event for its causes
-        await asyncio.sleep(_GUARD_SECONDS)
-    stop.set()
-    return obstacle
+class _Defragmentation:
+    def __init__(self, replica: Replica, flushing: Flusher, work: Work) -> None:
+        self._replica = replica
+        self._flushing = flushing
+        self._work = work
+        self._directory = replica.data_dir.state_dir / DRAFT
+        self._draft: LmdbEngine | None = None
+        self._index = 0
+        """The draft has the changes of all log entries up to this one."""
+        self._logged_bytes = flushing.buffering.end.logged_bytes
+        """`Point.logged_bytes` at the end of the last round."""
+        self._holds_flushes = False
+        self._stop = threading.Event()
+        self._failure: KvError | None = None
+
+    async def run(self) -> None:
+        replica = self._replica
+        guard = replica.loop.create_task(self._guard(), name="defragmentation guard")
+        try:
+            await self._copy()
+            await self._catch_up()
+            await self._replace()
+        except KvError as error:
+            raise self._failure or error from None
+        finally:
+            guard.cancel()
+            replica.log.kept_for_draft = None
+            await on_thread(self._stop, self._discard)
+
+    async def _copy(self) -> None:
+        replica, file = self._replica, self._directory / DATA_FILE
+        await self._on_thread(lambda: begin_draft(self._directory))
+        self._check()
+        # A commit may be in progress, so the copy is at least as new as the index that is read before it.
+        self._reach(replica.engine.applied().index)
+        self._work.begin_step("copying", replica.engine.used_bytes())
+        copy = replica.engine.copy()
+        try:
+            await self._on_thread(lambda: write_copy(copy, file, self._stop, self._work.advance))
+        finally:
+            await on_thread(self._stop, copy.close)
+        await self._on_thread(self._open_draft)
+
+    def _open_draft(self) -> None:
+        # A small map, which grows as needed, leaves the address space to the state.
+        map_bytes = max(2 * (self._directory / DATA_FILE).stat().st_size, MIN_MAP_BYTES)
+        self._draft = LmdbEngine(self._directory, first_map_bytes=map_bytes)
+
+    async def _catch_up(self) -> None:
+        """Apply the log to the draft until little is left."""
+        least_bytes, vain_rounds = inf, 0
+        while True:
+            await self._round()
+            lacking_bytes = self._lacking_bytes()
+            if lacking_bytes <= _LAST_LAYERS * self._flushing.buffering.layer_bytes:
+                return
+            vain_rounds += lacking_bytes >= least_bytes
+            least_bytes = min(least_bytes, lacking_bytes)
+            if vain_rounds >= _VAIN_ROUNDS:
+                raise KvError(
+                    Fault.OVERLOAD,
+                    f"clients write faster than the copy of the data can follow: it is {lacking_bytes / 2**20:.0f} MiB "
+                    "behind; repeat this when clients write less",
+                )
+
+    async def _replace(self) -> None:
+        engine = self._replica.engine
+        async with self._flushing.held(by_defragmentation=True):
+            self._holds_flushes = True
+            await self._round()
+            await self._write(WriteBatch(engine.applied()))
+            self._work.begin_step("replacing the file")
+            await self._on_thread(self._close_draft)
+            self._check()
+            try:
+                await on_thread(self._stop, engine.use_draft, self._directory)
+            finally:
+                engine.refresh()
+
+    def _lacking_bytes(self) -> int:
+        return self._flushing.buffering.end.logged_bytes - self._logged_bytes
+
+    async def _round(self) -> None:
+        """Apply the entries that the state or its write buffer have now. These are committed, and on the disk."""
+        end = self._flushing.buffering.end
+        last = max(end.mark.index, self._replica.engine.applied().index)  # a flush may fail after its last commit
+        self._work.begin_step("catching up", self._lacking_bytes())
+        while self._index < last:
+            reached("a defragmentation catches up with the log")
+            batches, index, size_bytes = await self._on_thread(lambda: self._read_log(last))
+            for batch in batches:
+                await self._write(batch)
+                self._work.advance(size_bytes // len(batches))
+            self._reach(index)
+        self._logged_bytes = end.logged_bytes
+
+    def _read_log(self, last: int) -> tuple[list[WriteBatch], int, int]:
+        """Return the commits for the next entries, the index of the last of these entries, and their size."""
+        assert self._draft is not None
+        changes, index, size_bytes = Layer(), self._index, 0
+        while index < last and size_bytes < THRESHOLDS.commit_bytes:
+            try:
+                entries = self._replica.log.entries(index + 1, last + 1, THRESHOLDS.past_step_bytes)
+            except StorageError as error:
+                raise KvError(Fault.COMPACTED, f"the copy of the data cannot be brought up to date: {error}") from error
+            merge_entries(changes, entries)
+            index += len(entries)
+            size_bytes += sum(len(entry.data) for entry in entries)
+        mark, keys = self._draft.applied(), self._replica.settings.flush_chunk_keys
+        batches = [WriteBatch(mark, ranges=changes.ranges)] if changes.ranges else []
+        chunks = chunks_of(changes.puts, list(sorted_pieces(changes.puts, keys)), keys)
+        return batches + [WriteBatch(mark, chunk) for chunk in chunks], index, size_bytes
+
+    async def _write(self, batch: WriteBatch) -> None:
+        draft, view = self._draft, self._replica.view
+        assert draft is not None
+        if view.cold.is_active and batch.puts:
+            await view.cold.wait_for(draft, list(batch.puts), is_own=True)
+        batch.format_version = view.format_version
+        await self._on_thread(lambda: draft.write(batch))
+        draft.refresh()
+
+    def _reach(self, index: int) -> None:
+        self._index = self._replica.log.kept_for_draft = index
+
+    def _close_draft(self) -> None:
+        if self._draft is not None:
+            self._draft.close()
+
+    def _discard(self) -> None:
+        self._close_draft()
+        with disk_faults("to remove the copy of the data"):
+            remove_tree(self._directory)
+
+    async def _on_thread(self, step: Callable[[], T]) -> T:
+        self._check()
+        with disk_faults("to compact the database"):
+            return await on_thread(self._stop, step)
+
+    # reasons to give up
+
+    async def _guard(self) -> None:
+        """Interrupt the step in progress, which may be the whole copy, when there is a reason."""
+        try:
+            while True:
+                self._check()
+                await asyncio.sleep(_GUARD_SECONDS)
+        except KvError as error:
+            self._failure = error
+            self._stop.set()
+
+    def _check(self) -> None:
+        replica = self._replica
+        if self._failure is not None:
+            raise self._failure
+        _refuse_if_busy(replica)
+        if self._holds_flushes and replica.view.unflushed_bytes > _MEMTABLES * replica.settings.memtable_bytes:
+            raise KvError(
+                Fault.OVERLOAD,
+                "too many changes wait in memory for the copy of the data; repeat this when clients write less, or "
+                "raise --storageMemtableBytes",
+            )
+        with disk_faults("to tell its free space"):
+            room = unallocated(replica)
+        if room.free < room.reserve // _KEPT_SHARE:
+            raise KvError(
+                Fault.DISK_FULL,
+                f"the copy of the data and the writes meanwhile need more space than there is: {room}; delete data, "
+                "enlarge the disk, or repeat this when clients write less",
+            )

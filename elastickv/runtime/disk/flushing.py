@@ -94,6 +94,8 @@ class Flusher:
         self._stopped = False
         self._stop_at = inf
         self._holding = asyncio.Lock()
+        self.defragmenting = asyncio.Lock()
+        """Locked while a defragmentation uses the engine, the log and the draft of a new file."""
         self._task: asyncio.Task[None] | None = None
         self._space_checked_bytes = 0
         self._space_check_bytes = 0
@@ -321,8 +323,9 @@ class Flusher:
         """Return the space of deleted data to the file system, if the state cannot use it or the log needs it."""
         engine = self._replica.engine
         try:
-            if measure(self._replica).worth_compacting:
-                await self._thread.run(engine.compact)
+            if not self.defragmenting.locked() and measure(self._replica).worth_compacting:
+                async with self.defragmenting:
+                    await self._thread.run(engine.compact)
                 engine.refresh()
         except (OSError, KvError) as error:
             _log.warning("the state could not be compacted: %s", error)
@@ -389,8 +392,14 @@ class Flusher:
                 raise KvError(Fault.DISK_FULL, self._reserve.problem)
 
     @asynccontextmanager
-    async def held(self) -> AsyncIterator[None]:
-        """Get exclusive access to the state on disk: wait for the flush in progress, and begin no other flush."""
+    async def held(self, *, by_defragmentation: bool = False) -> AsyncIterator[None]:
+        """Get exclusive access to the state on disk: wait for the flush in progress, and begin no other flush.
+
+        If the state is about to be closed or replaced, a defragmentation gives up. This waits for that, too."""
+        replica = self._replica
+        if (replica.stopping or replica.paused or replica.awaits_snapshot) and not by_defragmentation:
+            async with self.defragmenting:
+                pass
         async with self._holding:
             while self.busy:
                 await self._when_idle()

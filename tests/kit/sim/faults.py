@@ -192,14 +192,15 @@ class FaultSchedule:
         self._cluster.world.after(2.0 + self._while(3.0), enlarge)
 
     def _snapshot(self) -> None:
-        """Request a snapshot and a compaction of the log, as an operator does."""
+        """Request a snapshot, a compaction of the log and a defragmentation, as an operator does."""
         node = self._any()
 
         async def make() -> None:
             try:
                 await node.control.snapshot()
+                await node.control.defragment()
             except KvError as error:
-                self._cluster.note(node.id, "no snapshot", error)
+                self._cluster.note(node.id, "no snapshot or defragmentation", error)
 
         if node.up:
             node.loop.create_task(make())
