@@ -62,7 +62,7 @@ FORMATS: Final = {
         "shapes and synonyms. Spelling dictionaries, and the default dialect and timeout of queries. "
         "Forwarded Redis requests say whether their client uses a library of Valkey.",
     ),
-    6: Format("0.6.0", "The same records as in version 5."),
+    6: Format("0.6.0", "The members compare their data range by range."),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
@@ -119,6 +119,8 @@ class Since:
     """A forwarded request says whether its client uses a library of Valkey."""
     SEGMENT_VERSIONS: Final = 5
     """Segments of version 1 (`redis_api.search.segments.stored`). The leader replaces older segments."""
+
+    COMPARED_RANGES: Final = 6
 
 
 def needs_finalize(what: str, version: int) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Final
 
 from elastickv.formats import Since
@@ -36,7 +35,7 @@ class IntegrityMonitor:
         return {
             "data_agreed": replica.view.corrections.unix_ms(self._comparisons.results.agreed_ms) / 1000,
             "comparison_overdue": self._is_overdue(replica.clock.steady_ms()),
-            "disputed_digests": self._disputed(),
+            "disputed_digests": self._comparisons.results.disputed(replica.peers.voters),
             "lacks_checksums": replica.engine.lacks_checksums,
             "repairs": [{"time": unix_ms / 1000, "reason": reason} for unix_ms, reason in repairs],
             "recent_repairs": sum(now_ms - unix_ms < _RECENT_MS for unix_ms, _ in repairs),
@@ -50,9 +49,3 @@ class IntegrityMonitor:
         running = replica.clock.monotonic() - self._possible_since
         age = (now_ms - agreed_ms) / 1000 if agreed_ms else running
         return age > _OVERDUE_INTERVALS * self._interval and running > _GRACE_INTERVALS * self._interval
-
-    def _disputed(self) -> dict[str, str]:
-        voters = self._replica.peers.voters
-        digests = {member: digest for member, digest in self._comparisons.results.digests.items() if member in voters}
-        votes = Counter(digests.values())
-        return digests if len(votes) > 1 and 2 * max(votes.values()) <= len(voters) else {}

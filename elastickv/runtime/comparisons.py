@@ -1,84 +1,55 @@
 """Lets the members compare their data regularly (docs/decisions/0116-damaged-states.md).
 
-The leader writes BEGIN_KEY. Each member calculates the digest of its state after that entry, which also tests every
-checksum, and sends the digest to the leader, which adds it to RESULTS_KEY. So all members see all digests, whoever
-leads. A member that finds a majority of the voters with another digest than its own regards its state as damaged.
+The leader writes a range of keys to BEGIN_KEY. Each member calculates the digest of that range after that entry, which
+also tests every checksum, and sends the digest to the leader (`comparing.leading`). The leader records digests that
+differ in RESULTS_KEY, so all members see them, whoever leads. A member that finds a majority of the voters with another
+digest than its own regards its state as damaged.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Final
-
-import orjson
 
 from elastickv.errors import KvError
-from elastickv.formats import Since
-from elastickv.kv.keyspace import META, read_u64, u64
+from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
 from elastickv.process.tasks import cancel
-from elastickv.runtime.copies.digests import digest_of
+from elastickv.runtime.comparing.leading import Leading
+from elastickv.runtime.comparing.reading import read_range
+from elastickv.runtime.comparing.records import (
+    BEGIN_KEY,
+    RANGE_SERVICE,
+    RESULTS_KEY,
+    SERVICE,
+    Range,
+    Reading,
+    Results,
+    encode_digest,
+    majority_digest,
+)
 from elastickv.runtime.copies.past_state import USUAL_PAUSES, PastState
 from elastickv.runtime.group import Group
 
 _log = logging.getLogger(__name__)
 
-BEGIN_KEY: Final = META + b"comparison"
-"""The key of the steady time at which the last comparison began. That time is also the comparison's name."""
-RESULTS_KEY: Final = META + b"comparison-results"
-SERVICE: Final = "digests"
-"""A channel with one message: the name of the comparison in 8 bytes, and the digest in 16."""
-_MESSAGE_BYTES: Final = 24
-
-_AFTER_START: Final = 1 / 24
-_AFTER_FAILURE: Final = 1 / 4
-"""The fractions of the interval that a leader waits after its start, and after a comparison without agreement."""
-_PAUSES: Final = 20
-"""The value for `PastState.pauses`, with which a comparison uses about a tenth of a core."""
-_SHORTER_STEPS: Final = 8
-"""The factor by which a comparison shortens the steps of `PastState`. A request that arrives during a step must wait,
-because the step holds the interpreter lock."""
-
-
-@dataclass(frozen=True, slots=True)
-class Results:
-    began_ms: int = 0
-    digests: dict[str, str] = field(default_factory=dict)
-    agreed_ms: int = 0
-    """When the last comparison began in which all members had the same digest."""
-
-    def encode(self) -> bytes:
-        return orjson.dumps(self)
-
-    @staticmethod
-    def decode(record: bytes) -> Results:
-        return Results(**orjson.loads(record))
-
-
-def encode_digest(began_ms: int, digest: str) -> bytes:
-    return u64(began_ms) + bytes.fromhex(digest)
-
-
-def decode_digest(message: bytes) -> tuple[int, str]:
-    return read_u64(message), message[8:].hex()
-
 
 class _Receiver(asyncio.Protocol):
-    def __init__(self, received: Callable[[str, bytes], None], member: str) -> None:
+    def __init__(
+        self, decode: Callable[[bytes], Reading | None], received: Callable[[str, Reading], None], member: str
+    ) -> None:
+        self._decode = decode
         self._received = partial(received, member)
         self._data = b""
 
     def data_received(self, data: bytes) -> None:
         self._data += data
-        if len(self._data) == _MESSAGE_BYTES:
-            self._received(self._data)
+        if reading := self._decode(self._data):
+            self._received(reading)
 
 
 class _Sender(asyncio.Protocol):
@@ -93,119 +64,129 @@ class _Sender(asyncio.Protocol):
 
 class Comparisons:
     def __init__(self, group: Group, network: Network, interval: float) -> None:
-        """With an `interval` of 0, this node begins no comparisons, but takes part in those of other leaders."""
+        """With an `interval` of 0, this node leads no comparisons, but takes part in those of other leaders."""
         self._group = group
         self._replica = replica = group.replica
         self._network = network
-        self._interval = interval
-        self._first_at = replica.clock.monotonic() + interval * _AFTER_START
+        self._leading = Leading(group, interval)
         self.results = Results()
-        self._own = b""
-        """The message with the digest of the present state. A digest from before a repair must not be judged."""
+        self._wanted: tuple[Range, int] | None = None
+        """The newest range and the index of its entry, until this node begins to read it."""
+        self._own: Reading | None = None
+        """The digest of the present state. A digest from before a repair must not be judged."""
         self._task: asyncio.Task[None] | None = None
         self._state: PastState | None = None
         self._size_before = 0
-        network.listen(SERVICE, partial(_Receiver, self._received))
+        self._work: Work | None = None
+        self._shown = (0, 0)
+        """The comparison that `_work` is about, and the bytes that it has been told of."""
+        network.listen(SERVICE, partial(_Receiver, Reading.decode_whole, self._leading.received))
+        network.listen(RANGE_SERVICE, partial(_Receiver, Reading.decode, self._leading.received))
         replica.machine.observe(BEGIN_KEY, self._begun)
         replica.machine.observe(RESULTS_KEY, self._use)
         group.checks.append(self._check)
 
     async def stop(self) -> None:
+        self._wanted = None
         await cancel(self._task)
 
     def _use(self, record: bytes | None) -> None:
         self.results = Results.decode(record) if record else Results()
+        self._leading.use(self.results)
 
     def _check(self) -> None:
         replica = self._replica
+        self._show_progress()
         if replica.paused or replica.stopping:
             return
         if self._state is not None:
             self._watch(self._state)
-        elif self._own and not replica.damage:
+        elif not replica.awaits_snapshot:
             self._judge()
-        if self._is_due():
-            began_ms = max(replica.clock.steady_ms(), self.results.began_ms + 1)
-            replica.view.put(BEGIN_KEY, u64(began_ms))
-            self._write(Results(began_ms, {}, self.results.agreed_ms))
+        self._leading.check(is_reading=self._state is not None)
 
-    # on every member
+    # reading
 
     def _begun(self, record: bytes | None) -> None:
         """Start to calculate the digest when an entry writes BEGIN_KEY. This observer is also called at the start and
         after a snapshot."""
-        replica, machine = self._replica, self._replica.machine
-        self._own = b""
-        if self._state is not None:
+        machine = self._replica.machine
+        self._own = None
+        is_new = machine.index > machine.snapshot_index
+        self._wanted = (Range.decode(record), machine.index) if record and is_new else None
+        if self._state is None:
+            self._read_wanted()
+        else:
+            # One state at a time: a member that catches up may apply a thousand ranges at once.
             self._state.stop.set()
-            self._state = None
-        if record and machine.index > machine.snapshot_index and not replica.stopping:
-            with suppress(KvError):  # a restart applies an old entry again, or the state is not in use
-                state = self._state = PastState(replica, self._group.flushing, machine.index)
-                state.pauses, state.step_pairs = _PAUSES, 1 + state.step_pairs // _SHORTER_STEPS
-                self._size_before = replica.engine.size_bytes()
-                self._task = replica.loop.create_task(self._calculate(record, state), name="comparison")
 
-    async def _calculate(self, name: bytes, state: PastState) -> None:
-        own = b""
+    def _read_wanted(self) -> None:
+        replica, wanted, self._wanted = self._replica, self._wanted, None
+        if wanted is not None and not replica.stopping:
+            with suppress(KvError, OSError):  # a restart applies an old entry again, or the state is not in use
+                self._size_before = replica.engine.size_bytes()
+                self._state = PastState(replica, self._group.flushing, wanted[1])
+                self._task = replica.loop.create_task(self._read(wanted[0], self._state), name="comparison")
+
+    async def _read(self, wanted: Range, state: PastState) -> None:
+        replica = self._replica
+        # The progress of ranges is that of all members (`_show_progress`).
+        work = Work(Kind.COMPARISON) if wanted.size_bytes else replica.long_work.begin(Kind.COMPARISON)
         try:
-            own = encode_digest(read_u64(name), (await digest_of(self._replica, state)).value)
+            work.begin_step("comparing", self._size_before - self._group.reserve.reclaimable_bytes)
+            reading = await read_range(replica, state, wanted, work.advance)
+            self._own = None if state.stop.is_set() else reading
         except KvError as error:
-            reason = "it needs the disk space, or has a newer task" if state.stop.is_set() else error.message
-            _log.warning("this node does not complete the comparison of the data: %s", reason)
+            if self._wanted is None:
+                reason = "it needs the disk space, or has a newer task" if state.stop.is_set() else error.message
+                _log.warning("this node has not read its data for the comparison: %s", reason)
         finally:
-            if self._state is state:
-                self._state, self._own = None, own
+            work.end()
+            self._state = None
+        self._read_wanted()
+        if self._own and not (replica.paused or replica.stopping or replica.awaits_snapshot):
+            self._judge()
 
     def _watch(self, state: PastState) -> None:
-        """Speed up or stop the comparison if space is short. While the old state is read, the file grows by everything
+        """Speed up or stop the reading if space is short. While the old state is read, the file grows by everything
         that is written."""
         if self._group.reserve.needs_space(self._size_before):
             state.stop.set()
         elif self._replica.engine.size_bytes() > 1.25 * self._size_before:
             state.pauses = USUAL_PAUSES
 
+    # the result
+
     def _judge(self) -> None:
-        """Report damage if a majority has another digest. Otherwise send this node's digest until it is recorded."""
-        replica, digests = self._replica, self.results.digests
-        node_id, voters = replica.settings.node_id, replica.peers.voters
-        _, own = decode_digest(self._own)
-        votes = Counter(digest for member, digest in digests.items() if member in voters)
-        if any(2 * count > len(voters) and digest != own for digest, count in votes.items()):
+        """Report damage if a majority has another digest. Otherwise tell the leader what it may still need."""
+        replica, results, own = self._replica, self.results, self._own
+        if own and majority_digest(results.digests, replica.peers.voters) not in ("", own.digest):
             reached("a member has other data than the majority")
             replica.on_damage("the data of this node differ from those of the majority")
-        elif node_id not in digests and replica.node.leader == node_id:
-            self._received(node_id, self._own)
-        elif node_id not in digests and replica.node.leader:
+        elif results.running:
+            reading = own or Reading(results.name)
+            self._send(reading, RANGE_SERVICE, reading.encode())
+        elif own and results.position is None and replica.settings.node_id not in results.digests:
+            self._send(own, SERVICE, encode_digest(own.name, own.digest))
+
+    def _send(self, reading: Reading, service: str, message: bytes) -> None:
+        leader = self._replica.node.leader
+        if leader == self._replica.settings.node_id:
+            self._leading.received(leader, reading)
+        elif leader:
             with suppress(ConnectionError):
-                self._network.open(replica.node.leader, SERVICE, _Sender(self._own))
+                self._network.open(leader, service, _Sender(message))
 
-    # on the leader
-
-    def _may_write(self) -> bool:
-        """Whether this node may write the results now. `results` has only committed changes, so each change must be
-        committed before the next one is made."""
-        executor, view = self._group.executor, self._replica.view
-        pending = any(RESULTS_KEY in batch.puts for batch in (view.forming, *view.inflight))
-        return executor.serving and executor.refusal is None and not pending and not self._replica.damage
-
-    def _is_due(self) -> bool:
-        replica, results = self._replica, self.results
-        if not self._interval or replica.view.format_version < Since.COMPARISONS or self._state is not None:
-            return False
-        pause = self._interval * (1 if results.agreed_ms == results.began_ms else _AFTER_FAILURE)
-        over = abs(replica.clock.steady_ms() - results.began_ms) >= 1000 * pause
-        return over and replica.clock.monotonic() >= self._first_at and self._may_write()
-
-    def _received(self, member: str, message: bytes) -> None:
-        """Add a member's digest to the results. Members repeat their messages until they see their digests there."""
-        results = self.results
-        began_ms, digest = decode_digest(message)
-        if began_ms == results.began_ms and member not in results.digests and self._may_write():
-            digests = results.digests | {member: digest}
-            agreed = {digests.get(member_id) for member_id in self._replica.peers.members} == {digests[member]}
-            self._write(replace(results, digests=digests, agreed_ms=results.began_ms if agreed else results.agreed_ms))
-
-    def _write(self, results: Results) -> None:
-        self._replica.view.put(RESULTS_KEY, results.encode())
-        self._group.executor.settle()
+    def _show_progress(self) -> None:
+        began_ms, position = self.results.began_ms, None if self._replica.awaits_snapshot else self.results.running
+        if self._work is not None and (position is None or began_ms != self._shown[0]):
+            self._work.end()
+            self._work = None
+        if position is None:
+            return
+        if self._work is None:
+            self._work = self._replica.long_work.begin(Kind.COMPARISON)
+            self._work.begin_step("comparing", position.total_bytes, position.done_bytes)
+        elif position.done_bytes != self._shown[1]:
+            self._work.advance(position.done_bytes - self._shown[1])
+        self._shown = began_ms, position.done_bytes

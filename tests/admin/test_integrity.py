@@ -9,7 +9,7 @@ from elastickv.admin.notices import notices
 from elastickv.app.integrity import IntegrityMonitor
 from elastickv.kv.time_corrections import Corrections
 from elastickv.observability.status import from_stats, to_stats
-from elastickv.runtime.comparisons import Results
+from elastickv.runtime.comparing.records import Results
 from tests.kit.fakes.reports import report, silent, three
 
 NOW = 1_800_000_000

@@ -22,7 +22,6 @@ import xxhash
 from elastickv.errors import Fault
 from elastickv.formats import SUPPORTED, FormatRange, Since
 from elastickv.kv import effects, raw, transactions
-from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.layers import Layer
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.view import View
@@ -46,7 +45,7 @@ from elastickv.raft.types import (
 )
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.relay import frames
-from elastickv.runtime import comparisons
+from elastickv.runtime.comparing import records as comparisons
 from elastickv.runtime.copies import digests
 from elastickv.runtime.leadership.standing import FollowerReport
 from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
@@ -170,7 +169,21 @@ def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:
     yield f"message of {comparisons.SERVICE}", Encoded(message, comparisons.decode_digest, (1000, digest))
     results = comparisons.Results(1000, {"n1": digest}, 900)
     yield f"record {comparisons.RESULTS_KEY!r}", Encoded(results.encode(), comparisons.Results.decode, results)
-    yield f"record {comparisons.BEGIN_KEY!r}", Encoded(u64(1000), read_u64, 1000)
+    whole = comparisons.Range(1000)
+    yield f"record {comparisons.BEGIN_KEY!r}", Encoded(whole.encode(), comparisons.Range.decode, whole)
+
+
+def _range_records() -> Iterator[tuple[str, Encoded]]:
+    digest = digests.digest_of_pairs(7, [[(b"a", b"value")]]).value
+    part = comparisons.Range(1200, 1 << 20, b"a")
+    yield f"record {comparisons.BEGIN_KEY!r} with a range", Encoded(part.encode(), comparisons.Range.decode, part)
+    for reading in (comparisons.Reading(1200, digest, 6, b"a\0"), comparisons.Reading(1200)):
+        name = f"message of {comparisons.RANGE_SERVICE}{'' if reading.digest else ', missed'}"
+        yield name, Encoded(reading.encode(), comparisons.Reading.decode, reading)
+    position = comparisons.Position(1200, 1100, ["n1"], 90, 60, 30, "61", ["n2"], {"n1": digest}, 1300)
+    results = comparisons.Results(1000, {}, 900, position)
+    name = f"record {comparisons.RESULTS_KEY!r} with a position"
+    yield name, Encoded(results.encode(), comparisons.Results.decode, results)
 
 
 def _zone_records() -> Iterator[tuple[str, Encoded]]:
@@ -219,6 +232,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     if version >= Since.CHECKSUMS:
         yield from _damage_records(codec.encode_applied(applied))
         yield from _zone_records()
+    yield from _range_records() if version >= Since.COMPARED_RANGES else ()
     part = snapshot_file.SnapshotPart("data.mdb", 4096, "c0ffee")
     snapshot = snapshot_file.Snapshot(Path("/s"), meta, 5, "cluster", (part,))
     yield (

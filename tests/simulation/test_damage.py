@@ -15,4 +15,6 @@ def test_the_seeds_pass_and_repair_states():
         "a node starts with a damaged state",
         "a member has other data than the majority",
         "a damaged state is repaired",
+        "a comparison has several ranges",
+        "a range of a comparison is repeated",
     }

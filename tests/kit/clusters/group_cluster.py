@@ -14,6 +14,7 @@ from elastickv.clock import Clock, SystemClock
 from elastickv.errors import KvError
 from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.raft.types import Member
+from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
@@ -33,6 +34,7 @@ class RunningNode:
     store: GroupStore
     control: GroupControl
     port: SharedPort
+    comparisons: Comparisons | None = None
 
 
 @dataclass
@@ -46,6 +48,8 @@ class GroupCluster:
     """Clocks of nodes that do not use the machine's clock."""
     formats: dict[str, FormatRange] = field(default_factory=dict)
     """The format versions of nodes with another release than this one."""
+    compare_interval: float | None = None
+    """Without it, the nodes take no part in comparisons of the data."""
 
     def __post_init__(self) -> None:
         self.members = {f"n{i}": Member(f"n{i}", f"127.0.0.1:{free_port()}") for i in range(1, self.size + 1)}
@@ -85,17 +89,23 @@ class GroupCluster:
         transport = TcpTransport(data_dir.incoming_dir, random.Random(), TransportSettings(snapshot_reserve_bytes=0))
         clock = self.clocks.get(node_id) or SystemClock()
         group = Group(Replica(settings, data_dir, clock, asyncio.get_running_loop(), random.Random()), transport)
+        interval = self.compare_interval
+        comparisons = None if interval is None else Comparisons(group, transport, interval)
         port = SharedPort(transport.accept)
         host, _, number = address.rpartition(":")
         await port.start(host, int(number))
         first = tuple(self.members.values())[: self.size]
         await group.start(bootstrap=node_id == "n1", members=first)
-        self.running[node_id] = RunningNode(group, GroupStore(group), GroupControl(group, lambda: None), port)
+        self.running[node_id] = RunningNode(
+            group, GroupStore(group), GroupControl(group, lambda: None), port, comparisons
+        )
 
     async def stop(self, *node_ids: str) -> None:
         for node_id in node_ids or tuple(self.running):
             node = self.running.pop(node_id)
             node.port.close()
+            if node.comparisons is not None:
+                await node.comparisons.stop()
             await node.group.stop()
 
     def wipe(self, node_id: str) -> None:

@@ -1,0 +1,85 @@
+"""Calculates a member's digest of one range, and leaves most of the processor and of the disk to the clients.
+
+While the state of a range is open, LMDB cannot use freed pages again. So a range is read briskly, and the pause comes
+after it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from typing import Final
+
+from elastickv.kv.merging import Pair
+from elastickv.process.tasks import on_thread
+from elastickv.runtime.comparing.records import Range, Reading
+from elastickv.runtime.copies.digests import digest_of_pairs
+from elastickv.runtime.copies.past_state import PastState, on_disk
+from elastickv.runtime.replica import Replica
+from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
+
+_CORE_SHARE: Final = 10
+"""A comparison uses about a tenth of a core."""
+_PAUSES: Final = 2 * _CORE_SHARE
+"""The value for `PastState.pauses` that achieves this when the whole state is one range."""
+_SHORTER_STEPS: Final = 8
+"""The factor by which a comparison shortens the steps of `PastState`. A request that arrives during a step must wait,
+because the step holds the interpreter lock."""
+_AHEAD_BYTES: Final = 256 << 10
+"""A client's read may have to wait for these pages: 20 ms on a disk with 3,000 reads a second."""
+
+
+async def read_range(replica: Replica, state: PastState, wanted: Range, advance: Callable[[int], None]) -> Reading:
+    """Calculate the digest, and close the state. `advance` gets the size of each step, on another thread.
+    Raises the errors of `PastState`."""
+    state.step_pairs = 1 + state.step_pairs // _SHORTER_STEPS
+    if not wanted.size_bytes:
+        state.pauses = _PAUSES
+    reader = _Reader(state, wanted, advance)
+    try:
+        await on_disk(replica, state.index)
+        return await on_thread(state.stop, reader.read_and_rest)
+    finally:
+        if not reader.has_begun:
+            await asyncio.to_thread(state.close)
+
+
+class _Reader:
+    def __init__(self, state: PastState, wanted: Range, advance: Callable[[int], None]) -> None:
+        self.has_begun = False
+        self._state = state
+        self._wanted = wanted
+        self._advance = advance
+        self._size_bytes = 0
+        self._next_key = b""
+
+    def read_and_rest(self) -> Reading:
+        self.has_begun = True
+        began, cpu_before = time.perf_counter(), time.thread_time()
+        with closing(self._state) as state:
+            digest = digest_of_pairs(state.index, self._steps()).value
+        if self._next_key:
+            # The leader begins the next range when it has all digests, so the slowest member sets the pace. A pause
+            # as long as the reading leaves at least half of the disk's time to the clients.
+            seconds = time.perf_counter() - began
+            state.stop.wait(max(seconds, _CORE_SHARE * (time.thread_time() - cpu_before) - seconds))
+        return Reading(self._wanted.name, digest, self._size_bytes, self._next_key)
+
+    def _steps(self) -> Iterator[list[Pair]]:
+        """Yield the pairs of the range. Where it ends depends only on the data, and not on the size of the steps."""
+        limit = self._wanted.size_bytes
+        ahead_bytes = _AHEAD_BYTES if limit else WINDOW_BYTES
+        for step in self._state.steps(look_up=True, start=self._wanted.start, ahead_bytes=ahead_bytes):
+            size_before = self._size_bytes
+            for count, (key, value) in enumerate(step, 1):
+                self._size_bytes += len(key) + len(value)
+                if 0 < limit <= self._size_bytes:
+                    self._next_key = key + b"\0"
+                    del step[count:]
+                    break
+            self._advance(self._size_bytes - size_before)
+            yield step
+            if self._next_key:
+                return
