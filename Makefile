@@ -39,7 +39,7 @@ ARCHIVE ?=
 COMPILE ?= $(if $(LOCAL),,1)
 # Scenarios that `make molecule` runs. If none is chosen, it also runs `make interruptions` and `make local-clusters`.
 # The longest come first, because AT_ONCE of them run at the same time. They wait much, for alerts and timeouts.
-SCENARIO ?= disaster day2 backups clusters failover-5 zones endpoint refusals failover-4 first-day bare default
+SCENARIO ?= large disaster day2 backups clusters failover-5 zones endpoint refusals failover-4 first-day bare default
 # One step of the scenario, which then runs alone on a new cluster. An unknown name lists the steps, and `destroy` removes the machines.
 STEP ?=
 # RESUME=1 continues a failed scenario on its machines, with the step that has failed.
@@ -116,7 +116,7 @@ lint: $(READY) ## run ruff and actionlint
 types: $(READY) ## run mypy --strict
 	@mypy
 	@MYPYPATH=images:release:molecule/node/python mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py \
-		molecule/first-day/*.py molecule/run.py roles/*/files/*.py
+		molecule/first-day/*.py molecule/large/*.py molecule/run.py roles/*/files/*.py
 
 .PHONY: imports
 imports: $(READY) ## check which packages import which

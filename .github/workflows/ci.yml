@@ -44,7 +44,7 @@ jobs:
       fail-fast: false
       matrix:
         # `make test-rest` runs the scenario default.
-        scenario: [backups, bare, clusters, day2, disaster, endpoint, failover-4, failover-5, first-day, refusals, zones]
+        scenario: [backups, bare, clusters, day2, disaster, endpoint, failover-4, failover-5, first-day, large, refusals, zones]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -50,7 +50,7 @@
 
     - name: Check that every machine still opens the repository
       ansible.builtin.command:
-        argv: "{{ _elastickv_restic + ['cat', 'config', '--no-lock'] }}"
+        argv: "{{ _elastickv_with_restic + ['/usr/bin/env', 'restic', 'cat', 'config', '--no-lock'] }}"
       changed_when: false
 
     - name: Change the password, and change it back

@@ -29,7 +29,7 @@
       vars: {molecule_site: standby}
 
     - name: Look at what is left
-      ansible.builtin.include_tasks: tasks/run.yml
+      ansible.builtin.include_tasks: ../shared/tasks/run.yml
       vars:
         molecule_arguments: "{{ molecule_recover }}"
         molecule_expected: [(a learner) (the newest data), No data was changed, later writes are lost]
@@ -40,7 +40,7 @@
         molecule_shown: "{{ (molecule_playbook_run.stdout ~ molecule_playbook_run.stderr) | regex_search('elastickv_restore_cluster_id=[0-9a-f]+') }}"
 
     - name: Continue with it
-      ansible.builtin.include_tasks: tasks/run.yml
+      ansible.builtin.include_tasks: ../shared/tasks/run.yml
       vars:
         molecule_arguments: "{{ molecule_recover + ['-e', molecule_shown] }}"
         molecule_expected: [This node was a learner, "elastickv_replace=n1,n2,n3"]
@@ -56,7 +56,7 @@
       become: false
 
     - name: Check the data, and write the result
-      ansible.builtin.include_tasks: tasks/record.yml
+      ansible.builtin.include_tasks: ../shared/tasks/record.yml
       vars:
         molecule_drill: main-site-lost
         molecule_attempt: all voters lose power; recover.yml on the learners
@@ -81,7 +81,7 @@
       become: false
 
     - name: Take them back
-      ansible.builtin.include_tasks: tasks/run.yml
+      ansible.builtin.include_tasks: ../shared/tasks/run.yml
       vars:
         molecule_arguments: [scale.yml, -e, "elastickv_replace=n1,n2,n3"]
 
@@ -90,7 +90,7 @@
       vars: {molecule_voters: [n4, n5], molecule_leaders: [n4, n5]}
 
     - name: Check the data, and write the result
-      ansible.builtin.include_tasks: tasks/record.yml
+      ansible.builtin.include_tasks: ../shared/tasks/record.yml
       vars:
         molecule_drill: main-site-taken-back
         molecule_attempt: the lost machines return; scale.yml

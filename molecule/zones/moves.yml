@@ -23,7 +23,7 @@
           ansible.builtin.include_tasks: ../shared/tasks/write_values.yml
 
         - name: Run the drill
-          ansible.builtin.include_tasks: tasks/run.yml
+          ansible.builtin.include_tasks: ../shared/tasks/run.yml
           vars:
             molecule_arguments: [drill.yml, -e, elastickv_drill_zone=a, -e, "{{ {'_elastickv_proof_report': molecule_report} | to_json }}"]
             molecule_expected: [Stop n1; reads and writes must succeed, The drill has passed]
@@ -62,7 +62,7 @@
       vars: {molecule_site: standby}
 
     - name: Look at the move in check mode
-      ansible.builtin.include_tasks: tasks/run.yml
+      ansible.builtin.include_tasks: ../shared/tasks/run.yml
       vars:
         molecule_arguments: [scale.yml, --check]
         molecule_expected: ["n1: would become a learner", "n4: would become a voter", does not survive the loss of zone standby]

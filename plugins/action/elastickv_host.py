@@ -23,7 +23,7 @@ class ActionModule(Normal):  # type: ignore[misc]  # Ansible has no types
             return {**run_module(tmp, task_vars), "reachable": True, "controller_clock": [began, time.time()]}
 
         try:
-            return dict(with_lock(execute) if lock else execute({}))
+            return dict(with_lock(self, task_vars, execute) if lock else execute({}))
         except AnsibleConnectionFailure as error:
             if not self._task.args.get("optional"):
                 raise

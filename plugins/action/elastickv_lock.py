@@ -18,6 +18,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]  # Ansible has no types
             arguments = {**self._task.args, **runs}
             return dict(self._execute_module(self._task.resolved_action, arguments, task_vars=task_vars))
 
-        result: dict[str, Any] = with_lock(execute)
+        result: dict[str, Any] = with_lock(self, task_vars, execute)
         self._remove_tmp_path(self._connection._shell.tmpdir)
         return result

@@ -174,6 +174,9 @@ def standing_of(host: Host, members: Members, is_named: bool) -> Standing:
     if host.answer.has_lost_data:
         return Standing.LOST
     if host.reachable and not host.has_data:
+        # Replacing it again would discard the part of the snapshot that it has received.
+        if learns and host.marker.replaced and host.data.state == "fresh" and host.container != "absent":
+            return Standing.HALF_ADDED
         # A learner that is being added has a container, although it may have no data yet.
         was_learner = learns and host.wants_learner and host.container == "absent"
         return Standing.LOST if host.marker.cluster_id or votes or was_learner else Standing.NEW

@@ -140,7 +140,7 @@ def _unknown(name: str, known: Iterable[str]) -> str:
 
 def _wrong_type(own: Any, name: str, spec: Mapping[str, Any]) -> Iterator[str]:
     kind = spec.get("type")
-    if kind == "bool" and own[name] is None and "default" not in spec:  # neither true nor false is chosen
+    if kind in ("bool", "int") and own[name] is None and "default" not in spec:  # no value is chosen
         return
     if kind == "dict" and own[name] and not isinstance(own[name], Mapping):
         yield f"""{name} is not a mapping; write it in YAML, or as JSON: -e '{{"{name}": {{"name": "value"}}}}'"""

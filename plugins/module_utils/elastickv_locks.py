@@ -8,6 +8,7 @@ import fcntl
 import hashlib
 import json
 import os
+import shlex
 import tempfile
 import time
 from collections.abc import Iterator
@@ -62,6 +63,12 @@ def take(module: AnsibleModule, name: str, run: dict[str, Any], ended: str | Non
     """Take or renew a lock. Return the other holder, if there is one. `ended` is the ID of a run that has ended."""
     with _lock_files(module) as prefix:
         return hold(prefix + hashlib.sha256(name.encode()).hexdigest()[:16], run, ended or "", force)
+
+
+def renewal(run_id: str) -> str:
+    """Return a shell command that renews all locks that the run still has on a machine."""
+    files = " ".join(f"{directory}/elastickv-playbook-$(id -u)-*" for directory in ("/run/lock", "/tmp"))
+    return f"grep -lsF -e {shlex.quote(json.dumps(run_id))} {files} | xargs touch -c"
 
 
 def release(module: AnsibleModule, run: dict[str, Any]) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_stdin import run_with_input
 
 _ATTEMPTS = 5
@@ -19,6 +20,11 @@ _ATTEMPTS = 5
 
 def program(module: AnsibleModule) -> list[str]:
     return list(module.params["program"] or [sys.executable, "-m", "elastickv"])
+
+
+def timeout_flags(seconds: float) -> list[str]:
+    """Without the flag, the program waits for as long as its work makes progress."""
+    return [f"--timeout={seconds:f}s"] if seconds else []
 
 
 def change(module: AnsibleModule, words: list[str], nodes: Mapping[str, str], secret: str = "") -> dict[str, Any]:
@@ -45,7 +51,7 @@ def output_of(module: AnsibleModule, words: list[str], secret: str = "") -> tupl
     if secret:
         code, output, error = run_with_input(module, [*program(module), *words], secret)
     else:
-        code, output, error = module.run_command([*program(module), *words])
+        code, output, error = progress_file.run_showing(module, [*program(module), *words])
     return code, output, error
 
 

@@ -25,6 +25,10 @@ options:
   containers: {description: Names of the nodes' containers., type: list, elements: str, default: []}
   left: {description: "For V(return), the RV(nodes) of V(leave).", type: list, elements: dict, default: []}
   wait: {description: How many seconds to wait for each cluster., type: float, default: 90}
+  patient:
+    description: O(wait) begins again whenever a node that catches up after V(return) makes progress.
+    type: bool
+    default: false
 author: The Elastickv authors (!UNKNOWN)
 """
 
@@ -60,7 +64,9 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import flag
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_patience import Patience
 
 
 class Failed(Exception):
@@ -158,17 +164,20 @@ def leave(module: AnsibleModule) -> dict[str, Any]:
 
 def catch_up(module: AnsibleModule, node: dict[str, Any]) -> None:
     """Members that were broken before the machine left need not be healthy now."""
-    end, absent = time.monotonic() + module.params["wait"], f"--absent={','.join(node['broken'])}"
+    patience, absent = Patience(module.params["wait"], module.params["patient"]), f"--absent={','.join(node['broken'])}"
     while True:
-        wait = f"--wait={max(end - time.monotonic(), 5):.0f}s"
         try:
-            problems = program(module, node["container"], "status", wait, absent)["problems"]
+            status = program(
+                module, node["container"], "status", f"--wait={max(patience.next_round(), 5):.0f}s", absent
+            )
         except Failed as error:  # the node may not listen yet
-            problems = [str(error)]
-        if not problems:
+            status = {"problems": [str(error)]}
+        if not status["problems"]:
             return
-        if time.monotonic() > end:
-            raise Failed(f"the cluster of the container {node['container']} is not healthy: {'; '.join(problems)}")
+        patience.note_catching_up(status)
+        if patience.seconds_left <= 0:
+            what = f"the cluster of the container {node['container']} is not healthy"
+            raise Failed(patience.failure(what, "; ".join(status["problems"])))
         time.sleep(1)
 
 
@@ -194,11 +203,13 @@ def main() -> None:
             "containers": {"type": "list", "elements": "str", "default": []},
             "left": {"type": "list", "elements": "dict", "default": []},
             "wait": {"type": "float", "default": 90},
+            "patient": {"type": "bool", "default": False},
         },
         supports_check_mode=True,
     )
     try:
-        result = STEPS[module.params["step"]](module)
+        with progress_file.opened():
+            result = STEPS[module.params["step"]](module)
     except (Failed, OSError) as error:
         start = "The machine was not changed: " if module.params["step"] == "leave" else ""
         module.fail_json(msg=f"{start}{error}")

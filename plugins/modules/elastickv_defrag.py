@@ -23,9 +23,11 @@ options:
     type: int
     default: 10
   timeout:
-    description: Timeout for each node in seconds.
+    description:
+      - Timeout for each node in seconds.
+      - With V(0), it may take as long as it makes progress; with an image of 0.5.0 or earlier, an hour.
     type: float
-    default: 3600
+    default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
 author: The Elastickv authors (!UNKNOWN)
 """
@@ -46,7 +48,8 @@ lines: {description: The same for people., type: list, returned: success}
 """
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change, timeout_flags
 
 
 def main() -> None:
@@ -56,13 +59,14 @@ def main() -> None:
             "nodes": {"type": "dict", "required": True},
             "only": {"type": "list", "elements": "str", "default": []},
             "min_percent": {"type": "int", "default": 10},
-            "timeout": {"type": "float", "default": 3600},
+            "timeout": {"type": "float", "default": 0},
         },
         supports_check_mode=True,
     )
     p = module.params
-    flags = [f"--only={','.join(p['only'])}", f"--minPercent={p['min_percent']}", f"--timeout={p['timeout']:f}s"]
-    module.exit_json(**change(module, ["defrag", *flags], p["nodes"]))
+    flags = [f"--only={','.join(p['only'])}", f"--minPercent={p['min_percent']}", *timeout_flags(p["timeout"])]
+    with progress_file.opened():
+        module.exit_json(**change(module, ["defrag", *flags], p["nodes"]))
 
 
 if __name__ == "__main__":

@@ -26,6 +26,14 @@ options:
     description: How many seconds to wait for a healthy cluster. With V(0), the module does not wait and never fails.
     type: float
     default: 0
+  patient:
+    description: O(wait) begins again whenever a node that catches up, or the backup for O(archive), makes progress.
+    type: bool
+    default: false
+  archive:
+    description: O(wait) is not for a healthy cluster, but for an archive that can be restored up to two minutes ago.
+    type: bool
+    default: false
   stable:
     description: How many seconds the leader and the term must not change.
     type: float
@@ -112,6 +120,8 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_patience import Patience
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import (
     output_of,
     program,
@@ -119,6 +129,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_progra
 )
 
 USAGE_ERROR = 2
+ARCHIVE_AGE_SECONDS = 120
 
 
 def ask_format_0(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]:
@@ -201,6 +212,43 @@ def wait_despite_silent_nodes(module: AnsibleModule) -> tuple[int, dict[str, Any
     return code, result, error
 
 
+def wait_until_healthy(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, Any], str]:
+    while True:
+        seconds, began = patience.next_round(module.params["stable"]), time.monotonic()
+        code, result, error = ask(module, module.params["absent"], seconds)
+        # The program ends early if waiting cannot help.
+        if not result or not result["problems"] or time.monotonic() < began + seconds:
+            return code, result, error
+        patience.note_catching_up(result)
+        if patience.seconds_left <= 0:
+            return code, result, error
+
+
+def wait_for_archive(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, Any], str]:
+    while True:
+        code, result, error = ask(module, module.params["absent"], 0)
+        # Nodes of release 0.1.0 do not know this.
+        times = [node["archive_restorable"] or 0 for node in result.get("nodes", ()) if "archive_restorable" in node]
+        if not times or max(times) > time.time() - ARCHIVE_AGE_SECONDS:
+            return code, result, error
+        awaited = "the archive is not up to date" if max(times) else "the archive has no backup yet"
+        patience.note_backups(result, awaited)
+        if patience.seconds_left <= 0:
+            cause = f"{awaited}; see the log of the archiver's container"
+            module.fail_json(msg=patience.failure("The archive cannot be restored", cause), **result)
+        time.sleep(2)
+
+
+def status(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, Any], str]:
+    p = module.params
+    if p["wait"] <= 0:
+        return ask(module, p["absent"], 0)
+    if p["tolerate_silent"]:
+        return wait_despite_silent_nodes(module)
+    with progress_file.opened():
+        return (wait_for_archive if p["archive"] else wait_until_healthy)(module, patience)
+
+
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
@@ -208,6 +256,8 @@ def main() -> None:
             "nodes": {"type": "dict", "required": True},
             "timeout": {"type": "float", "default": 5},
             "wait": {"type": "float", "default": 0},
+            "patient": {"type": "bool", "default": False},
+            "archive": {"type": "bool", "default": False},
             "stable": {"type": "float", "default": 2},
             "absent": {"type": "list", "elements": "str", "default": []},
             "learners": {"type": "list", "elements": "str", "default": []},
@@ -225,19 +275,16 @@ def main() -> None:
         p["program"] = ["docker", "exec", p["container"], "/app"]
     if p["tolerate_silent"]:
         module.warn("tolerate_silent is an old name; name the nodes in the option absent")
-    if p["tolerate_silent"] and p["wait"] > 0:
-        code, result, error = wait_despite_silent_nodes(module)
-    else:
-        code, result, error = ask(module, p["absent"], p["wait"])
+    patience = Patience(p["wait"], p["patient"])
+    code, result, error = status(module, patience)
     if code == USAGE_ERROR and "--nodes" in error and not p["wait"]:
         result = ask_format_0(module, p["nodes"])
     if not result:
         if p["container"] and code != USAGE_ERROR:
             end_unless_running(module, p["container"], error)
         module.fail_json(msg=error, rc=code)
-    if result["problems"] and p["wait"] > 0:
-        text = f"The cluster is not healthy after {p['wait']:g} s: {'; '.join(result['problems'])}"
-        module.fail_json(msg=text, **result)
+    if result["problems"] and p["wait"] > 0 and not p["archive"]:
+        module.fail_json(msg=patience.failure("The cluster is not healthy", "; ".join(result["problems"])), **result)
     if p["container"] and not p["wait"]:
         # A node that has lost its data, or was removed, may not be allowed to change the cluster.
         result["ask_another"] = any(node["id"] == p["id"] and node.get("problem") for node in result["nodes"])

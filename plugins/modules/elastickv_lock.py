@@ -12,7 +12,8 @@ short_description: Let only one playbook change a node at a time
 description:
   - Fails while another run of ansible-playbook has the lock of the node.
   - The lock of a run on the same controller ends with its process. The lock of a run on another controller ends when
-    it is released, or when it was not renewed for 30 minutes.
+    it is released, or when it was not renewed for 30 minutes. A run renews its locks every five minutes, also
+    during a task.
   - The lock is a file in C(/run/lock), so a reboot also ends it.
 options:
   name: {description: Any text that tells the nodes of a machine apart. Required for V(held)., type: str}

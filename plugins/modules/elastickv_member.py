@@ -32,9 +32,11 @@ options:
     choices: [voter, learner, absent]
     default: voter
   timeout:
-    description: Timeout for the change in seconds.
+    description:
+      - Timeout for the change in seconds.
+      - With V(0), it may take as long as it makes progress; with an image of 0.5.0 or earlier, five minutes.
     type: float
-    default: 300
+    default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
 author: The Elastickv authors (!UNKNOWN)
 """
@@ -66,7 +68,8 @@ after: {description: "The member after the change, in the same way.", type: dict
 """
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change, timeout_flags
 
 
 def main() -> None:
@@ -77,7 +80,7 @@ def main() -> None:
             "id": {"type": "str", "required": True},
             "address": {"type": "str"},
             "state": {"type": "str", "choices": ["voter", "learner", "absent"], "default": "voter"},
-            "timeout": {"type": "float", "default": 300},
+            "timeout": {"type": "float", "default": 0},
         },
         required_if=[("state", "voter", ["address"]), ("state", "learner", ["address"])],
         supports_check_mode=True,
@@ -87,7 +90,8 @@ def main() -> None:
         words = ["member", "remove", p["id"]]
     else:
         words = ["member", "add", p["id"], p["address"], f"--learner={str(p['state'] == 'learner').lower()}"]
-    result = change(module, [*words, f"--timeout={p['timeout']:f}s"], p["nodes"])
+    with progress_file.opened():
+        result = change(module, [*words, *timeout_flags(p["timeout"])], p["nodes"])
     if "warning" in result:
         module.warn(result.pop("warning"))
     diff = {"before": result["before"] or {}, "after": result["after"] or {}}

@@ -4,16 +4,23 @@
 
 from __future__ import annotations
 
+import fcntl
+import hashlib
 import math
 import os
 import socket
 import subprocess
+import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible import context
+from ansible import constants, context
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_locks import renewal
+from ansible_collections.elastickv.cluster.plugins.plugin_utils import elastickv_helpers as helpers
+
+RENEW_SECONDS = 300
 
 
 def controller() -> str:
@@ -45,7 +52,29 @@ def refusal(holder: Mapping[str, Any], is_here: bool) -> str:
     )
 
 
-def with_lock(execute: Callable[[dict[str, Any]], dict[str, Any]]) -> dict[str, Any]:
+def keep_renewing(action: Any, task_vars: Mapping[str, Any], run: Mapping[str, Any]) -> None:
+    """Renew the locks on the host of the task for as long as the run's process exists, however long a task takes."""
+    host = str(action._task.delegate_to or task_vars["inventory_hostname"])
+    seconds = helpers.interval(task_vars, RENEW_SECONDS)
+
+    def renew() -> None:
+        renewed_at = time.monotonic()
+        while started(run["pid"]) == run["started"]:
+            time.sleep(min(seconds, 1))
+            if time.monotonic() > renewed_at + seconds:
+                renewed_at = time.monotonic()
+                helpers.output_of(action, renewal(run["id"]))
+
+    # The directory belongs to this run. The host's helper keeps the file locked, so later tasks start no other.
+    path = Path(constants.DEFAULT_LOCAL_TMP, f"renewal-{hashlib.sha256(host.encode()).hexdigest()}")
+    with path.open("wb") as file, suppress(BlockingIOError):
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        helpers.start(renew, keep=file.fileno())
+
+
+def with_lock(
+    action: Any, task_vars: Mapping[str, Any], execute: Callable[[dict[str, Any]], dict[str, Any]]
+) -> dict[str, Any]:
     """Return the result of a module that takes the lock, or a failure if another run holds the lock.
 
     `execute` runs the module with the given options `run` and `ended`.
@@ -65,4 +94,6 @@ def with_lock(execute: Callable[[dict[str, Any]], dict[str, Any]]) -> dict[str, 
         result = execute({"run": run, "ended": holder["id"]})
     if holder := result.get("holder") or {}:
         return result | {"failed": True, "msg": refusal(holder, holder.get("controller") == here)}
+    if not (result.get("failed") or action._task.check_mode or action._task.args.get("state") == "released"):
+        keep_renewing(action, task_vars, run)
     return result

@@ -292,6 +292,9 @@ def test_an_interrupted_replacement_continues() -> None:
     noted = well("n5") | {"marker": {"cluster_id": ID, "node_id": "n5", "replaced": "yes"}}
     assert again(knowing(well, *NAMES[:4]), down("n5")) == ([], ["n5"], [], [])
     assert again(with_learner, noted) == ([], [], ["n5"], [])
+    receiving = noted | {"data": {"state": "fresh", "node_id": "n5"}, "live": {"reachable": True, "cluster_id": ""}}
+    assert again(with_learner, receiving) == ([], [], ["n5"], []), "it keeps what it has of the snapshot"
+    assert again(knowing(well, *NAMES), receiving) == ([], ["n5"], [], []), "a voter without data must not stay one"
     assert again(knowing(well, *NAMES), noted) == ([], [], [], ["n5: an earlier run has replaced it already"])
 
 

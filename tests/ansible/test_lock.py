@@ -3,6 +3,8 @@
 import os
 import subprocess
 import time
+from contextlib import suppress
+from glob import glob
 
 from tests.ansible.plugins import filters, module_utils, run_module, this_collection
 from tests.kit.eventually import wait_until
@@ -63,6 +65,48 @@ def test_a_second_run_is_refused_until_the_first_one_has_ended_or_was_killed(tmp
     with start("third") as third:
         output = third.communicate()[0]
     assert third.returncode == 0, output
+
+
+LONG_PLAYBOOK = """
+- hosts: localhost
+  gather_facts: false
+  vars: {ansible_python_interpreter: "{{ ansible_playbook_python }}", _elastickv_helper_seconds: 0.1}
+  tasks:
+    - elastickv.cluster.elastickv_lock: {name: "{{ playbook_dir }}"}
+    - elastickv.cluster.elastickv_command:
+        argv: [timeout, "120", sh, -c, 'echo "backup, reading: 1 GB of 5 GB" >&2; until [ -e end ]; do sleep 0.1; done']
+        chdir: "{{ playbook_dir }}"
+"""
+
+
+def directory_of(link):
+    with suppress(OSError):
+        return os.readlink(link)
+    return ""
+
+
+def test_a_long_task_shows_its_progress_and_keeps_the_lock_until_the_run_is_killed(tmp_path):
+    (tmp_path / "long.yml").write_text(LONG_PLAYBOOK)
+    environment = os.environ | {"ANSIBLE_COLLECTIONS_PATH": str(this_collection(tmp_path))}
+    command = [program("ansible-playbook"), "-i", "localhost,", "-c", "local", "long.yml"]
+    streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+
+    def processes():
+        """The helpers are copies of ansible-playbook, with its directory."""
+        return [link for link in glob("/proc/[0-9]*/cwd") if directory_of(link) == str(tmp_path)]
+
+    with subprocess.Popen(command, cwd=tmp_path, env=environment, start_new_session=True, **streams) as run:
+        try:
+            assert any("[localhost] backup, reading: 1 GB of 5 GB" in line for line in run.stdout)
+            files = [*glob("/run/lock/elastickv-playbook-*"), *glob("/tmp/elastickv-playbook-*")]
+            [path] = [path for path in files if lock.holder_of(path).get("pid") == run.pid]
+            os.utime(path, (0, time.time() - lock.LEASE_SECONDS - 1))
+            wait_until(lambda: lock.holder_of(path)["age"] < lock.LEASE_SECONDS, "the lock is renewed")
+        finally:
+            os.killpg(run.pid, 9)
+            (tmp_path / "end").touch()
+    wait_until(lambda: not processes(), "nothing is left that could renew the lock")
+    os.unlink(path)
 
 
 def test_the_lock_of_another_controller_ends_with_time_or_by_force(tmp_path):

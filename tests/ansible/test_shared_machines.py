@@ -147,7 +147,8 @@ def test_a_node_that_does_not_come_back_is_a_failure(monkeypatch):
     machine = Machine(monkeypatch, jobs=status("jobs", "n2"))
     left = machine.step("leave")["nodes"]
     machine.statuses["jobs"] = status("jobs", "n2", silent=["n1"])
-    assert machine.step("return", left=left)["msg"].endswith("container jobs is not healthy: n1 does not answer")
+    message = machine.step("return", left=left)["msg"]
+    assert message.endswith("container jobs is not healthy after 0 s: n1 does not answer")
 
 
 def test_a_cluster_that_cannot_be_asked_does_not_prevent_the_spreading_of_others(monkeypatch):

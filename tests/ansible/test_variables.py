@@ -23,6 +23,8 @@ def test_values_may_be_text():
         node_memory="2GB",
         redis_password="new",
         redis_previous_passwords="old-one",
+        gate_seconds=None,
+        backup_archive_seconds=None,
     )
     assert found == []
 

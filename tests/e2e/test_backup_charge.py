@@ -7,9 +7,11 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from tests.ansible.plugins import load
 from tests.kit.eventually import wait_until
 from tests.kit.restic import create_repository
 
@@ -129,13 +131,59 @@ def test_an_empty_cluster_takes_over_only_on_purpose_and_removes_nothing(machine
 
 
 @pytest.mark.parametrize(
-    ("command", "reason"), [("unlock", "has not finished in 3 s"), ("backup", "no progress for 3 s")]
+    ("command", "reason"), [("unlock", "unlock has made no progress for 3 s"), ("backup", "no progress for 3 s")]
 )
 def test_a_storage_that_does_not_answer_is_reported(command, reason, machines):
     (machines.root / "restic").write_text(f'#!/bin/sh\n[ "$1" != {command} ] || exec sleep 100\n')
     machines.environment["ELASTICKV_BACKUP_STALL_SECONDS"] = "3"
     assert reason in machines.task("A", "create", code=1)
     assert reason in (machines.root / "reports").read_text()
+
+
+SORTING = """#!/bin/sh
+[ "$5" = - ] || exec {docker} "$@"
+for done in 1 2 3 4 5 6 7 8; do echo "backup, sorting: $done GB of 8 GB{idle}" >&2; sleep 0.5; done
+exec {docker} "$@"
+"""
+PRUNING = """#!{python}
+import os, sys, time
+if sys.argv[1] == "forget":
+    for _ in range(8):
+        open(os.devnull, "wb").write(bytes({size}))
+        time.sleep(0.5)
+os.execv("{restic}", ["restic", *sys.argv[1:]])
+"""
+
+
+@pytest.mark.parametrize(("idle", "code"), [("", 0), (", no progress for 10 s", 1)])
+def test_a_backup_may_send_nothing_for_as_long_as_the_node_makes_progress(idle, code, machines):
+    docker = shutil.copy(machines.root / "docker", machines.root / "quick-docker")
+    (machines.root / "docker").write_text(SORTING.format(docker=docker, idle=idle))
+    machines.environment["ELASTICKV_BACKUP_STALL_SECONDS"] = "1.5"
+    said = machines.task("A", "create", code=code)
+    assert ("/app … has made no progress for 2 s; check that the node" if code else "made the backup") in said
+    assert len(machines.listed()[1]) == 1 - code
+
+
+@pytest.mark.parametrize(("size", "is_ended"), [(1 << 20, False), (0, True)])
+def test_old_backups_are_removed_for_as_long_as_restic_moves_data(size, is_ended, machines):
+    script = PRUNING.format(python=sys.executable, restic=shutil.which("restic"), size=size)
+    (machines.root / "restic").write_text(script)
+    machines.environment["ELASTICKV_BACKUP_STALL_SECONDS"] = "1.5"
+    assert ("restic forget has made no progress" in machines.task("A", "create")) == is_ended
+
+
+def test_a_backup_is_fetched_with_its_progress(machines, monkeypatch, capsys):
+    machines.task("A", "create")
+    machines.task("", "fetch", "--scratch=fetched")
+    assert (machines.root / "fetched" / "elastickv.backup").read_text() == "data of A\n"
+    program = load(PROGRAM, "elastickv_backup")
+    monkeypatch.setattr(program, "restic", lambda *_: '{"time": "now"}\n{"size": 5000000000}')
+    monkeypatch.setattr(program, "time", Mock(monotonic=Mock(side_effect=[0, 29, 30])))
+    meter = program.Meter("restore, fetching", "latest")
+    meter.show(1)
+    meter.show(600_000_000)
+    assert capsys.readouterr().err == "restore, fetching: 600.0 MB of 5.00 GB, 20.0 MB/s, 3 minutes left\n"
 
 
 def test_what_an_interrupted_verification_has_left_is_removed(machines):

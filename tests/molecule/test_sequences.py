@@ -35,7 +35,7 @@ def expected(scenario: Path) -> list[str]:
 def test_all_scenarios_are_found() -> None:
     assert (
         " ".join(NAMES)
-        == "backups bare clusters day2 default disaster endpoint failover-4 failover-5 first-day refusals zones"
+        == "backups bare clusters day2 default disaster endpoint failover-4 failover-5 first-day large refusals zones"
     )
 
 
@@ -63,8 +63,8 @@ def test_a_sequence_verifies_the_cluster_and_removes_it(scenario: Path) -> None:
     steps = [step.split()[0] for step in sequence(scenario)]
     assert steps[0] == steps[-1] == "destroy"
     assert {"create", "converge", "verify"} <= set(steps)
-    # These check instead that the refused playbooks change nothing, or deploy with an inventory of their own.
-    assert "idempotence" in steps or scenario.name in ("disaster", "first-day", "refusals")
+    # These check instead that the refused playbooks change nothing, or deploy with an inventory of their own, or as `bare`.
+    assert "idempotence" in steps or scenario.name in ("disaster", "first-day", "large", "refusals")
 
 
 def test_every_drill_is_part_of_a_sequence() -> None:

@@ -19,7 +19,7 @@
 
 - name: Check that it is the only one that opens the repository
   ansible.builtin.command:
-    argv: "{{ _elastickv_restic + ['key', 'list', '--json', '--no-lock'] }}"
+    argv: "{{ _elastickv_with_restic + ['/usr/bin/env', 'restic', 'key', 'list', '--json', '--no-lock'] }}"
   register: molecule_keys_of_restic
   changed_when: false
   failed_when: molecule_keys_of_restic.stdout | from_json | length != 1

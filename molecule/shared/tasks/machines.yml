@@ -25,7 +25,7 @@
     # In these scenarios, the data directory is a mount point, as with a disk of its own.
     mounts: >-
       {{ [{'type': 'volume', 'target': '/var/lib/containerd'}]
-      + ([{'type': 'volume', 'target': '/var/lib/elastickv'}] if molecule_scenario in ['backups', 'day2', 'disaster'] else []) }}
+      + ([{'type': 'volume', 'target': '/var/lib/elastickv'}] if molecule_scenario in ['backups', 'day2', 'disaster', 'large'] else []) }}
     volumes:
       # A volume, because overlay2 does not work on the overlay file system of a container.
       - "{{ molecule_prefix }}-{{ item }}:/var/lib/docker"

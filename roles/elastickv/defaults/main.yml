@@ -28,7 +28,7 @@ elastickv_encryption_previous_key: ""
 elastickv_encryption_key_command: ""
 elastickv_scratch_path: "{{ elastickv_data_path | normpath | dirname if _elastickv_encrypted else '/var/tmp' }}"
 elastickv_user_id: 10001
-elastickv_gate_seconds: 90
+elastickv_gate_seconds: null
 elastickv_gate_stable_seconds: 2
 elastickv_raft_redis_map: ""
 elastickv_raft_dynamo_map: ""
@@ -57,7 +57,8 @@ _elastickv_gone: []
 _elastickv_table: false
 _elastickv_absent: []
 _elastickv_learners: "{{ _elastickv_nodes | selectattr('learner') | map(attribute='id') | list }}"
-_elastickv_wait_seconds: "{{ elastickv_gate_seconds }}"
+_elastickv_wait_seconds: "{{ _elastickv_gate_seconds }}"
+_elastickv_patient: "{{ elastickv_gate_seconds is none }}"
 _elastickv_stable_seconds: "{{ elastickv_gate_stable_seconds }}"
 _elastickv_scale: false
 _elastickv_restore_step: ""

@@ -156,8 +156,9 @@ argument_specs:
         description: Options of the log driver. The default keeps five files of 10 MB; V(journald) needs V({}).
       elastickv_gate_seconds:
         type: int
-        default: 90
-        description: How long to wait for a healthy cluster before the playbook fails.
+        description: >-
+          The longest wait for a healthy cluster. If it is not set, a playbook waits for as long as a node catches up, and fails
+          after 90 seconds without progress.
       elastickv_gate_stable_seconds:
         type: int
         default: 2
@@ -258,6 +259,7 @@ argument_specs:
     options:
       _elastickv_absent: {type: list, description: "IDs of nodes that need not be healthy, besides those that --limit excludes."}
       _elastickv_wait_seconds: {type: float, description: Replaces O(elastickv_gate_seconds).}
+      _elastickv_patient: {type: bool, description: Whether the wait begins again whenever a node that catches up makes progress.}
       _elastickv_stable_seconds: {type: float, description: Replaces O(elastickv_gate_stable_seconds).}
   keep_quorum:
     short_description: Fail if the hosts of this play cannot be stopped without the loss of the quorum

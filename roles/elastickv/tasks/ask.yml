@@ -9,6 +9,7 @@
     absent: "{{ __elastickv_absent | default([]) }}"
     learners: "{{ _elastickv_learners }}"
     wait: "{{ __elastickv_wait | default(0) }}"
+    patient: "{{ _elastickv_patient }}"
     stable: "{{ _elastickv_stable_seconds }}"
     table: "{{ _elastickv_table }}"
   loop: >-

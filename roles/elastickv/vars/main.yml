@@ -22,6 +22,7 @@ _elastickv_facts: >-
 _elastickv_neighbors: "{{ _elastickv_host.neighbors | default([]) | selectattr('running') | map(attribute='container') | list }}"
 _elastickv_shares_machines: "{{ _elastickv_facts.values() | map(attribute='neighbors', default=[]) | select | list | length > 0 }}"
 
+_elastickv_gate_seconds: "{{ 90 if elastickv_gate_seconds is none else elastickv_gate_seconds }}"
 # Docker kills a stopping node after this time. The node ends earlier, unless it must still write much data to the disk.
 _elastickv_stop_seconds: "{{ 60 | elastickv.cluster.elastickv_stop_seconds }}"
 _elastickv_owner: "{{ '' if _elastickv_processes else elastickv_user_id }}"
@@ -44,7 +45,6 @@ _elastickv_ansible: >-
 # Runs a program with the settings that the role elastickv_backup has written for restic. So no password is on a command line.
 _elastickv_with_restic: [systemd-run, --quiet, --wait, --pipe, --collect, "--property=EnvironmentFile={{ _elastickv_restic_file }}"]
 _elastickv_backup_program: /usr/local/sbin/elastickv{{ _elastickv_suffix }}-backup
-_elastickv_restic: "{{ _elastickv_with_restic + ['/usr/bin/env', 'restic'] }}"
 
 # Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.
 _elastickv_old_variables:

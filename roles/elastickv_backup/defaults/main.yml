@@ -9,7 +9,7 @@ elastickv_backup_keep: [--keep-within=2d, --keep-daily=7, --keep-weekly=5, --kee
 elastickv_backup_scratch_path: "{{ _elastickv_scratch }}/elastickv{{ _elastickv_suffix }}-verify"
 elastickv_backup_archive_path: ""
 elastickv_backup_archive_days: 7
-elastickv_backup_archive_seconds: 900
+elastickv_backup_archive_seconds: null
 elastickv_backup_stall_seconds: 300
 elastickv_backup_take_over: false
 _elastickv_backup_timers: true

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Backs up the cluster with restic, and verifies backups. systemd runs this on every machine.
 
-    elastickv_backup.py create|verify|first|take-charge|list --delay 900 --container elastickv ...
+    elastickv_backup.py create|verify|first|take-charge|list|fetch --delay 900 --container elastickv ...
 
 The machines begin one after the other. The first whose node works does the task, and the others notice this. So backups
 do not depend on a certain machine. `first` makes and verifies a backup if the cluster has no verified one.
@@ -11,7 +11,9 @@ has numbered records of which cluster is in charge, and only that one makes and 
 them with `take-charge`; a timer never does. It refuses a cluster that was not made from the data in the repository,
 unless ELASTICKV_BACKUP_REPLACES is "any" or has the ID of the cluster in charge.
 
-`list` prints the clusters and the backups as JSON, and writes nothing.
+`list` prints the clusters and the backups as JSON, and writes nothing. `fetch` copies a backup to --scratch.
+
+Nothing that makes progress is ended. The progress is written to standard error.
 
 The settings of restic, such as RESTIC_REPOSITORY, are in the environment. The cluster learns whether a backup or a
 verification has failed, and shows it in its status.
@@ -36,17 +38,20 @@ from collections.abc import Callable
 from datetime import datetime
 from functools import partial
 from glob import escape, glob
-from typing import Any, NamedTuple
+from typing import IO, Any, NamedTuple
 
 HOST, TAG, VERIFIED, FILE = "elastickv", "elastickv", "verified", "elastickv.backup"
 RECORD = "elastickv-in-charge"
 """The tag of a record, which is a tiny snapshot. It lacks TAG, so `restic forget` never sees it."""
 SHARED_LOCK_SECONDS = 6 * 3600
-"""How long a machine waits for another one that may be doing the task. It could also be `restic mount`."""
+"""How long a machine waits for another one that may be doing the task, unless a node is making a backup.
+It could also be `restic mount`."""
 STALL_SECONDS = float(os.environ.get("ELASTICKV_BACKUP_STALL_SECONDS", "300"))
-"""A task fails when a short command of restic takes longer, or when no data flow for this time."""
+"""A task fails when it makes no progress for this time."""
 LONG_SECONDS = 6 * 3600
-"""The limit for the steps whose progress cannot be seen: `restic forget --prune`, and the end of a verification."""
+"""The limit for the end of a verification by a release up to 0.5.0, which shows no progress."""
+SHOW_SECONDS = 30
+LOOK_SECONDS = 1.0
 
 
 class Failed(Exception):
@@ -87,24 +92,90 @@ def logged(stderr: bytes) -> str:
     return f": {causes[0]}" if causes else ""
 
 
-def restic(*words: str, text: str = "") -> str:
-    seconds = LONG_SECONDS if words[0] == "forget" else STALL_SECONDS
-    try:
-        done = subprocess.run(
-            ["restic", *words],
-            check=False,
-            input=text.encode(),
-            capture_output=True,
-            env=environment(),
-            timeout=seconds,
+def size_text(size_bytes: float) -> str:
+    return f"{size_bytes / 1e9:,.2f} GB" if size_bytes >= 1e9 else f"{size_bytes / 1e6:.1f} MB"
+
+
+class Meter:
+    """Shows how much of a backup has come from the repository."""
+
+    def __init__(self, step: str, backup_id: str) -> None:
+        self._step, self._backup_id = step, backup_id
+        self._shown_at, self._shown_bytes, self._total_bytes = time.monotonic(), 0, 0
+
+    def show(self, done_bytes: int) -> None:
+        now = time.monotonic()
+        if now < self._shown_at + SHOW_SECONDS or done_bytes == self._shown_bytes:
+            return
+        rate = (done_bytes - self._shown_bytes) / (now - self._shown_at)
+        self._shown_at, self._shown_bytes = now, done_bytes
+        if not self._total_bytes:  # short tasks save this call
+            with contextlib.suppress(Failed):
+                listed = restic("ls", "--no-lock", "--json", self._backup_id).splitlines()
+                self._total_bytes = sum(json.loads(line).get("size", 0) for line in listed)
+        total = max(self._total_bytes, done_bytes)
+        seconds = (total - done_bytes) / rate
+        left = f"{seconds // 60:.0f} minutes" if seconds >= 120 else f"{seconds:.0f} s"
+        sys.stderr.write(
+            f"{self._step}: {size_text(done_bytes)} of {size_text(total)}, {size_text(rate)}/s, {left} left\n"
         )
-    except subprocess.TimeoutExpired as late:
-        cause = logged(late.stderr or b"") or "; check that the storage answers"
-        raise Failed(f"restic {words[0]} has not finished in {seconds:.0f} s{cause}") from None
-    cause = logged(done.stderr)
-    if done.returncode:
-        raise Failed(f"restic {words[0]} failed with exit code {done.returncode}{cause}")
-    return done.stdout.decode()
+
+
+def transferred(process: subprocess.Popen[bytes], *counters: str) -> int:
+    """Return how many bytes a process has read (rchar) or written (wchar), with files, pipes and sockets."""
+    with contextlib.suppress(OSError), open(f"/proc/{process.pid}/io", encoding="ascii") as file:
+        return sum(int(value) for name, value in (line.split(": ") for line in file) if name in counters)
+    return 0
+
+
+def traffic(process: subprocess.Popen[bytes]) -> int:
+    """Return a number that changes while restic works. It hardly does when restic only refreshes its lock."""
+    return transferred(process, "rchar", "wchar") >> 16
+
+
+def wait_until(is_done: Callable[[], object], progress: Callable[[], object], seconds: Callable[[], float]) -> None:
+    """Raise TimeoutError when `progress` has returned the same for `seconds`. `is_done` waits for LOOK_SECONDS."""
+    seen, since = None, time.monotonic()
+    while not is_done():
+        if (now := progress()) != seen:
+            seen, since = now, time.monotonic()
+        elif time.monotonic() > since + seconds():
+            raise TimeoutError(f"no progress for {seconds():.0f} s")
+
+
+def has_ended(process: subprocess.Popen[bytes]) -> bool:
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        process.wait(LOOK_SECONDS)
+    return process.returncode is not None
+
+
+def restic(*words: str, text: str = "", meter: Meter | None = None) -> str:
+    with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as said:
+        os.pwrite(given.fileno(), text.encode(), 0)
+        process = subprocess.Popen(["restic", *words], stdin=given, stdout=output, stderr=said, env=environment())
+
+        def progress() -> int:
+            if meter:
+                meter.show(transferred(process, "wchar"))
+            return traffic(process)
+
+        try:
+            wait_until(partial(has_ended, process), progress, lambda: STALL_SECONDS)
+        except TimeoutError as stall:
+            cause = logged(content(said)) or "; check that the storage answers"
+            raise Failed(f"restic {words[0]} has made {stall}{cause}") from None
+        finally:
+            process.kill()
+            process.wait()
+        cause = logged(content(said))
+        if process.returncode:
+            raise Failed(f"restic {words[0]} failed with exit code {process.returncode}{cause}")
+        return content(output).decode()
+
+
+def content(file: IO[bytes], offset: int = 0) -> bytes:
+    """Read a file without moving the position at which another process writes."""
+    return os.pread(file.fileno(), os.fstat(file.fileno()).st_size - offset, offset)
 
 
 def charge_of(snapshot: dict[str, Any]) -> Charge:
@@ -171,6 +242,14 @@ def locks() -> list[dict[str, Any]]:
     return found
 
 
+def makes_backup(settings: argparse.Namespace) -> bool:
+    """Report whether a backup of any node makes progress."""
+    command = ["docker", "exec", settings.container, "/app", "status", "--json"]
+    found = subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True)
+    work = [work for node in json.loads(found.stdout or "{}").get("nodes", ()) for work in node.get("long_work") or ()]
+    return any(each["kind"] == "backup" and each["idle_seconds"] < STALL_SECONDS for each in work)
+
+
 def wait_for_others(settings: argparse.Namespace, *, also_shared: bool) -> None:
     """Wait while another process has locked the repository. restic lists a backup only when it is complete.
 
@@ -178,7 +257,7 @@ def wait_for_others(settings: argparse.Namespace, *, also_shared: bool) -> None:
     earlier goes on, and a prune then deletes what it has uploaded."""
     began, waited = time.monotonic(), False
     while True:
-        shared = also_shared and time.monotonic() - began < SHARED_LOCK_SECONDS
+        shared = also_shared and (time.monotonic() - began < SHARED_LOCK_SECONDS or makes_backup(settings))
         if any(lock["exclusive"] or shared for lock in locks()):
             waited = True
             time.sleep(settings.poll_seconds)
@@ -200,59 +279,99 @@ def made_at(snapshot: dict[str, Any]) -> float:
     return datetime.fromisoformat(text + zone).timestamp() + float(f"0.{digits}0")
 
 
-def pipe(source: list[str], target: list[str]) -> None:
-    """Send the output of one command to another, of which one is restic."""
-    with tempfile.TemporaryFile() as said:
-        failed = _pipe(source, target, {"stderr": said, "env": environment()})
-        said.seek(0)
-        cause = logged(said.read())
-    if failed:
-        command, code = failed
-        raise Failed(f"{' '.join(command[:4])} … failed with exit code {code}{cause if command[0] == 'restic' else ''}")
+class Side:
+    """One of the two commands of a pipe: restic, or the program elastickv in a container."""
 
+    def __init__(self, command: list[str], said: IO[bytes], **streams: Any) -> None:
+        self._command, self._said, self._is_restic = command, said, command[0] == "restic"
+        self._passed_on, self._last_line, self._advances = 0, "", 0
+        settings = environment() if self._is_restic else None
+        self.process = subprocess.Popen(command, bufsize=0, stderr=said, env=settings, **streams)
 
-def _pipe(source: list[str], target: list[str], of_restic: dict[str, Any]) -> tuple[list[str], int] | None:
-    """Return the command that has failed. If the first one fails, the other must not believe that it has all."""
-    reads, writes = (of_restic, {}) if source[0] == "restic" else ({}, of_restic)
-    writer = subprocess.Popen(target, stdin=subprocess.PIPE, bufsize=0, **writes)
-    reader = subprocess.Popen(source, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, bufsize=0, **reads)
-    assert writer.stdin is not None
-    assert reader.stdout is not None
-    try:
+    def pass_on(self) -> None:
+        """Show the lines that elastickv has written meanwhile."""
+        lines = b"" if self._is_restic else content(self._said, self._passed_on)
+        for line in lines[: lines.rfind(b"\n") + 1].splitlines(keepends=True):
+            self._passed_on += len(line)
+            self._last_line = line.decode(errors="replace").strip()
+            sys.stderr.write(f"{self._last_line}\n")
+            if re.search(r": [\d.,]+ [kMGT]?B\b", self._last_line) and "no progress" not in self._last_line:
+                self._advances += 1
+
+    def _progress(self) -> object:
+        """A node sends nothing while it sorts a large backup, so only the lines of elastickv show its progress."""
+        self.pass_on()
+        return traffic(self.process) if self._is_restic else self._advances
+
+    def wait_until(self, is_done: Callable[[], object], if_silent: float = STALL_SECONDS) -> None:
+        """`if_silent` is the limit for a release of elastickv that shows no progress."""
         try:
-            _copy(reader.stdout.fileno(), writer.stdin.fileno())
-        except BrokenPipeError:  # the target has ended early, and its exit code says why
-            pass
-        else:
-            if reader.wait(STALL_SECONDS):
-                return source, reader.returncode
-        writer.stdin.close()
-        return (target, writer.returncode) if writer.wait(LONG_SECONDS if reads else STALL_SECONDS) else None
-    except (TimeoutError, subprocess.TimeoutExpired):
-        raise Failed(f"there was no progress for {STALL_SECONDS:.0f} s; check that the storage answers") from None
-    finally:
-        for process in (writer, reader):
-            process.kill()
-            process.wait()
-        reader.stdout.close()
-        writer.stdin.close()
+            wait_until(
+                is_done, self._progress, lambda: STALL_SECONDS if self._is_restic or self._advances else if_silent
+            )
+        except TimeoutError as stall:
+            suspect = "the storage answers" if self._is_restic else "the node and the disk of this machine work"
+            raise Failed(f"{self._name} has made {stall}; check that {suspect}") from None
+
+    def finish(self, if_silent: float = STALL_SECONDS) -> None:
+        self.wait_until(partial(has_ended, self.process), if_silent)
+        if self.process.returncode:
+            raise Failed(f"{self._name} failed with exit code {self.process.returncode}{self.end()}")
+
+    def end(self) -> str:
+        """End the command, and return the cause of its failure."""
+        self.process.kill()
+        self.process.wait()
+        self.pass_on()
+        if not self._is_restic:
+            return self._last_line and f": {self._last_line}"
+        rest = content(self._said, self._passed_on)
+        self._passed_on += len(rest)
+        return logged(rest)
+
+    @property
+    def _name(self) -> str:
+        return f"{' '.join(self._command[:4])} …"
 
 
-def _copy(source: int, target: int) -> None:
-    """Raises TimeoutError when one side stalls."""
+def pipe(source: list[str], target: list[str], meter: Meter | None = None) -> None:
+    """Send the output of one command to another. If the first one fails, the other must not believe that it has all."""
+    with contextlib.ExitStack() as stack:
+        writer = Side(target, stack.enter_context(tempfile.TemporaryFile()), stdin=subprocess.PIPE)
+        assert writer.process.stdin is not None
+        stack.callback(writer.process.stdin.close)
+        stack.callback(writer.end)
+        reader = Side(
+            source, stack.enter_context(tempfile.TemporaryFile()), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE
+        )
+        assert reader.process.stdout is not None
+        stack.callback(reader.process.stdout.close)
+        stack.callback(reader.end)
+        # If the target has ended early, its exit code says why.
+        with contextlib.suppress(BrokenPipeError):
+            _copy(reader, reader.process.stdout.fileno(), writer, writer.process.stdin.fileno(), meter)
+            reader.finish()
+        writer.process.stdin.close()
+        writer.finish(if_silent=LONG_SECONDS)
 
-    def wait(readable: list[int], writable: list[int]) -> None:
-        if not any(select.select(readable, writable, [], STALL_SECONDS)):
-            raise TimeoutError
 
+def _copy(reader: Side, source: int, writer: Side, target: int, meter: Meter | None) -> None:
     os.set_blocking(target, False)
+    copied, looked_at = 0, time.monotonic()
     while True:
-        wait([source], [])
+        reader.wait_until(lambda: select.select([source], [], [], LOOK_SECONDS)[0])
         if not (part := memoryview(os.read(source, 1 << 20))):
             return
+        copied += len(part)
         while part:
-            wait([], [target])
+            writer.wait_until(lambda: select.select([], [target], [], LOOK_SECONDS)[1])
             part = part[os.write(target, part) :]
+        if time.monotonic() > looked_at + LOOK_SECONDS:
+            looked_at = time.monotonic()
+            reader.pass_on()
+            writer.pass_on()
+            if meter:
+                meter.show(copied)
 
 
 def reported(task: Callable[[argparse.Namespace], str], settings: argparse.Namespace) -> str:
@@ -311,7 +430,7 @@ def create(settings: argparse.Namespace) -> str:
 def remove_leftovers(scratch: str) -> None:
     """A verification leaves a copy of all data if its machine loses power."""
     for path in glob(f"{escape(scratch)}/elastickv-verify-*"):
-        if os.path.getmtime(path) < time.time() - 20 * 3600:
+        if max(map(os.path.getmtime, glob(f"{escape(path)}/**", recursive=True) or [path])) < time.time() - 20 * 3600:
             shutil.rmtree(path, ignore_errors=True)
 
 
@@ -340,6 +459,7 @@ def verify(settings: argparse.Namespace) -> str:
          "--volume", f"{settings.scratch}:/scratch", *settings.tls,
          "--volumes-from", f"{settings.container}:ro",  # for the secret of the cluster, to record the result
          found.stdout.strip(), "verify", "-", "--scratch", "/scratch", "--address", settings.address],
+        Meter("verify, fetching", last["id"]),
     )  # fmt: skip
     wait_for_others(settings, also_shared=True)
     restic("tag", "--quiet", "--add", VERIFIED, last["id"])
@@ -350,6 +470,12 @@ def verify(settings: argparse.Namespace) -> str:
     if tagged is None:
         raise Failed(f"the backup {name_of(last)} can be used, but restic has not tagged it")
     return f"verified the backup {name_of(last)}; its ID is now {name_of(tagged)}"
+
+
+def fetch(settings: argparse.Namespace) -> str:
+    words = ("restore", settings.backup, "--no-lock", "--target", settings.scratch)
+    restic(*words, meter=Meter("restore, fetching", settings.backup))
+    return f"fetched the backup {settings.backup}"
 
 
 def first(settings: argparse.Namespace) -> str:
@@ -406,6 +532,7 @@ TASKS: dict[str, Callable[[argparse.Namespace], str]] = {
     "verify": partial(reported, verify),
     "first": first,
     "take-charge": take_charge,
+    "fetch": fetch,
 }
 
 
@@ -416,6 +543,7 @@ def main() -> int:
     parser.add_argument("--container", default="elastickv", help="container of the node")
     parser.add_argument("--address", default="localhost:50051", help="address of the node")
     parser.add_argument("--scratch", default="/var/tmp/elastickv-verify", help="directory for the restored data")
+    parser.add_argument("--backup", default="latest", help="ID of the backup to fetch")
     parser.add_argument("--tls", type=str.split, default=[], help="options of `docker run` to connect with TLS")
     parser.add_argument("--keep", action="append", default=[], help="option of `restic forget`, such as --keep-daily=7")
     parser.add_argument("--poll-seconds", type=float, default=20, help="how often to look whether a lock is gone")

@@ -67,8 +67,9 @@ argument_specs:
           system that all machines share and that does not fail with them, such as NFS. If empty, there is no archive.
       elastickv_backup_archive_seconds:
         type: int
-        default: 900
-        description: How long playbooks/backup.yml waits until the archive has its first backup and is up to date.
+        description: >-
+          The longest time that playbooks/backup.yml waits until the archive has its first backup and is up to date. If it is not set,
+          the playbook fails after 15 minutes in which no backup has made progress.
       elastickv_backup_archive_days:
         type: int
         default: 7
@@ -76,7 +77,7 @@ argument_specs:
       elastickv_backup_stall_seconds:
         type: int
         default: 300
-        description: A backup or a verification fails, and is reported, when the storage does not answer or no data flow for this time.
+        description: A backup or a verification fails, and is reported, when it makes no progress for this time. Use at least 60.
       elastickv_backup_take_over:
         type: bool
         default: false

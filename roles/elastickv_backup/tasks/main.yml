@@ -30,7 +30,7 @@
   when: not ansible_check_mode
 
 - name: Make and verify the first backup
-  ansible.builtin.command:
+  elastickv.cluster.elastickv_command:
     argv: "{{ _elastickv_backup_command + ['first'] + _elastickv_backup_options }}"
   register: __elastickv_backup_first
   changed_when: "'made the backup' in __elastickv_backup_first.stdout"
@@ -44,17 +44,12 @@
   when: not ansible_check_mode
 
 - name: Wait until the archive can be restored
-  vars:
-    # Nodes of release 0.1.0 do not know this.
-    __elastickv_backup_times: >-
-      {{ __elastickv_backup_status.nodes | selectattr('archive_restorable', 'defined') | map(attribute='archive_restorable') }}
   elastickv.cluster.elastickv_info:
     program: [docker, exec, "{{ elastickv_container_name }}", /app]
     nodes: "{{ _elastickv_addresses }}"
-  register: __elastickv_backup_status
-  until: not __elastickv_backup_times or (__elastickv_backup_times | select | list + [0]) | max > now().timestamp() - 120
-  retries: "{{ elastickv_backup_archive_seconds | int // 2 }}"
-  delay: 2
+    archive: true
+    wait: "{{ 900 if elastickv_backup_archive_seconds is none else elastickv_backup_archive_seconds }}"
+    patient: "{{ elastickv_backup_archive_seconds is none }}"
   run_once: true
   when:
     - elastickv_backup_archive_path | length > 0

@@ -36,6 +36,7 @@
         tasks_from: gate
       vars:
         _elastickv_wait_seconds: "{{ elastickv_firewall_gate_seconds }}"
+        _elastickv_patient: false
         _elastickv_absent: "{{ _elastickv_status.silent }}"
       when:
         - _elastickv_status | elastickv.cluster.elastickv_otherwise_healthy

@@ -52,7 +52,10 @@
     rolespec_validate: false
   vars:
     _elastickv_learners: "{{ _elastickv_members_learners }}"
-    # Nothing has waited for the data of a learner yet.
-    _elastickv_wait_seconds: >-
-      {{ elastickv_gate_seconds | int + (elastickv_members_join_seconds | int if _elastickv_members_joining | selectattr('learner') | list else 0) }}
+    # Nothing has waited for the data of a learner yet. Releases up to 0.5.0 do not report the progress of a snapshot.
+    __elastickv_members_learns: "{{ _elastickv_members_joining | selectattr('learner') | list | length > 0 }}"
+    __elastickv_members_seconds: >-
+      {{ elastickv_members_join_seconds | int or (0 if _elastickv_status.nodes | selectattr('long_work', 'defined') | list else 300) }}
+    _elastickv_wait_seconds: "{{ _elastickv_gate_seconds | int + (__elastickv_members_seconds | int if __elastickv_members_learns else 0) }}"
+    _elastickv_patient: "{{ not elastickv_members_join_seconds | int if __elastickv_members_learns else elastickv_gate_seconds is none }}"
   run_once: true

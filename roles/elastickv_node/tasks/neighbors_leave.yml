@@ -14,7 +14,7 @@
   elastickv.cluster.elastickv_clusters:
     step: leave
     containers: "{{ _elastickv_host.neighbors | map(attribute='container') | list }}"
-    wait: "{{ elastickv_gate_seconds }}"
+    wait: "{{ _elastickv_gate_seconds }}"
   register: __elastickv_node_neighbors
   any_errors_fatal: true
   when: inventory_hostname == __elastickv_node_turn.host

@@ -3,4 +3,5 @@
   elastickv.cluster.elastickv_clusters:
     step: return
     left: "{{ __elastickv_node_neighbors.nodes }}"
-    wait: "{{ elastickv_gate_seconds }}"
+    wait: "{{ _elastickv_gate_seconds }}"
+    patient: "{{ _elastickv_patient }}"

@@ -14,5 +14,5 @@
     ca_certs: "{{ _elastickv_tls_path ~ '/ca.crt' if _elastickv_tls_mode != 'off' else omit }}"
     client_cert_file: "{{ _elastickv_tls_path ~ '/node.crt' if _elastickv_tls_mode != 'off' else omit }}"
     client_key_file: "{{ _elastickv_tls_path ~ '/node.key' if _elastickv_tls_mode != 'off' else omit }}"
-    wait: "{{ elastickv_gate_seconds }}"
+    wait: "{{ _elastickv_gate_seconds }}"
   when: _elastickv_secrets.files | length > 0 and not ansible_check_mode

@@ -10,7 +10,8 @@
   elastickv.cluster.elastickv_info:
     container: "{{ elastickv_container_name }}"
     nodes: "{{ {elastickv_id: _elastickv_node.raft} }}"
-    wait: "{{ elastickv_gate_seconds }}"
+    wait: "{{ _elastickv_gate_seconds }}"
+    patient: "{{ _elastickv_patient }}"
     stable: 0
   register: __elastickv_restore_started
 

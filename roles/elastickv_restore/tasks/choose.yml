@@ -24,7 +24,7 @@
   when: _elastickv_host.container | length > 0 and not elastickv_restore_rehearsal | bool
 
 - name: Look at the data of the node
-  ansible.builtin.command:
+  elastickv.cluster.elastickv_command:
     argv: "{{ _elastickv_restore_run + ['--network=none', elastickv_image, 'inspect', '--json'] }}"
   register: __elastickv_restore_inspected
   changed_when: false

@@ -3,6 +3,13 @@
   ansible.builtin.debug:
     msg: "{{ inventory_hostname }} reads the data of {{ _elastickv_restore_chosen.text }}, and writes them beside its present data"
 
+# It may go on for hours, and would write into the directory of this run.
+- name: End the program of an interrupted run
+  community.docker.docker_container:
+    name: "{{ _elastickv_restore_container }}"
+    state: absent
+    force_kill: true
+
 - name: Create the directories, and remove what an interrupted run has left
   vars:
     __elastickv_restore_directory: {state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
@@ -24,9 +31,11 @@
       when: _elastickv_host.data.node_id != elastickv_id | string
 
     - name: Copy the data, so that the original stays unchanged
-      ansible.builtin.command:
+      elastickv.cluster.elastickv_command:
         argv: [cp, --archive, --dereference, --reflink=auto, --target-directory, "{{ _elastickv_restore_draft }}", identity.json, log, state]
         chdir: "{{ elastickv_data_path }}"
+        copies: [log, state]
+        target: "{{ _elastickv_restore_draft }}"
       changed_when: true
 
 - name: Copy the backup to the host
@@ -68,8 +77,10 @@
       when: not __elastickv_restore_id
 
     - name: Get the backup from the repository
-      ansible.builtin.command:
-        argv: "{{ _elastickv_restic + ['restore', __elastickv_restore_id, '--no-lock', '--target', _elastickv_restore_path] }}"
+      elastickv.cluster.elastickv_command:
+        argv: >-
+          {{ _elastickv_with_restic + ['--setenv=ELASTICKV_BACKUP_STALL_SECONDS=' ~ elastickv_backup_stall_seconds | default(300) | int,
+          _elastickv_backup_program, 'fetch', '--backup=' ~ __elastickv_restore_id, '--scratch=' ~ _elastickv_restore_path] }}
       changed_when: true
 
     - name: Let the user of the node read the backup
@@ -91,9 +102,9 @@
         {{ _elastickv_restore_from_archive + ['--raftId=' ~ elastickv_id] + (['--until', _elastickv_restore_to] if elastickv_restore_to else [])
         + (['--until', _elastickv_restore_chosen.unix_ms | string] if _elastickv_restore_chosen.damage | default('') else [])
         + (['--cluster', _elastickv_restore_chosen.cluster_id] if _elastickv_restore_chosen.cluster_id else []) }}
-  ansible.builtin.command:
+  elastickv.cluster.elastickv_command:
     argv: >-
-      {{ _elastickv_restore_run + __elastickv_restore_words[_elastickv_restore_chosen.kind]
+      {{ _elastickv_restore_run + ['--name=' ~ _elastickv_restore_container] + __elastickv_restore_words[_elastickv_restore_chosen.kind]
       + ['--raftDataDir=/var/lib/elastickv/' ~ _elastickv_restore_draft, '--address=' ~ _elastickv_node.raft, '--json'] }}
   register: __elastickv_restore_created
   changed_when: true

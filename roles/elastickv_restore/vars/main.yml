@@ -4,6 +4,7 @@ _elastickv_restore_path: "{{ _elastickv_scratch }}/{{ elastickv_container_name }
 _elastickv_restore_settings: /run/{{ elastickv_container_name }}-restore
 # In the data directory, for the new data until they take the place of the present data.
 _elastickv_restore_draft: aside-restored
+_elastickv_restore_container: "{{ elastickv_container_name }}-restore"
 # Runs a command with the data directory of the node.
 _elastickv_restore_run:
   [docker, run, --rm, --pull=never, "--user={{ elastickv_user_id }}:{{ elastickv_user_id }}", "--volume={{ elastickv_data_path }}:/var/lib/elastickv"]

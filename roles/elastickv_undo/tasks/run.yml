@@ -77,13 +77,13 @@
       when: _elastickv_undo_in_s3 | bool
 
     - name: Read the data of that time, and bring the selection back
-      ansible.builtin.command:
+      elastickv.cluster.elastickv_command:
         argv: >-
           {{ ['docker', 'run', '--rm', '--name', _elastickv_undo_name, '--pull', 'never', '--network', 'host', '--no-healthcheck',
           '--user', elastickv_user_id ~ ':' ~ elastickv_user_id, '--cap-drop', 'ALL', '--security-opt', 'no-new-privileges']
           + _elastickv_undo_mounts + [elastickv_image, 'undo', _elastickv_undo_archive if _elastickv_undo_in_s3 | bool else '/archive']
           + _elastickv_undo_selection + _elastickv_undo_flags.items() | selectattr(1) | map('join', '=') | list }}
-        expand_argument_vars: false
+        shown: stdout
       register: __elastickv_undo_result
       changed_when: __elastickv_undo_result.rc != 2 and __elastickv_undo_result.stdout_lines[-1:] != ['there is nothing to change']
       failed_when: false

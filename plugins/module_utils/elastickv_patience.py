@@ -1,0 +1,93 @@
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""Decides how long a module waits for a cluster, and shows what it waits for."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any
+
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_codes import nodes_of_problems
+
+ROUND_SECONDS = 15
+"""How long the program waits before the module looks at the progress, and how often that is shown."""
+
+Status = Mapping[str, Any]
+
+
+class Patience:
+    """A wait of `seconds`. If it is `renewed`, this time begins again whenever the awaited work makes progress."""
+
+    def __init__(self, seconds: float, renewed: bool) -> None:
+        self._seconds, self._renewed = seconds, renewed
+        self._began = self._since = self._shown_at = time.monotonic()
+        self._committed = 0
+        self._applied: dict[str, int] = {}
+        self._lines: list[str] = []
+
+    @property
+    def seconds_left(self) -> float:
+        return self._since + self._seconds - time.monotonic()
+
+    def next_round(self, stable_seconds: float = 0) -> float:
+        """Return how long the program may wait now. No round is too short to see a stable leader."""
+        seconds = ROUND_SECONDS + stable_seconds
+        return (
+            seconds
+            if self.seconds_left > 2 * seconds
+            else max(self.seconds_left, min(self._seconds, stable_seconds + 1))
+        )
+
+    def note_catching_up(self, status: Status) -> None:
+        """Only the nodes with a problem count. Other work, such as a backup, does not make the cluster healthy."""
+        troubled, self._lines = set(nodes_of_problems(status)) if status.get("nodes") else set(), []
+        for node, work in _work(status, ("sending_snapshot", "sending_log", "receiving_snapshot")):
+            if (node if work["kind"] == "receiving_snapshot" else work["member"]) in troubled:
+                self._note(node, work)
+        # A node also has a backlog when it has received all entries, and earlier releases report no work.
+        nodes = [node for node in status.get("nodes", ()) if "applied_index" in node]
+        for node in nodes:
+            if (
+                node["id"] in troubled
+                and self._applied.get(node["id"], self._committed) < node["applied_index"] < self._committed
+            ):
+                self._advanced(0)
+        self._applied = {node["id"]: node["applied_index"] for node in nodes}
+        self._committed = max((node["commit_index"] for node in nodes), default=0)
+        self._show("; ".join(status["problems"]))
+
+    def note_backups(self, status: Status, awaited: str) -> None:
+        self._lines = []
+        for node, work in _work(status, ("backup",)):
+            self._note(node, work)
+        self._show(awaited)
+
+    def failure(self, what: str, cause: str) -> str:
+        """Return the message for the end of the wait."""
+        text = f"{what} after {self._seconds:g} s"
+        if self._since > self._began:
+            text += " without progress"
+        return "; ".join([f"{text}: {cause}", *self._lines])
+
+    def _note(self, node: str, work: Mapping[str, Any]) -> None:
+        self._lines.append(f"{node}: {progress_file.line_of(work)}")
+        # A transfer that fails at once is begun again and again.
+        if work["done_bytes"]:
+            self._advanced(work["idle_seconds"])
+
+    def _advanced(self, seconds_ago: float) -> None:
+        if self._renewed:
+            self._since = max(self._since, time.monotonic() - seconds_ago)
+
+    def _show(self, awaited: str) -> None:
+        if time.monotonic() - self._shown_at >= ROUND_SECONDS:
+            self._shown_at = time.monotonic()
+            for line in self._lines or [f"waiting: {awaited}"]:
+                progress_file.show(line)
+
+
+def _work(status: Status, kinds: Collection[str]) -> Iterator[tuple[str, Mapping[str, Any]]]:
+    for node in status.get("nodes", ()):
+        yield from ((node["id"], work) for work in node.get("long_work") or () if work["kind"] in kinds)
