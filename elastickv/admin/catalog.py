@@ -483,7 +483,8 @@ _CANNOT_CATCH_UP: Final = {
     ),
     Code.NOT_ACKNOWLEDGING: Entry(
         "`it has acknowledged no entry for … s`",
-        "The member's disk is full or hangs. The leader reports this after 10 s.",
+        "The member's disk is full or hangs. The leader reports this after 10 s. A member that only writes slowly is "
+        "not reported.",
         (_READ_THE_LOG,),
     ),
     Code.NOT_ANSWERING: Entry(

@@ -15,6 +15,7 @@ from elastickv.marks import reached
 from elastickv.raft.types import Message
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
+from elastickv.thresholds import THRESHOLDS
 
 SIGN_OF_LIFE_SECONDS: Final = 2.0
 """A flush may take minutes. While it advances, one entry is taken this often, so that the leader sees progress."""
@@ -34,14 +35,15 @@ class Backpressure:
         replica = self._replica
         known = replica.node.last_index - append.index
         unflushed_bytes = replica.view.unflushed_bytes
-        if unflushed_bytes < self._most_unflushed_bytes or not 0 <= known < len(append.entries):
+        most_bytes = min(self._most_unflushed_bytes, THRESHOLDS.backlog_bytes)
+        if unflushed_bytes < most_bytes or not 0 <= known < len(append.entries):
             return append
         if replica.awaits_snapshot:
             return append  # no flush will come, and the core answers with a request for the snapshot
         if (
             now - self._taken_at >= SIGN_OF_LIFE_SECONDS
             and self._flushing.commits > self._commits
-            and unflushed_bytes < 2 * self._most_unflushed_bytes
+            and unflushed_bytes < 2 * most_bytes
         ):
             self._taken_at, self._commits = now, self._flushing.commits
             return replace(append, entries=append.entries[: known + 1])
