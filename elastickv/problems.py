@@ -23,12 +23,12 @@ class Code(StrEnum):
     NOT_READY = auto()
     OTHER_LEADER = auto()
     NO_CLUSTER = auto()
+    CATCHING_UP = auto()
     UNEXPECTED_NODE = auto()
     TWO_CLUSTERS = auto()
     OTHER_CLUSTER_CALLS = auto()
 
     # differences from what the flags of `status` ask for
-    CATCHING_UP = auto()
     LEADER_UNSTABLE = auto()
     NOT_MEMBER = auto()
     UNEXPECTED_MEMBER = auto()

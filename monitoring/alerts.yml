@@ -11,7 +11,14 @@ groups:
           count by (cluster) (
             elastickv_raft_member_present{suffrage="voter"} and on (instance) elastickv_raft_local_state{state="leader"} == 1
           )
-      # The leader, and the voters from which it has received a message in the last ten seconds, unless they cannot catch up.
+      # For each member that is receiving or checking a snapshot.
+      - record: member:elastickv_snapshot_idle_seconds:min
+        expr: >-
+          min by (cluster, member_id) (
+            label_replace(elastickv_long_work_idle_seconds{kind="receiving_snapshot"}, "member_id", "$1", "node_id", "(.*)")
+          )
+      # The leader, and the voters from which it has received a message in the last ten seconds, unless they cannot catch up or
+      # are getting a snapshot.
       - record: cluster:elastickv_voters_reachable:count
         expr: >-
           1 + count by (cluster) (
@@ -19,6 +26,7 @@ groups:
             and on (instance, member_id) elastickv_raft_member_present{suffrage="voter"}
             and on (instance) elastickv_raft_local_state{state="leader"} == 1
             unless on (instance, member_id) elastickv_raft_member_stuck == 1
+            unless on (cluster, member_id) member:elastickv_snapshot_idle_seconds:min
           )
 
       - alert: ElastickvNodeDown
@@ -29,8 +37,9 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           runbook: docs/runbooks.md#elastickvnodedown
 
+      # A new member is not ready while it receives the data, which may take hours.
       - alert: ElastickvNodeNotReady
-        expr: elastickv_ready == 0
+        expr: elastickv_ready == 0 unless on (instance) elastickv_long_work_idle_seconds{kind="receiving_snapshot"} < 60
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -98,11 +107,14 @@ groups:
           summary: "{{ $labels.member_id }} is {{ $value }} log entries behind"
           runbook: docs/runbooks.md#elastickvfollowerlags
 
-      # Also for one that does not answer: a recovery from it would lose the writes of this time.
+      # Also for one that does not answer: a recovery from it would lose the writes of this time. Every new member is
+      # a learner while it gets its snapshot.
       - alert: ElastickvLearnerLags
         expr: >-
           elastickv_raft_member_lag_seconds > 30
           and on (instance, member_id) elastickv_raft_member_present{suffrage="learner"}
+          unless on (cluster, member_id)
+          (member:elastickv_snapshot_idle_seconds:min < 60 unless on (cluster, member_id) elastickv_raft_member_stuck == 1)
         for: 5m
         labels: {severity: warning}
         annotations:

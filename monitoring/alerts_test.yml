@@ -324,6 +324,33 @@ tests:
         exp_samples:
           - {labels: '{alertname="ElastickvLearnerLags", member_id="n5"}', value: 1}
 
+  - name: A new member raises no alert while its snapshot makes progress, and a voter that gets one does not count
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_raft_local_state{instance="a", state="leader"}', values: 1x30}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n1", suffrage="voter"}', values: 1x30}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n2", suffrage="voter"}', values: 1x30}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n3", suffrage="voter"}', values: 1x30}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n4", suffrage="learner"}', values: 1x30}
+      - {series: 'elastickv_raft_member_last_contact_seconds{instance="a", member_id="n2"}', values: 0.1x30}
+      - {series: 'elastickv_raft_member_last_contact_seconds{instance="a", member_id="n3"}', values: 0.1x30}
+      - {series: 'elastickv_raft_member_lag_seconds{instance="a", member_id="n4"}', values: 0+60x30}
+      - {series: 'elastickv_ready{instance="d", node_id="n4"}', values: 0x30}
+      - series: 'elastickv_long_work_idle_seconds{instance="d", node_id="n4", member_id="n1", kind="receiving_snapshot"}'
+        values: 0x15 60+60x14
+      - series: 'elastickv_long_work_idle_seconds{instance="c", node_id="n3", member_id="n1", kind="receiving_snapshot"}'
+        values: _x20 0x9
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="ElastickvNodeNotReady"}', value: 1}
+          - {labels: '{alertname="ElastickvLearnerLags"}', value: 1}
+          - {labels: '{alertname="ElastickvQuorumAtRisk"}', value: 1}
+
   - name: Sealing is behind at the leader; a short burst and the old figure of a follower do not count
     interval: 1m
     input_series:

@@ -72,6 +72,7 @@ STILL_HEARD: Final = (
         "between this machine and the node."
     ),
 )
+AWAIT_LEARNER: Final = (Way("Wait for the learner that is catching up, and stop no node meanwhile."),)
 VOTERS_APART: Final = Way(
     "A majority of the voters must reach each other. The other messages say what prevents this.",
 )
@@ -164,6 +165,14 @@ _CLUSTER: Final = {
         (Way("[Add the node](members.md).", _SCALE),),
         more="The first node of a cluster needs `--raftBootstrap` instead.",
     ),
+    Code.CATCHING_UP: Entry(
+        "`n2 is catching up: …`, `this node is catching up: …`, `n2 has applied … of … entries`",
+        "The member is receiving or checking a snapshot, or log entries that it lacks. The message has the bytes, the "
+        "rate and the remaining time of the present step. It is a problem if the member is new, or if `--wait` has "
+        "ended too early, and otherwise a warning.",
+        (Way("Wait, because the member catches up by itself. Do not replace it, and stop no other node meanwhile."),),
+        more="If the transfer stops, the leader reports that the member [cannot catch up](#a-member-cannot-catch-up).",
+    ),
     Code.UNEXPECTED_NODE: Entry(
         "`… is n1, not n2`",
         "Another node answers at the address of n2.",
@@ -200,9 +209,6 @@ _CLUSTER: Final = {
 }
 
 _FLAGS: Final = {
-    Code.CATCHING_UP: Entry(
-        "`n2 has applied … of … entries`", "With `--wait`: the node is still catching up.", (Way("Wait longer."),)
-    ),
     Code.LEADER_UNSTABLE: Entry(
         "`the leader or the term changed within the last … s`",
         "With `--wait`: the leadership has not been stable for as long as `--stable` demands.",
@@ -794,6 +800,7 @@ _DOCTOR: Final = {
         "`the cluster does not tolerate the loss of any node`",
         "The cluster has only one or two voters.",
         (Way("Add machines to the inventory, until there are three or five voters.", _SCALE),),
+        {"If a learner is catching up": AWAIT_LEARNER},
     ),
     Code.EVEN_VOTERS: Entry(
         "`… voters tolerate no more failures than … voters`",

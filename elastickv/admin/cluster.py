@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from elastickv.admin.catching_up import catching_up, is_joining, snapshot_receivers
 from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report, no_report, with_codes
 from elastickv.admin.watching import Watcher
 from elastickv.admin.zones import preference_of, zones_of
@@ -192,8 +193,8 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     members = source["members"] if source else []
     cluster_ids = sorted(clusters(reports))
     intact = [r["id"] for r in answers if r["members"] and _problem_code(r) not in _CANNOT_COMMIT]
-    # A node that cannot catch up, or is cut off, does not help to commit entries.
-    stuck = stuck_members(reports)
+    # A node that cannot catch up, waits for a snapshot or is cut off does not help to commit entries.
+    stuck = stuck_members(reports).keys() | snapshot_receivers(reports)
     heard = leader.get("heard_members") if leader else None
     cut_off = [r["id"] for r in answers if heard is not None and r["id"] not in heard and not r["leader_id"]]
     intact = [node_id for node_id in intact if node_id not in stuck and node_id not in cut_off]
@@ -307,12 +308,18 @@ def problems(
         found.append(Problem(Code.LEADER_SILENT, f"the leader {facts['silent_leader']} does not answer"))
     elif not facts["leader"]:
         found.append(Problem(Code.NO_LEADER, "there is no leader"))
-    excused, stuck = set(absent), stuck_members(reports)
+    excused, stuck, behind = set(absent), stuck_members(reports), catching_up(reports, facts["members"])
     for report in reports:
         node_id = report["id"]
         if node_id in excused or report.get("other_cluster") or (expected is not None and node_id not in expected):
             continue
         of_node = _of_node(report, facts["leader"], stuck.get(node_id, NO_PROBLEM), commit)
+        if node_id in behind and node_id not in stuck and facts["leader"]:
+            # These only follow from the data that the node lacks, and their remedies would disturb it.
+            follows = (Code.CATCHING_UP, Code.NOT_READY, Code.OTHER_LEADER)
+            if is_joining(report, facts["members"]) or any(code in follows for code, _ in of_node):
+                of_node = [(code, text) for code, text in of_node if code not in follows]
+                of_node.append((Code.CATCHING_UP, f"{node_id} is catching up: {behind[node_id]}"))
         if expected is not None and members:
             of_node += _of_membership(node_id, members.get(node_id), expected[node_id], learner=node_id in learners)
         found += [Problem(code, text, node_id) for code, text in of_node]
@@ -409,7 +416,7 @@ def wait_until_healthy(
 def table(facts: Mapping[str, Any]) -> list[str]:
     """Format a summary for operators, one line per node."""
     suffrages = {member["id"]: member["suffrage"] for member in facts["members"]}
-    stuck = stuck_members(facts["nodes"])
+    stuck, receiving = stuck_members(facts["nodes"]), catching_up(facts["nodes"], facts["members"])
     rows = [["NODE", "ADDRESS", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "REMARK"]]
     for node in facts["nodes"]:
         row = [node["id"], node["address"]]
@@ -424,6 +431,7 @@ def table(facts: Mapping[str, Any]) -> list[str]:
             lag = behind or ("-" if node["lag"] is None else node["lag"])
             row += [node["state"] if suffrage == "voter" else suffrage, node["term"], node["applied_index"], lag]
             remark = node["problem"] or ("cannot catch up" if node["id"] in stuck else "")
+            remark = remark or ("catching up" if node["id"] in receiving else "")
             remark = remark or ("not ready" if node.get("not_ready") else "")
             rows.append([*map(str, row), node["version"], remark])
         else:

@@ -10,7 +10,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from elastickv.admin.advice import PROBLEM, Notice, warning, with_feasible_remedies
+from elastickv.admin.advice import PROBLEM, WARNING, Notice, notice, warning, with_feasible_remedies
+from elastickv.admin.catalog import AWAIT_LEARNER
+from elastickv.admin.catching_up import catching_up
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import learners_of, own_answers, problems, summary
 from elastickv.admin.load import Figures, busy
@@ -19,7 +21,7 @@ from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import Playbooks
 from elastickv.admin.zones import Zone
 from elastickv.config import parse_address
-from elastickv.problems import Code
+from elastickv.problems import Code, Problem
 
 SLOW_DISK_SECONDS: Final = 0.1
 """Warn when 1 % of the writes to the log take longer."""
@@ -49,17 +51,21 @@ def examine(
     if not playbooks.unfinished:
         return found
     restore = warning(Code.RESTORE_UNFINISHED, "a restore or a recovery has not finished")
-    others = [notice for notice in found if notice.code not in _UNTIL_RESTORED]
-    return sorted([replace(restore, command=playbooks.unfinished), *others], key=lambda notice: notice.level != PROBLEM)
+    others = [other for other in found if other.code not in _UNTIL_RESTORED]
+    return sorted([replace(restore, command=playbooks.unfinished), *others], key=lambda each: each.level != PROBLEM)
 
 
 def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
     """Yield what is wrong with the choice of the members."""
-    voters = [member for member in summary(reports)["members"] if member["suffrage"] == "voter"]
+    members = summary(reports)["members"]
+    voters = [member for member in members if member["suffrage"] == "voter"]
+    # A learner that is catching up is probably about to vote, so the number of voters calls for no further change.
+    is_growing = bool(learners_of(members) & catching_up(reports, members).keys())
     if 0 < len(voters) < 3:
         text = "the cluster does not tolerate the loss of any node"
-        yield warning(Code.TOO_FEW_VOTERS, text, "", playbooks)
-    elif voters and len(voters) % 2 == 0:
+        ways = AWAIT_LEARNER if is_growing else None
+        yield notice(WARNING, Problem(Code.TOO_FEW_VOTERS, text), playbooks, ways)
+    elif voters and len(voters) % 2 == 0 and not is_growing:
         text = f"{len(voters)} voters tolerate no more failures than {len(voters) - 1} voters"
         yield warning(Code.EVEN_VOTERS, text, "", playbooks)
     addresses = [parse_address(member["address"]) for member in voters]

@@ -12,6 +12,7 @@ from typing import Final
 
 from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice, notice, warning, with_feasible_remedies
 from elastickv.admin.catalog import CATALOG, SILENT_STRANGER, START, STILL_HEARD, VOTERS_APART, Way
+from elastickv.admin.catching_up import catching_up
 from elastickv.admin.client import Report, with_codes
 from elastickv.admin.cluster import leader_of, lost_data, own_answers, stuck_members, summary, upgrade_of
 from elastickv.admin.link_faults import LinkFaults, remedy_for
@@ -74,12 +75,7 @@ def notices(
     found += _comparison(answers) + _repairs(answers, playbooks)
     found += _space(answers)
     found += _certificates(answers, now, playbooks)
-    for report in answers if leader else ():
-        seconds = report.get("lag_seconds") or 0
-        if ((report["lag"] or 0) > LAG_ENTRIES or seconds > LAG_SECONDS) and report["id"] not in stuck_members(reports):
-            text = f"{report['id']} has not applied the last {report['lag']:,} entries of the log yet"
-            text += f", and is {age_text(seconds)} behind" if seconds > LAG_SECONDS else ""
-            found.append(warning(Code.LAGGING, text, report["id"]))
+    found += _lags(reports, problems)
     if upgrade := upgrade_of(reports):
         found.append(notice(WARNING, upgrade, playbooks))
     found += (
@@ -109,6 +105,27 @@ def _problem(problem: Problem, reports: Sequence[Report], links: LinkFaults, pla
     if code is Code.NO_LEADER and links.all and not any(links.seems_stopped(report["id"]) for report in reports):
         return notice(PROBLEM, problem, playbooks, (VOTERS_APART, *CATALOG[code].ways[1:]))
     return notice(PROBLEM, problem, playbooks)
+
+
+def _lags(reports: Sequence[Report], problems: Sequence[Problem]) -> list[Notice]:
+    """Return a warning for each member that is far behind, unless a problem says so."""
+    leader = leader_of(reports)
+    if leader is None:
+        return []
+    behind = catching_up(reports, leader["members"])
+    reported = {problem.node for problem in problems if problem.code is Code.CATCHING_UP}
+    found = []
+    for report in own_answers(reports):
+        node_id, seconds = report["id"], report.get("lag_seconds") or 0
+        if node_id in stuck_members(reports) or (node_id in behind and node_id in reported):
+            continue
+        if node_id in behind:
+            found.append(warning(Code.CATCHING_UP, f"{node_id} is catching up: {behind[node_id]}", node_id))
+        elif (report["lag"] or 0) > LAG_ENTRIES or seconds > LAG_SECONDS:
+            text = f"{node_id} has not applied the last {report['lag']:,} entries of the log yet"
+            text += f", and is {age_text(seconds)} behind" if seconds > LAG_SECONDS else ""
+            found.append(warning(Code.LAGGING, text, node_id))
+    return found
 
 
 def _of_nodes(answers: Sequence[Report], leader: Report | None, playbooks: Playbooks) -> list[Notice]:

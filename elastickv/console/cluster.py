@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import asyncio
 import time
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
 import orjson
 
+from elastickv.admin.catching_up import absences, catching_up, long_work
 from elastickv.admin.client import AdminError, Report, no_report, report_of
 from elastickv.admin.cluster import summary, with_lag
 from elastickv.admin.examination import examine
@@ -20,6 +22,7 @@ from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS, CERTIFICATE
 from elastickv.admin.playbooks import PLAIN, Playbooks, read_playbooks
 from elastickv.grpc_api.console_carrier import ConsoleCarrier
 from elastickv.kv.ports import ClusterControl, Leader, Store
+from elastickv.observability.texts import figures_text, work_text
 from elastickv.pb import console_pb2 as pb
 
 ANSWER_SECONDS: Final = 1.5
@@ -74,11 +77,17 @@ class Cluster:
         """
         request = pb.ObserveRequest(seconds=max(seconds, SECONDS), events=events)
         (reports, figures), _ = await asyncio.gather(self.observe(request), self._read())
-        now = time.time()
+        now, facts = time.time(), summary(reports)
         return {
             "now": round(now * 1000),
-            "summary": summary(reports),
+            "summary": facts,
             "notices": examine(reports, figures, now, self._playbooks),
+            "long_work": [
+                {"node": node_id, "name": work_text(work), "figures": figures_text(work), **asdict(work)}
+                for node_id, work in long_work(reports)
+            ],
+            "catching_up": catching_up(reports, facts["members"]),
+            "absences": absences(reports),
             "drill_command": self._playbooks.command("drill"),
             "warning_seconds": {
                 "archive": ARCHIVE_SECONDS,

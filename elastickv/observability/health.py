@@ -9,8 +9,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from elastickv.long_work import Kind
 from elastickv.network.nodes import LinkFault
-from elastickv.observability.status import ClusterStatus
+from elastickv.observability.status import ClusterStatus, work_of
+from elastickv.observability.texts import AWAITS_DATA, progress_text
 from elastickv.problems import Code, Problem
 
 
@@ -45,13 +47,19 @@ def readiness(status: ClusterStatus, *, contact_limit_seconds: float, pending_li
     reasons = []
     if status.problem:
         reasons.append(status.problem)
-    if not status.members:
+    is_listed = any(member.id == status.node_id for member in status.members)
+    is_led = status.last_contact_seconds is not None and status.last_contact_seconds <= contact_limit_seconds
+    receiving = [progress_text(work) for work in work_of(status.facts) if work.kind == Kind.RECEIVING_SNAPSHOT]
+    # A new member learns that it is one only from the data, and a leader sends nothing to other nodes.
+    if not is_listed and (receiving or is_led) and not status.problem:
+        reasons.append(Problem(Code.CATCHING_UP, f"this node is catching up: {'; '.join(receiving) or AWAITS_DATA}"))
+    elif not status.members and not status.cluster_id:
         text = "this node does not belong to a cluster yet; add it to one, or start it with --raftBootstrap"
         reasons.append(Problem(Code.NO_CLUSTER, text))
-    elif not any(member.id == status.node_id for member in status.members):
+    elif status.members and not is_listed:
         text = "this node is not a member of its cluster; it was removed, or never added"
         reasons.append(Problem(Code.NOT_MEMBER, text))
-    if status.members and not status.leader_id:
+    if (status.members or status.cluster_id) and not status.leader_id:
         text = "no leader is known; a majority of the voters must be up and reachable"
         reasons.append(Problem(Code.NO_MAJORITY, text))
     elif status.leader_id and status.role != "leader":

@@ -194,6 +194,25 @@ RAFT_MEMBER_STUCK = _gauge(
     "group",
     "member_id",
 )
+RAFT_MEMBER_ABSENCE_LEFT = _gauge(
+    "elastickv_raft_member_absence_left_seconds",
+    "How much longer the member may stay away until it needs a snapshot (leader only); +Inf if there is no limit.",
+    "group",
+    "member_id",
+)
+_WORK_LABELS: Final = ("group", "kind", "member_id", "step")
+LONG_WORK_DONE = _gauge(
+    "elastickv_long_work_done_bytes",
+    "Bytes done in the present step of work on all data, such as a snapshot or a backup. `member_id` is the other "
+    "node of a transfer.",
+    *_WORK_LABELS,
+)
+LONG_WORK_SIZE = _gauge("elastickv_long_work_size_bytes", "Bytes of the whole step, if that is known.", *_WORK_LABELS)
+LONG_WORK_RATE = _gauge("elastickv_long_work_bytes_per_second", "Rate of the step in the last 30 s.", *_WORK_LABELS)
+LONG_WORK_LEFT = _gauge(
+    "elastickv_long_work_left_seconds", "Remaining time of the step, if that is known.", *_WORK_LABELS
+)
+LONG_WORK_IDLE = _gauge("elastickv_long_work_idle_seconds", "Time since the work last made progress.", *_WORK_LABELS)
 RAFT_NUM_PEERS = _gauge("elastickv_raft_num_peers", "Voters other than this node.", "group")
 RAFT_TERM = _gauge("elastickv_raft_term", "Current term.", "group")
 RAFT_COMMIT_INDEX = _gauge("elastickv_raft_commit_index", "Last entry known to be committed.", "group")

@@ -5,13 +5,14 @@ The counters are described by protocols, so that this package does not import th
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Protocol
 
 from elastickv.observability import metrics as m
 from elastickv.observability.durations import Durations
 from elastickv.observability.health import Health
-from elastickv.observability.status import ClusterStatus
+from elastickv.observability.status import ClusterStatus, work_of
 
 ROLES = ("follower", "candidate", "leader", "shutdown")
 
@@ -62,6 +63,9 @@ class ClusterPoints:
                 yield m.RAFT_MEMBER_REFUSED(1, group, member.id, member.refused)
         for member_id, lag in status.facts.get("member_lags", {}).items():
             yield m.RAFT_MEMBER_LAG(lag["seconds"], group, member_id)
+        for member_id, seconds in status.facts.get("absence_seconds_left", {}).items():
+            yield m.RAFT_MEMBER_ABSENCE_LEFT(math.inf if seconds is None else seconds, group, member_id)
+        yield from _long_work(status)
         yield m.RAFT_TERM(status.term, group)
         yield m.RAFT_COMMIT_INDEX(status.commit_index, group)
         yield m.RAFT_APPLIED_INDEX(status.applied_index, group)
@@ -74,6 +78,19 @@ class ClusterPoints:
         yield m.RAFT_CHANGE_PENDING(int(status.pending_configuration_change), group)
         yield m.RAFT_PROBLEM(int(bool(status.problem)), group)
         yield m.RAFT_LEADER_CHANGES(self._leader_changes, group)
+
+
+def _long_work(status: ClusterStatus) -> Iterator[m.Point]:
+    # Prometheus refuses equal labels, so of two backups in the same step, the newer one is shown.
+    works = {(status.group_id, work.kind, work.member, work.step): work for work in work_of(status.facts)}
+    for labels, work in works.items():
+        yield m.LONG_WORK_DONE(work.done_bytes, *labels)
+        yield m.LONG_WORK_RATE(work.bytes_per_second, *labels)
+        yield m.LONG_WORK_IDLE(work.idle_seconds, *labels)
+        if work.total_bytes:
+            yield m.LONG_WORK_SIZE(work.total_bytes, *labels)
+        if work.seconds_left is not None:
+            yield m.LONG_WORK_LEFT(work.seconds_left, *labels)
 
 
 def _or_never(seconds: float | None) -> float:

@@ -8,6 +8,7 @@ from elastickv.long_work import Progress
 
 IDLE_SECONDS: Final = 10
 """Work that has not moved for this long is described as such, without a rate and a remaining time."""
+AWAITS_DATA: Final = "it has joined the cluster, and waits for the data"
 
 _UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
 _TRANSFERS: Final = {

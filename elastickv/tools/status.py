@@ -68,6 +68,7 @@ healthy: there is one leader, and every member answers, follows that leader and 
 
 
 def _status(call: Call[StatusSettings]) -> int:
+    from elastickv.admin.catching_up import work_lines
     from elastickv.admin.cluster import (
         ask_expected,
         ask_members,
@@ -158,7 +159,7 @@ def _status(call: Call[StatusSettings]) -> int:
         lines = [*table(facts), *zone_lines(facts), formats, cluster, *integrity_lines(reports, time.time())]
         verified = max((report.get("backup_verified") or 0 for report in own_answers(reports)), default=0)
         backup = f"backups: the newest verified backup is {age_text(time.time() - verified)} old" if verified else ""
-        lines += [backup, archive, _reclaimable(reports), compared, *notice_lines(others)]
+        lines += [*work_lines(reports), backup, archive, _reclaimable(reports), compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
 

@@ -116,6 +116,7 @@ def _top(call: Call[TopSettings]) -> int:
 
 
 def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbooks: Playbooks) -> list[str]:
+    from elastickv.admin.catching_up import work_lines
     from elastickv.admin.cluster import columns, summary
     from elastickv.admin.examination import examine
     from elastickv.admin.load import busy, requests
@@ -136,17 +137,8 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
         )
         clients = ["-"] * 2 if node is None else [str(node["redis_clients"]), str(node["dynamodb_clients"])]
         lag = "-" if report["lag"] is None else str(report["lag"])
-        nodes.append(
-            [
-                report["id"],
-                report["state"],
-                *load,
-                size_text(report["disk_free_bytes"]),
-                *clients,
-                lag,
-                report["version"],
-            ]
-        )
+        free = size_text(report["disk_free_bytes"])
+        nodes.append([report["id"], report["state"], *load, free, *clients, lag, report["version"]])
     apis = [["REQUESTS", "PER SECOND", "MEDIAN", "99 %", "99.9 %"]]
     for name, traffic in requests(figures.values()).items():
         times = [_time(traffic.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
@@ -159,6 +151,7 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
         summary(reports)["message"],
         "",
         *columns(nodes),
+        *work_lines(reports),
         "",
         *(columns(apis) if len(apis) > 1 else idle),
         *(["", *attention] if attention else []),

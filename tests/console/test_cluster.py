@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +11,7 @@ import pytest
 
 from elastickv.admin.playbooks import PLAIN, Playbooks
 from elastickv.console import cluster as module
+from elastickv.long_work import Progress
 from elastickv.pb import console_pb2 as pb
 from tests.kit.fakes.playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
 from tests.kit.fakes.reports import report, silent, three
@@ -32,6 +34,19 @@ async def test_commands_follow_the_file_of_the_playbooks(tmp_path: Path, monkeyp
     (notice,) = state["notices"]
     assert [way.command for way in (notice, *notice.alternatives)] == FOR_A_DEAD_NODE
     assert state["drill_command"] == f"{PROGRAM} elastickv.cluster.drill"
+
+
+async def test_the_console_gets_long_work_and_absences_as_text(tmp_path: Path) -> None:
+    class Busy(WithDeadNode):
+        async def observe(self, request: pb.ObserveRequest) -> Any:
+            work = asdict(Progress("sending_snapshot", "n2", "sending", 10, 40, 5, 6, 0))
+            return three(n1=report("n1", long_work=[work], absence_seconds_left={"n3": 0}), n3=silent("n3")), {}
+
+    state = await Busy(tmp_path).state(0)
+    (work,) = state["long_work"]
+    assert (work["node"], work["name"], work["total_bytes"]) == ("n2", "snapshot for n2, sending", 40)
+    assert work["figures"] == "10 B of 40 B (25 %), 5 B/s, 6 s left"
+    assert (list(state["catching_up"]), list(state["absences"])) == (["n2"], ["n3"])
 
 
 async def test_the_console_has_the_list_of_doctor(tmp_path: Path) -> None:

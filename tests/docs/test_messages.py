@@ -19,7 +19,7 @@ PAGE = "docs/problems.md"
 WRITERS = {
     "admin/cluster.py": ("problems", "_of_node", "_of_membership", "compare_data", "wait_until_healthy", "upgrade_of"),
     "admin/examination.py": ("about_members", "about_zones", "about_machines"),
-    "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
+    "admin/notices.py": ("_lags", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
     "config/merging.py": ("_probable_mistakes",),
     "runtime/identity/addresses.py": ("_moved",),

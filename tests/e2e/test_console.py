@@ -158,6 +158,20 @@ def tile(page: Page, name: str) -> Locator:
     return page.locator(".tile").filter(has_text=name)
 
 
+def test_long_work_has_a_progress_bar(page: Page, cluster: LocalCluster) -> None:
+    def catch_up(state: Any) -> None:
+        work = {"node": "n3", "name": "snapshot from n1, checking", "figures": "1 GB of 4 GB (25 %)"}
+        state["long_work"], state["catching_up"] = [{**work, "done_bytes": 1, "total_bytes": 4}], {"n3": "…"}
+        next(node for node in state["summary"]["nodes"] if node["id"] == "n2")["reachable"] = False
+        state["absences"] = {"n2": "may stay away for about 25 minutes more"}
+
+    pretend(page, catch_up)
+    expect(page.get_by_role("progressbar", name="snapshot from n1, checking")).to_have_js_property("position", 0.25)
+    expect(page.get_by_role("row").filter(has_text="snapshot from n1")).to_contain_text("1 GB of 4 GB (25 %)")
+    expect(row(page, cluster["n3"])).to_contain_text("catching up")
+    expect(row(page, cluster["n2"])).to_contain_text("25 minutes more")
+
+
 def test_a_wrong_password(blank: Page, cluster: LocalCluster) -> None:
     visit(blank, cluster.nodes[2])
     blank.get_by_label("Password").fill("wrong")

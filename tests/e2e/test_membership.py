@@ -1,5 +1,6 @@
 """Nodes are added and removed. The flags of each node contain no client addresses except its own."""
 
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -9,7 +10,7 @@ from tests.e2e import dynamodb
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.programs import operate, redis_cli
 from tests.kit.clusters.local_cluster import LocalCluster, Node
-from tests.kit.forks import elastickv
+from tests.kit.forks import Running, elastickv
 
 
 def say(node: Node, *words: str) -> str:
@@ -121,6 +122,21 @@ def test_operators_change_members_on_the_command_line(cluster: LocalCluster) -> 
     third.kill()
     refused = administer(cluster, "member", "demote", "n4", code=1)
     assert "without n4, 2 voters remain, of which 1 answer; 2 are needed" in refused
+
+
+def test_an_interrupted_add_is_finished_by_the_next_one_even_if_the_leader_changes(cluster: LocalCluster) -> None:
+    leader, added = cluster.wait_for_leader(), cluster["n4"]
+    words = ("member", "add", "n4", added.address, f"--address={leader.address}")
+
+    with Running(*words) as first:
+        cluster.wait_until(lambda: "n4" in members(leader), "n4 is a learner")
+        first.send_signal(signal.SIGINT)
+        assert "interrupted" in first.ends(1)
+    with Running(*words) as second:
+        cluster.wait_until(lambda: leader.log_text().count('"AddVoter"') == 2, "the leader has both requests")
+        administer(cluster, "leader", "--from", leader.id)
+        added.start()
+        assert second.ends(0).endswith("n4 is now a voter\n")
 
 
 def test_the_command_line_needs_the_cluster_secret_if_the_nodes_do_not_trust_machines(

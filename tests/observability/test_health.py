@@ -1,16 +1,19 @@
 """Liveness and readiness, and the reasons when a node is not ready."""
 
 from collections.abc import Callable
+from dataclasses import asdict
 from typing import Any
 
 import pytest
 
 from elastickv.legacy_messages import codes_of
+from elastickv.long_work import Progress
 from elastickv.observability.health import HEALTHY, Health, liveness, readiness
 from elastickv.observability.status import ClusterStatus
 from elastickv.problems import Code, Problem
 
 MakeStatus = Callable[..., ClusterStatus]
+UNLED = {"leader_id": "", "last_contact_seconds": None}
 
 
 def ready(status: ClusterStatus) -> Health:
@@ -32,8 +35,8 @@ def test_a_leader_needs_no_contact_to_itself(status: MakeStatus) -> None:
         ({"leader_id": ""}, "no leader is known"),
         ({"last_contact_seconds": 3.1}, 'the last message from the leader "n1" was received 3.1 s ago'),
         ({"last_contact_seconds": None}, 'this node has not received a message from the leader "n1" yet'),
-        ({"members": (), "leader_id": ""}, "does not belong to a cluster yet"),
-        ({"node_id": "n9"}, "is not a member"),
+        ({"members": (), "cluster_id": "", **UNLED}, "does not belong to a cluster yet"),
+        ({"members": (), **UNLED}, "no leader is known"),
         ({"problem": Problem(Code.DISK_FULL, "disk full")}, "disk full"),
         ({"pending_entries": 1001}, "1001 committed entries are not applied yet"),
     ],
@@ -44,6 +47,22 @@ def test_not_ready(status: MakeStatus, changes: dict[str, Any], reason: str) -> 
     assert len(health.reasons) == 1
     assert reason in health.reasons[0]
     assert [health.reasons[0].code] == codes_of({"not_ready": health.reasons})["not_ready_codes"], "as for older nodes"
+
+
+@pytest.mark.parametrize("changes", [{"members": ()}, {"node_id": "n9"}], ids=["snapshot", "log"])
+def test_a_new_member_is_catching_up_until_the_data_says_that_it_is_a_member(status, changes):
+    (reason,) = ready(status(**changes)).reasons
+    assert reason.code is Code.CATCHING_UP
+    work = Progress("receiving_snapshot", "n1", "checking", 10, 40, 5, 6, 0)
+    assert ready(status(**changes, facts={"long_work": [asdict(work)]})).reasons == (
+        "this node is catching up: snapshot from n1, checking: 10 B of 40 B (25 %), 5 B/s, 6 s left",
+    )
+
+
+def test_a_node_to_which_no_leader_sends_is_not_a_member(status):
+    reasons = ready(status(node_id="n9", **UNLED)).reasons
+    assert [reason.code for reason in reasons] == [Code.NOT_MEMBER, Code.NO_MAJORITY]
+    assert codes_of({"not_ready": reasons})["not_ready_codes"] == [reason.code for reason in reasons]
 
 
 def test_a_node_with_a_problem_that_a_restart_does_not_solve_is_live(status: MakeStatus) -> None:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 
 import pytest
 from prometheus_client.openmetrics.parser import text_string_to_metric_families as parse_openmetrics
 from prometheus_client.parser import text_string_to_metric_families as parse
 
+from elastickv.long_work import Progress
 from elastickv.observability import metrics as m
 from elastickv.observability.durations import Durations
 from elastickv.observability.health import HEALTHY, Health
@@ -94,6 +95,20 @@ def test_the_group(status: MakeStatus) -> None:
     assert at(series, "elastickv_raft_applied_index", group="1") == 19
     assert at(series, "elastickv_raft_last_contact_seconds", group="1") == 0.05
     assert at(series, "elastickv_raft_leader_changes_seen_total", group="1") == 0
+
+
+def test_long_work_and_absences(status: MakeStatus) -> None:
+    works = [Progress("backup", "", "reading", done, 40, 5, 6, 1) for done in (20, 10)]
+    works.append(Progress("sending_snapshot", "n3", "sending", 7, 0, 0, None, 0))
+    facts = {"long_work": list(map(asdict, works)), "absence_seconds_left": {"n1": None, "n3": 90}}
+    metrics = registry()
+    metrics.register_source(ClusterPoints(FakeControl(status(facts=facts))))
+    series, backup = scrape(metrics), {"group": "1", "kind": "backup", "member_id": "", "step": "reading"}
+    names = ("done_bytes", "size_bytes", "bytes_per_second", "left_seconds", "idle_seconds")
+    assert [at(series, f"elastickv_long_work_{name}", **backup) for name in names] == [10, 40, 5, 6, 1]
+    assert [metrics.expose()[0].count(f"elastickv_long_work_{name}{{".encode()) for name in names] == [2, 1, 2, 1, 2]
+    absence = "elastickv_raft_member_absence_left_seconds"
+    assert [at(series, absence, group="1", member_id=member) for member in ("n1", "n3")] == [float("inf"), 90]
 
 
 def test_no_contact_is_minus_one(status: MakeStatus) -> None:

@@ -15,6 +15,7 @@ export function view(app) {
     ${attention(state)}
     ${tiles(state)}
     ${members(app)}
+    ${longWork(state)}
     ${zones(state)}
     ${repairs(state)}
     ${state.user.may.info ? load(app) : nothing}`;
@@ -97,14 +98,19 @@ function members(app) {
     const name = html`<span class="node">${figures.console && node.id !== state.node
       ? html`<a href=${figures.console} title="Open the console of this node">${node.id}</a>` : node.id}</span>
       <small class="soft">${[node.address, node.zone].filter(Boolean).join(" · ")}</small>`;
-    if (!node.reachable) return [name, html`<span class="role silent">no answer</span>`, ...Array(7).fill("–"), nothing];
+    if (!node.reachable) {
+      const absence = state.absences[node.id] ? html`<small class="soft">${state.absences[node.id]}</small>` : nothing;
+      return [name, html`<span class="role silent">no answer</span> ${absence}`, ...Array(7).fill("–"), nothing];
+    }
+    const behind = state.catching_up[node.id];
     const suffrage = node.other_cluster ? "of another cluster" : suffrages[node.id] ?? "not a member";
     const role = suffrage === "voter" ? node.state : suffrage;
     const used = cpu(node.id);
     return [
       name,
       html`<span class="role ${role}">${role}</span>
-        ${node.not_ready?.length ? html`<span class="role silent" title=${node.not_ready.join("; ")}>not ready</span>` : nothing}`,
+        ${behind ? html`<span class="role candidate" title=${behind}>catching up</span>`
+          : node.not_ready?.length ? html`<span class="role silent" title=${node.not_ready.join("; ")}>not ready</span>` : nothing}`,
       (node.lag === null ? "–" : plural(node.lag, "entry", "entries"))
         + (role === "learner" && node.lag_seconds !== null ? `, ${node.lag_seconds.toFixed(1)} s` : ""),
       used === null ? "–" : `${Math.round(used * 100)} %`,
@@ -113,12 +119,19 @@ function members(app) {
       disk(node),
       node.certificate_expires ? age(node.certificate_expires - state.now / 1000) : "–",
       node.version,
-      state.user.may.administer && role === "follower" ? html`<button @click=${() => transfer(app, node.id)}>Make leader</button>` : nothing,
+      state.user.may.administer && role === "follower" && !behind ? html`<button @click=${() => transfer(app, node.id)}>Make leader</button>` : nothing,
     ];
   });
   return html`<section><h2>Members</h2>
     ${table(["Node", "Role", ["Lag", "number"], ["CPU", "number"], ["Memory", "number"], ["Disk reads", "number"],
       "Free disk", ["Certificate", "number"], ["Version", "number"], ["", "number"]], rows)}</section>`;
+}
+
+function longWork({long_work: works}) {
+  const rows = works.map(({node, name, figures, done_bytes: done, total_bytes: total}) => [
+    html`<span class="node">${node}</span>`, name,
+    total ? html`<progress max=${total} value=${done} aria-label=${name}></progress>` : nothing, figures]);
+  return rows.length ? html`<section><h2>Work in progress</h2>${table(["Node", "Work", "", "Progress"], rows)}</section>` : nothing;
 }
 
 function zones({summary}) {
