@@ -164,6 +164,7 @@ _MOVED_NAMES: Final = {
     "runtime.leadership": "runtime.operations.leadership",
     "runtime.operations": "runtime.operations.base",
     "tools.migration.pieces": "redis_api.values.pieces redis_api.values.stream.kind",
+    "transport.snapshot_stream": "transport.snapshot_receiver",
 }
 """Where the classes and constants are that have left a module which still exists, perhaps as a package."""
 _MOVED_FUNCTIONS: Final = ("ft_config",)

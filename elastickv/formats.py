@@ -62,7 +62,11 @@ FORMATS: Final = {
         "shapes and synonyms. Spelling dictionaries, and the default dialect and timeout of queries. "
         "Forwarded Redis requests say whether their client uses a library of Valkey.",
     ),
-    6: Format("0.6.0", "The members compare their data range by range."),
+    6: Format(
+        "0.6.0",
+        "The members compare their data range by range. "
+        "Snapshots are sent in one pass, and their receivers check them.",
+    ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
@@ -121,6 +125,8 @@ class Since:
     """Segments of version 1 (`redis_api.search.segments.stored`). The leader replaces older segments."""
 
     COMPARED_RANGES: Final = 6
+    ONE_PASS_SNAPSHOTS: Final = 6
+    """The file of a snapshot has no checksum, because the receiver checks its records."""
 
 
 def needs_finalize(what: str, version: int) -> str:

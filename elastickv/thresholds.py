@@ -419,6 +419,21 @@ class Thresholds:
     """While a range is read, the file grows by the pages that flushes write."""
     least_reclaimed_bytes: int = _threshold(1 << 20, least=0)
     """A state with fewer free pages is not defragmented."""
+    bulk_request_bytes: int = _threshold(1 << 20, least=4096)
+    """Snapshots, backups and digests read this much of the database file in one request."""
+    bulk_gap_bytes: int = _threshold(48 << 10, least=0)
+    """They read a gap of up to this size, too, because a cloud disk delivers about as much instead of one request."""
+    listed_pages: int = _threshold(1 << 15, least=1)
+    """A reader in the order of the file keeps the places of this many pages in memory, and others in a scratch file."""
+    sort_memory_bytes: int = _threshold(32 << 20, least=1)
+    """More records than this are sorted in a scratch file."""
+    cold_state_percent: int = _threshold(10, least=0)
+    """If this much of the file is not cached, a backup or a digest reads it in the order of its pages, and sorts."""
+    reader_growth_percent: int = _threshold(10, least=0)
+    reader_growth_bytes: int = _threshold(1 << 20, least=0)
+    """When the file has grown by both during a snapshot or a backup, what is left to send moves to a scratch file."""
+    snapshot_sync_bytes: int = _threshold(4 << 20, least=4096)
+    """The receiver of a snapshot syncs at multiples of this size, and resumes at the last one after a restart."""
     paced_entry_bytes: int = _threshold(16 << 10, least=0)
     """A larger entry is sent to all followers at once, because batches of such entries would save little."""
 

@@ -149,20 +149,22 @@ class SnapshotMeta(_message.Message):
     def __init__(self, index: _Optional[int] = ..., term: _Optional[int] = ..., conf_state: _Optional[_Union[ConfState, _Mapping]] = ...) -> None: ...
 
 class SnapshotPacket(_message.Message):
-    __slots__ = ("data_bytes", "begin", "resume", "chunk", "end", "data")
+    __slots__ = ("data_bytes", "begin", "resume", "chunk", "end", "data", "checking")
     DATA_BYTES_FIELD_NUMBER: _ClassVar[int]
     BEGIN_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
     CHUNK_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
+    CHECKING_FIELD_NUMBER: _ClassVar[int]
     data_bytes: int
     begin: SnapshotBegin
     resume: SnapshotResume
     chunk: SnapshotChunk
     end: SnapshotEnd
     data: bytes
-    def __init__(self, data_bytes: _Optional[int] = ..., begin: _Optional[_Union[SnapshotBegin, _Mapping]] = ..., resume: _Optional[_Union[SnapshotResume, _Mapping]] = ..., chunk: _Optional[_Union[SnapshotChunk, _Mapping]] = ..., end: _Optional[_Union[SnapshotEnd, _Mapping]] = ..., data: _Optional[bytes] = ...) -> None: ...
+    checking: SnapshotChecking
+    def __init__(self, data_bytes: _Optional[int] = ..., begin: _Optional[_Union[SnapshotBegin, _Mapping]] = ..., resume: _Optional[_Union[SnapshotResume, _Mapping]] = ..., chunk: _Optional[_Union[SnapshotChunk, _Mapping]] = ..., end: _Optional[_Union[SnapshotEnd, _Mapping]] = ..., data: _Optional[bytes] = ..., checking: _Optional[_Union[SnapshotChecking, _Mapping]] = ...) -> None: ...
 
 class SnapshotBegin(_message.Message):
     __slots__ = ("message", "files")
@@ -197,6 +199,14 @@ class SnapshotChunk(_message.Message):
     offset: int
     checksum: int
     def __init__(self, file: _Optional[int] = ..., offset: _Optional[int] = ..., checksum: _Optional[int] = ...) -> None: ...
+
+class SnapshotChecking(_message.Message):
+    __slots__ = ("done_bytes", "total_bytes")
+    DONE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
+    done_bytes: int
+    total_bytes: int
+    def __init__(self, done_bytes: _Optional[int] = ..., total_bytes: _Optional[int] = ...) -> None: ...
 
 class SnapshotEnd(_message.Message):
     __slots__ = ("ok", "code", "reason", "retry")

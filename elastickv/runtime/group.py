@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 from collections import deque
 from collections.abc import Callable
 from dataclasses import replace
@@ -29,6 +30,8 @@ from elastickv.kv.fetching import Fetcher
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.replicator import Lease, ReadRound
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
+from elastickv.long_work import Kind as WorkKind
+from elastickv.long_work import Work
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import (
@@ -70,9 +73,10 @@ from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.runtime.waiting import ApplyWaiters
-from elastickv.storage.codec import decode_conf_change, effects_in
+from elastickv.storage.codec import Corruption, decode_conf_change, effects_in
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.page_loaders import PageLoaders
+from elastickv.storage.snapshot_file import check_records
 from elastickv.storage.threads import SYSTEM_THREADS, Threads
 from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusal
 
@@ -400,6 +404,19 @@ class Group:
 
     async def make_room(self, message: Message, lacking_bytes: int) -> str:
         return await make_room(self.replica, self.flushing, message, lacking_bytes)
+
+    def last_index(self) -> int:
+        return self.replica.node.last_index
+
+    def receiving_snapshot(self, sender: NodeId) -> Work:
+        return self.replica.long_work.begin(WorkKind.RECEIVING_SNAPSHOT, sender)
+
+    def check_snapshot(self, directory: Path, stop: threading.Event, work: Work) -> str:
+        try:
+            check_records(directory, stop, work)
+        except Corruption as error:
+            return error.message
+        return ""
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self.snapshots.arrived(message, directory)

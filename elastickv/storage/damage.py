@@ -23,6 +23,7 @@ from typing import Final
 
 from lmdb.verify import VerifyError, verify
 
+from elastickv.long_work import Kind, Work
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.durable import remove_tree, write_file
@@ -116,8 +117,12 @@ def examine(state_dir: Path) -> str:
 def _read_everything(state_dir: Path) -> int:
     try:
         with closing(LmdbEngine(state_dir)) as engine, closing(engine.copy()) as copy:
-            engine.snapshot().check(threading.Event())
-            copy.read(sys.maxsize, 1, threading.Event())  # this also reads the list of free pages
+            stop = threading.Event()
+            if copy.is_in_file_order:
+                copy.check(stop, Work(Kind.VERIFY), state_dir)
+            else:
+                engine.snapshot().check(stop)
+                copy.read(sys.maxsize, 1, stop)  # this also reads the list of free pages
     except DamagedState as error:
         sys.stdout.write(error.message)
         return _DAMAGED_EXIT_CODE

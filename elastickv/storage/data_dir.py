@@ -258,7 +258,8 @@ class DataDirectory:
             remove_tree(leftover)
 
     def _leftovers(self) -> Iterator[Path]:
-        yield from sorted(it for it in self.incoming_dir.iterdir() if it.name != "lost+found")
+        kept = ("lost+found", "partial-")  # the transport resumes a partial snapshot, or deletes it
+        yield from sorted(it for it in self.incoming_dir.iterdir() if not it.name.startswith(kept))
         # Earlier releases kept the snapshots that they sent on disk.
         yield from sorted(self._copies.glob("snapshots/*snapshot-*"))
         for place in (self.path, self.state_dir, self.log_dir):

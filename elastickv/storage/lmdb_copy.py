@@ -1,4 +1,4 @@
-"""A compact copy of an LMDB environment that needs no disk space: LMDB writes it into a pipe while it is being read.
+"""A compact copy of an LMDB environment that needs no disk space, because it is made while it is being read.
 
 The copy shows one read transaction, and has the same bytes however often it is read. LMDB cannot use the pages of this
 transaction again until the copy is closed, so the file grows by what is written meanwhile.
@@ -6,116 +6,122 @@ transaction again until the copy is closed, so the file grows by what is written
 
 from __future__ import annotations
 
-import fcntl
-import os
 import threading
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from struct import error as StructError
 from typing import Final
 
 import lmdb
 
 from elastickv.errors import Fault, KvError
-from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES, ReadAhead
+from elastickv.long_work import Work
+from elastickv.storage import lmdb_file
+from elastickv.storage.bulk_io import BulkReader, Stopped
+from elastickv.storage.codec import Corruption
+from elastickv.storage.lmdb_compact_pages import CompactPages
+from elastickv.storage.lmdb_pages import DATABASE_BYTES, Header
+from elastickv.storage.lmdb_piped_copy import PipedCopy
 
 BLOCK_BYTES: Final = 1 << 20
 
 
-class _Pass:
-    """A thread that writes the copy from its beginning, as fast as it is read."""
-
-    def __init__(
-        self, environment: lmdb.Environment, transaction: lmdb.Transaction[bytes], ahead: ReadAhead | None
-    ) -> None:
-        self.position = 0
-        self._requests = None if ahead is None else ahead.for_copy()
-        self._requested = 0
-        self._error: lmdb.Error | None = None
-        # Not a socket: after EPIPE, LMDB waits for a SIGPIPE, which only a pipe is sure to send.
-        reading, writing = os.pipe()
-        with suppress(OSError):  # a small pipe is only slower
-            fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, BLOCK_BYTES)
-        self._pipe = os.fdopen(reading, "rb")
-
-        def write() -> None:
-            try:
-                environment.copyfd(writing, compact=True, txn=transaction)
-            except lmdb.Error as error:
-                self._error = error
-            finally:
-                os.close(writing)
-
-        self._thread = threading.Thread(target=write, name="copy of the state", daemon=True)
-        self._thread.start()
-
-    def read(self, size: int) -> bytes:
-        """Return the next `size` bytes of the copy, or fewer at its end. Raises lmdb.Error."""
-        while self._requests and self._requested < self.position + WINDOW_BYTES and (more := next(self._requests, 0)):
-            self._requested += more
-        data = self._pipe.read(size)
-        if len(data) < size and self._error is not None:
-            raise self._error
-        self.position += len(data)
-        return data
-
-    def close(self) -> None:
-        if self._requests is not None:
-            self._requests.close()
-        self._pipe.close()
-        self._thread.join()
+def _begin(environment: lmdb.Environment, reader: BulkReader) -> tuple[lmdb.Transaction[bytes], bytes]:
+    """Begin a read transaction, and return it with its meta page, which the second commit after it overwrites."""
+    while True:
+        transaction = environment.begin()
+        page_bytes = environment.stat()["psize"]
+        page = reader.read_at_once(transaction.id() % 2 * page_bytes, page_bytes)
+        with environment.begin() as later:
+            if later.id() == transaction.id():
+                return transaction, page
+        transaction.abort()
 
 
 class LmdbCopy:
-    """The compact copy of one read transaction. The methods wait for the disk, and may be called on any thread."""
+    """The compact copy of one read transaction. The methods wait for the disk, and may be called on any thread. They
+    raise KvError, also when the copy is closed or `stop` is set."""
 
     def __init__(
         self,
         environment: lmdb.Environment,
+        reader: BulkReader,
         closed: Callable[[LmdbCopy], None],
-        read_ahead: Callable[[lmdb.Transaction[bytes]], ReadAhead | None] = lambda _: None,
-        damage: Callable[[Exception], KvError | None] = lambda _: None,
+        damage: Callable[[Exception], KvError | None],
     ) -> None:
-        self._environment = environment
-        self._transaction = environment.begin()
-        self._ahead = read_ahead(self._transaction)
+        """The copy closes `reader`. Raises lmdb.Error and OSError."""
+        self._reader = reader
+        self._transaction, self._meta_page = _begin(environment, reader)
+        self._transaction_id = self._transaction.id()
+        record = self._transaction.get(lmdb_file.DATA)
+        is_foreign = record is None or len(record) != DATABASE_BYTES
+        self._piped = PipedCopy(environment, self._transaction, reader.pace) if is_foreign else None
+        self._pages: CompactPages | None = None
         self._damage = damage
         self._closed = closed
         self._lock = threading.Lock()
-        self._pass: _Pass | None = None
         self._why_closed = ""
 
-    def read(self, offset: int, size: int, stop: threading.Event) -> bytes:
-        """Return `size` bytes, or fewer at the end. A read that is not sequential may have to read everything before
-        `offset`. Raises KvError when the copy is closed, or `stop` is set."""
-        try:
-            return self._read(offset, size, stop)
-        except lmdb.Error as error:
-            raise self._damage(error) or KvError(Fault.INTERNAL, f"the state cannot be copied: {error}") from error
+    @property
+    def is_in_file_order(self) -> bool:
+        """Whether the file is one of LMDB 0.9. Otherwise only `read` and `close` may be called."""
+        return self._piped is None
 
-    def _read(self, offset: int, size: int, stop: threading.Event) -> bytes:
-        while not stop.is_set():
+    def size_bytes(self, stop: threading.Event) -> int:
+        """Return the size of the copy, without reading the records."""
+        with self._reading(stop):
+            return self._compact_pages().size_bytes
+
+    def read(self, offset: int, size: int, stop: threading.Event) -> bytes:
+        """Return `size` bytes, or fewer at the end. Reading from a later place than ever before reads the gap, too."""
+        parts: list[bytes] = []
+        while size:
+            with self._reading(stop):
+                part = (self._piped or self._compact_pages()).read(offset, size)
+            if not part:
+                break
+            parts.append(part)
+            offset, size = offset + len(part), size - len(part)
+        return b"".join(parts)
+
+    def check(self, stop: threading.Event, work: Work, scratch_directory: Path) -> None:
+        """Read all records, their tree and the list of free pages. Raises DamagedState."""
+        with self._reading(stop):
+            self._compact_pages()
+            lmdb_file.check(self._reader, self._header(), work, scratch_directory)
+
+    def _header(self) -> Header:
+        with suppress(ValueError, StructError):
+            if (header := Header.of(self._meta_page)).transaction == self._transaction_id:
+                return header
+        raise Corruption("its header is wrong")
+
+    def _compact_pages(self) -> CompactPages:
+        if self._pages is None:
+            self._pages = CompactPages(self._reader, self._header())
+        return self._pages
+
+    @contextmanager
+    def _reading(self, stop: threading.Event) -> Iterator[None]:
+        try:
             with self._lock:
-                if self._why_closed:
-                    break
-                if self._pass is None or self._pass.position > offset:
-                    self._end_pass()
-                    self._pass = _Pass(self._environment, self._transaction, self._ahead)
-                gap = offset - self._pass.position
-                if not gap:
-                    return self._pass.read(size)
-                if not self._pass.read(min(gap, BLOCK_BYTES)):
-                    return b""
-        raise KvError(Fault.OVERLOAD, self._why_closed or "the copy of the state was stopped")
+                self._reader.pace.stop = stop
+                self._reader.pace.pause()
+                yield
+        except Stopped:
+            raise KvError(Fault.OVERLOAD, self._why_closed or "the copy of the state was stopped") from None
+        except (lmdb.Error, Corruption, OSError) as error:
+            raise self._damage(error) or KvError(Fault.INTERNAL, f"the state cannot be copied: {error}") from error
 
     def close(self, why: str = "the copy of the state is closed") -> None:
         """End the transaction. `why` is the message of later reads."""
-        self._why_closed = self._why_closed or why  # before the lock, which a reader would take again and again
+        self._why_closed = self._why_closed or why
+        self._reader.pace.end()  # a check has the lock for as long as it runs
         with self._lock:
-            self._end_pass()
+            if self._piped is not None:
+                self._piped.close()
+            self._pages = None
+            self._reader.close()
             self._transaction.abort()
         self._closed(self)
-
-    def _end_pass(self) -> None:
-        if self._pass is not None:
-            self._pass.close()
-            self._pass = None

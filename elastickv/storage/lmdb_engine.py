@@ -35,13 +35,10 @@ from elastickv.storage.lmdb_env import (
     ReadTransaction,
     WriteTransaction,
 )
+from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
 from elastickv.storage.lmdb_records import Records, seek
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
 from elastickv.thresholds import THRESHOLDS
-
-DATA = b"data"
-MARK = b"mark"
-APPLIED_KEY = b"applied"
 
 _RESERVED_READERS = 8
 
@@ -64,6 +61,7 @@ class LmdbEngine:
         """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread."""
         self.on_error: Callable[[BaseException], None] = _ignore
         """Called when a read of the event loop's thread has no memory, before it raises NotServing."""
+        self.directory = directory
         self._environment = LmdbEnvironment(
             directory,
             databases=(DATA, MARK),

@@ -23,8 +23,7 @@ import mmap
 import os
 import threading
 from collections.abc import Callable
-from contextlib import closing
-from functools import partial
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
@@ -32,6 +31,7 @@ import lmdb
 
 from elastickv.errors import Fault, KvError
 from elastickv.files import sync_path
+from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.durable import (
     DISK_ERRORS,
@@ -116,6 +116,7 @@ class LmdbEnvironment:
         self._copies: set[LmdbCopy] = set()
         self._cached_file: CachedFile | None = None
         self._closed = False
+        self._inode = 0
         with disk_faults("to create the database"):
             make_directory(directory)
             self._allocate_reader_table()
@@ -189,17 +190,24 @@ class LmdbEnvironment:
         except (lmdb.Error, OSError):
             return None
 
-    def copy(self) -> LmdbCopy:
-        """Return a compact copy of the latest state. It ends when the environment is closed or replaced.
+    def bulk_reader(self, pace: Pace) -> BulkReader:
+        """Open the file of the present environment. Raises OSError, and KvError if it has been replaced."""
+        reader = BulkReader(self.directory / DATA_FILE, pace)
+        if reader.inode() != self._inode:
+            reader.close()
+            raise KvError(Fault.OVERLOAD, "the database is being replaced; repeat the request")
+        return reader
 
-        The pages of the first database are read ahead."""
-        with self._replacing:
+    def copy(self) -> LmdbCopy:
+        """Return a compact copy of the latest state. It ends when the environment is closed or replaced."""
+        with self._replacing, disk_faults("to read the database"), ExitStack() as stack:
             self._ensure_open()
+            reader = stack.enter_context(closing(self.bulk_reader(Pace(threading.Event()))))
             try:
-                ahead = partial(self.read_ahead, database=min(self._databases, default=b""))
-                copy = LmdbCopy(self._environment, self._copies.discard, ahead, self.damage)
+                copy = LmdbCopy(self._environment, reader, self._copies.discard, self.damage)
             except lmdb.Error as error:
                 raise self.translated(error, "a read") from error
+            stack.pop_all()
             self._copies.add(copy)
             return copy
 
@@ -324,6 +332,7 @@ class LmdbEnvironment:
             handles = {b"": environment.open_db(None)}
             for name in self._databases:
                 handles[name] = environment.open_db(name)
+            self._inode = file.stat().st_ino
             return environment, handles
         except lmdb.Error as error:
             environment.close()

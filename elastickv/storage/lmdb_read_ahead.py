@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
@@ -64,13 +64,6 @@ class ReadAhead:
                     ahead.popleft()
                     ahead.extend(key for key, _ in islice(requests, 1))
                 yield pair
-
-    def for_copy(self) -> Generator[int, None, None]:
-        """Request some pages in each step, and yield how many bytes they are in a compact copy."""
-        with suppress(OSError), self._file.open("rb", buffering=0) as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
-            for _, size in self._requests(file.fileno(), b"", WINDOW_BYTES // _BATCHES):
-                yield size
 
     def _requests(self, descriptor: int, start: bytes, batch_bytes: int) -> Iterator[tuple[bytes, int]]:
         """Request a batch of pages in each step. Yield the key at which the scan needs its last page, and its size."""

@@ -10,8 +10,8 @@ from typing import Final
 
 from elastickv.storage.checksums import checked, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
-from elastickv.storage.lmdb_engine import APPLIED_KEY, DATA, MARK
 from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
 from elastickv.storage.lmdb_pages import LEAF, PAGE_HEADER_BYTES, Database, Node, newest_meta, nodes_of
 
 _UNREADABLE: Final = (OSError, OverflowError, StructError, ValueError)

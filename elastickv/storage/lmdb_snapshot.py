@@ -7,16 +7,20 @@ few snapshots, for a short time. A snapshot becomes invalid when the environment
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
-from contextlib import AbstractContextManager
+from collections.abc import Generator, Iterator
+from contextlib import AbstractContextManager, closing
 from itertools import islice
 
 import lmdb
 
 from elastickv.errors import Fault, KvError
+from elastickv.long_work import Work
+from elastickv.storage.bulk_io import Pace
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_cold_pages import ColdPages
 from elastickv.storage.lmdb_env import LmdbEnvironment
+from elastickv.storage.lmdb_file_order import FileOrder
+from elastickv.storage.lmdb_pages import DATABASE_BYTES, Database
 from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
 from elastickv.storage.lmdb_records import Records
 from elastickv.thresholds import THRESHOLDS
@@ -32,6 +36,8 @@ class LmdbSnapshot:
         self._records = records
         self._transaction = records.transaction
         self._cold_pages: ColdPages | None = None
+        self._generation = environment.generation
+        self._is_closed = False
 
     def get(self, key: bytes) -> bytes | None:
         try:
@@ -79,15 +85,64 @@ class LmdbSnapshot:
             if not start:
                 raise self._environment.translated(Corruption("it has a wrong number of records"), "a read")
 
-    def check(self, stop: threading.Event) -> None:
-        """Read everything, on any thread, unless `stop` is set before. Raises DamagedState."""
+    def check(self, stop: threading.Event, work: Work | None = None) -> None:
+        """Read everything in the order of the keys, on any thread, unless `stop` is set before. Raises DamagedState."""
         pairs = self.everything(look_up=True)
         while not stop.is_set():
             with self.in_use:
-                if not sum([1 for _ in islice(pairs, THRESHOLDS.past_step_pairs)]):
-                    return
+                size = sum([len(key) + len(value) for key, value in islice(pairs, THRESHOLDS.past_step_pairs)])
+            if not size:
+                return
+            if work is not None:
+                work.advance(size)
+
+    def used_bytes(self) -> int:
+        """Return the size of the pages with records. Needs `in_use` on other threads than the event loop's."""
+        try:
+            figures = self._transaction.stat(self._environment.handle(self._database))
+        except lmdb.Error as error:
+            raise self._environment.damage(error) or _invalid() from error
+        return figures["psize"] * (figures["branch_pages"] + figures["leaf_pages"] + figures["overflow_pages"])
+
+    # Reading without LMDB, on any thread but the event loop's, and without `in_use`. The methods also raise OSError.
+
+    def cold_percent(self, pace: Pace) -> int:
+        with closing(self._environment.bulk_reader(pace)) as reader:
+            return reader.cold_percent()
+
+    def has_file_order(self) -> bool:
+        """Whether `in_file_order` knows the layout of the file."""
+        return len(self._tree()[0]) == DATABASE_BYTES
+
+    def in_file_order(self, pace: Pace, work: Work) -> Generator[list[tuple[bytes, bytes]], None, None]:
+        """See `FileOrder.records`. The records are only right if the iteration ends without an error."""
+        environment = self._environment
+        record, page_bytes = self._tree()
+        try:
+            with closing(environment.bulk_reader(pace)) as reader:
+                pages = FileOrder(reader, page_bytes, Database.of(record), self._records.bound, work)
+                yield from pages.records(environment.directory)
+        except Corruption as error:
+            self._require_valid()  # otherwise LMDB may have used the pages again
+            raise environment.translated(error, "a read") from error
+        self._require_valid()
+
+    def _tree(self) -> tuple[bytes, int]:
+        """Return the record that describes the database, and the size of a page."""
+        environment = self._environment
+        with self.in_use:
+            try:
+                record = self._transaction.get(self._database, db=environment.handle(b"")) or b""
+                return record, self._transaction.stat(environment.handle(self._database))["psize"]
+            except lmdb.Error as error:
+                raise environment.damage(error) or _invalid() from error
+
+    def _require_valid(self) -> None:
+        if self._is_closed or self._generation != self._environment.generation:
+            raise _invalid()
 
     def close(self) -> None:
+        self._is_closed = True
         self._transaction.abort()
 
 

@@ -1,7 +1,7 @@
 """Snapshots on the disk of their receiver: verifies and installs them.
 
 A snapshot is a directory. It contains the file of `LmdbEngine.copy` and a `manifest.json` with the index, the
-configuration, the cluster ID, and the size and checksum of the file.
+configuration, the cluster ID, and the size of the file. Before format 6, it also has the checksum of the file.
 
 Installing a snapshot replaces the file of the state with one rename. The directory of the state stays, because it may
 be a mount point or a symbolic link.
@@ -10,7 +10,8 @@ be a mount point or a symbolic link.
 from __future__ import annotations
 
 import shutil
-from dataclasses import dataclass
+import threading
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,8 @@ import orjson
 import xxhash
 
 from elastickv.files import sync_path
+from elastickv.formats import Since
+from elastickv.long_work import Work
 from elastickv.raft.types import SnapshotMeta
 from elastickv.storage.codec import (
     VERSION,
@@ -28,6 +31,7 @@ from elastickv.storage.codec import (
 )
 from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied
+from elastickv.storage.lmdb_file import check_compact_file
 
 MANIFEST = "manifest.json"
 _CHUNK = 1 << 20
@@ -40,7 +44,7 @@ class SnapshotPart:
     name: str
     size: int
     checksum: str
-    """xxh3-128, hexadecimal."""
+    """xxh3-128, hexadecimal. Empty if the receiver checks the records instead (`check_records`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +56,8 @@ class Snapshot:
     conf_index: int
     cluster_id: str
     parts: tuple[SnapshotPart, ...]
+    name: str = ""
+    """Tells snapshots of the same index apart that have no checksum. Format 6."""
 
     @property
     def applied(self) -> Applied:
@@ -74,6 +80,8 @@ def encode_manifest(snapshot: Snapshot) -> bytes:
         "cluster_id": snapshot.cluster_id,
         "files": [{"name": part.name, "size": part.size, "xxh3_128": part.checksum} for part in snapshot.parts],
     }
+    if snapshot.name:
+        record |= {"version": Since.ONE_PASS_SNAPSHOTS, "name": snapshot.name}
     record["manifest_xxh3_128"] = _sum_of_record(record)
     return orjson.dumps(record, option=orjson.OPT_INDENT_2) + b"\n"
 
@@ -88,7 +96,8 @@ def decode_manifest(data: bytes, directory: Path) -> Snapshot:
         parts = tuple(
             SnapshotPart(_file_name(file["name"]), int(file["size"]), str(file["xxh3_128"])) for file in record["files"]
         )
-        return Snapshot(directory, meta, int(record["conf_index"]), str(record["cluster_id"]), parts)
+        name = str(record.get("name", ""))
+        return Snapshot(directory, meta, int(record["conf_index"]), str(record["cluster_id"]), parts, name)
     except (KeyError, TypeError, ValueError) as error:
         raise Corruption(f"the manifest of {directory} is damaged: {error!r}") from error
 
@@ -133,9 +142,18 @@ def verify(directory: Path) -> Snapshot:
         if size != part.size:
             found = "missing" if size is None else f"{size} bytes long"
             raise Corruption(f"{path} should have {part.size} bytes and is {found}")
-        if checksum_of(path) != part.checksum:
+        if (part.checksum or not snapshot.name) and checksum_of(path) != part.checksum:
             raise Corruption(f"{path} is damaged: its checksum does not match")
     return snapshot
+
+
+def check_records(directory: Path, stop: threading.Event, work: Work) -> None:
+    """Read a snapshot without a checksum completely. Raises Corruption, OSError, and KvError when `stop` is set."""
+    snapshot = verify(directory)
+    for part in snapshot.parts:
+        applied = check_compact_file(directory / part.name, stop, work)
+        if replace(applied, writer="") != snapshot.applied:
+            raise Corruption(f"it has the state after entry {applied.index} instead of {snapshot.meta.index}")
 
 
 # -- installing -------------------------------------------------------------------------------------------------------

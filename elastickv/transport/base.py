@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Protocol
 
 from elastickv.formats import SUPPORTED, FormatRange
+from elastickv.long_work import Work
 from elastickv.problems import Problem
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 
@@ -136,6 +137,19 @@ class Inbox(Protocol):
         """Try to free this much space for the message's snapshot. Return why that failed; empty on success."""
         ...
 
+    def last_index(self) -> int:
+        """Return the last entry of the log. While it changes, this node needs no snapshot."""
+        ...
+
+    def receiving_snapshot(self, sender: NodeId) -> Work:
+        """Note that a transfer begins. The transport advances and ends the work."""
+        ...
+
+    def check_snapshot(self, directory: Path, stop: threading.Event, work: Work) -> str:
+        """Check the records of a complete snapshot that has no checksum, on a thread. Return what is wrong with them;
+        empty if they are intact. Raises OSError."""
+        ...
+
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         """Handle a complete and verified snapshot. `message.kind` is SNAPSHOT. The receiver now owns `directory`."""
         ...
@@ -145,11 +159,23 @@ class SnapshotSource(Protocol):
     """The files of a snapshot. The methods wait for the disk. They raise KvError when `stop` is set, and when the
     snapshot is no longer available."""
 
+    work: Work
+    """The transport advances it with the transfer."""
+
     def scan(self, stop: threading.Event) -> Sequence[tuple[str, int, bytes]]:
-        """Return the name, the size and the 128-bit xxh3 hash of each file. This is called first."""
+        """Return the name, the size and the 128-bit xxh3 hash of each file. This is called first. If a hash is empty,
+        the receiver calls `Inbox.check_snapshot` instead."""
         ...
 
     def read(self, name: str, offset: int, size: int, stop: threading.Event) -> bytes: ...
+
+    def require_open(self) -> None:
+        """Only raise that KvError. This does not wait."""
+        ...
+
+    def check_original(self, stop: threading.Event) -> None:
+        """Raise KvError if the sender's own data are damaged, after the receiver has found damage in the records."""
+        ...
 
 
 class PeerTransport(Protocol):

@@ -37,6 +37,8 @@ class TransportSettings:
     """Timeout for each step of a transfer: a chunk, checking the existing files, or the last sync."""
     snapshot_attempts: int = 5
     """A transfer fails after this many consecutive attempts without progress."""
+    snapshot_patience_seconds: float = 600.0
+    """For how long a transfer waits for a receiver that has a part of it and does not answer, as during a reboot."""
     snapshot_reserve_bytes: int = 64 << 20
     """A snapshot is refused when less disk space than this would remain free."""
     tls: Tls | None = None

@@ -2,13 +2,13 @@
 
 Unless their docstrings say otherwise, the methods wait for the disk and must be called on a thread (`on_thread`).
 
-There are two kinds of checksums. Each chunk has one, so that a damaged chunk is detected immediately and sent again.
-Each file has one, which the sender calculates first. It is a part of the snapshot's ID, so that a transfer is only
-resumed with exactly the same files. It also verifies the parts of a file that an earlier attempt or process has
-written.
+Each chunk has a checksum, so that a damaged chunk is detected immediately and sent again. A file may have one, too,
+which the sender calculates first, and which verifies the parts that an earlier attempt or process has written. The
+records of a file without a checksum are checked when the snapshot is complete. The checksums are a part of the
+snapshot's ID, so that a transfer is only resumed with exactly the same files.
 
-A partial snapshot is a directory `partial-<id>`, whose files are written in order and from beginning to end. So after a
-crash, the length of a file shows where to resume. Its checksum is verified when it is complete.
+A partial snapshot is a directory `partial-<id>`, whose files are written in order and from beginning to end. A file is
+synced before it grows beyond a multiple of `snapshot_sync_bytes`. So after a crash, its length shows where to resume.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from typing import Final
 import xxhash
 
 from elastickv.raft.types import SnapshotMeta
+from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.base import SnapshotSource
 from elastickv.transport.wire import FileInfo, SnapshotChunk, WireError, read_snapshot, write_snapshot_chunk
 
@@ -32,6 +33,9 @@ PARTIAL_PREFIX: Final = "partial-"
 COMPLETE_PREFIX: Final = "complete-"
 
 _HASH_BLOCK_BYTES: Final = 1 << 20
+_LARGE_BYTES: Final = 128 << 20
+_CHECK_SHARE: Final = 50
+"""Checking the records of a large file needs a temporary file, usually of less than a fiftieth of its size."""
 _FILE_NAME: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}")
 
 
@@ -72,24 +76,33 @@ def check_files(files: Sequence[FileInfo]) -> None:
             raise WireError(f"{file.name!r} is not a valid name for a file of a snapshot")
 
 
+def partial_snapshots(root: Path) -> list[Path]:
+    return sorted(root.glob(PARTIAL_PREFIX + "*"))
+
+
+def discard_partial_snapshots(root: Path) -> None:
+    for directory in partial_snapshots(root):
+        shutil.rmtree(directory, ignore_errors=True)
+
+
 class OutgoingFiles:
     """Reads the files of a snapshot. The methods raise the errors of the source."""
 
     def __init__(self, source: SnapshotSource) -> None:
-        self._source = source
+        self.source = source
         self.stop = threading.Event()
         """Setting this, on any thread, cancels the current work."""
         self.files: tuple[FileInfo, ...] = ()
 
     def scan(self) -> None:
         """Calculate the sizes and checksums of the files, and set `files`."""
-        self.files = tuple(FileInfo(*file) for file in self._source.scan(self.stop))
+        self.files = tuple(FileInfo(*file) for file in self.source.scan(self.stop))
         check_files(self.files)
 
     def chunk(self, file: int, offset: int, limit_bytes: int) -> tuple[bytes, int]:
         """Read the next chunk from `offset` on. Return its packet and its length."""
         info = self.files[file]
-        data = self._source.read(info.name, offset, min(limit_bytes, info.size - offset), self.stop)
+        data = self.source.read(info.name, offset, min(limit_bytes, info.size - offset), self.stop)
         if not data:
             raise ValueError(f"{info.name} became shorter while it was being sent")
         return write_snapshot_chunk(file, offset, xxhash.xxh3_64_intdigest(data), data), len(data)
@@ -104,7 +117,7 @@ class IncomingFiles:
         self._identity = identity
         self._files = files
         self._reserve_bytes = reserve_bytes
-        self._directory = root / (PARTIAL_PREFIX + identity)
+        self.directory = root / (PARTIAL_PREFIX + identity)
         self.stop = threading.Event()
         """Setting this, on any thread, cancels the current work."""
         self._descriptor = -1
@@ -112,6 +125,12 @@ class IncomingFiles:
         """The position of the current file. All files before it are complete and synced."""
         self._offset = 0
         self._digest = xxhash.xxh3_128()
+        self.was_written_here = False
+        """Whether this process has written the partial files, so that a power cut cannot have torn their ends."""
+
+    @property
+    def needs_check(self) -> bool:
+        return not all(file.digest for file in self._files)
 
     @property
     def complete(self) -> bool:
@@ -123,15 +142,17 @@ class IncomingFiles:
         Partial files of other snapshots are deleted. Raises NoRoom when there is not enough disk space.
         """
         self._root.mkdir(parents=True, exist_ok=True)
-        for other in self._root.glob(PARTIAL_PREFIX + "*"):
-            if other != self._directory:
+        for other in partial_snapshots(self._root):
+            if other != self.directory:
                 shutil.rmtree(other)
-        self._directory.mkdir(exist_ok=True)
+        self.directory.mkdir(exist_ok=True)
         written = [self._intact_prefix(position) for position in range(len(self._files))]
         # Files are written in order, so files after the first incomplete one are not valid.
         first = next((i for i, file in enumerate(self._files) if written[i] < file.size), len(self._files))
         written[first + 1 :] = [0] * len(written[first + 1 :])
         missing = sum(file.size for file in self._files) - sum(written)
+        unchecked_bytes = sum(file.size for file in self._files if not file.digest)
+        missing += unchecked_bytes // _CHECK_SHARE if unchecked_bytes > _LARGE_BYTES else 0
         free = shutil.disk_usage(self._root).free
         if missing + self._reserve_bytes > free:
             raise NoRoom(
@@ -148,8 +169,8 @@ class IncomingFiles:
             self._begin_file(written[self._file], resume=written[self._file] > 0)
         return tuple(written)
 
-    def write(self, packet: bytes) -> None:
-        """Verify a chunk and write it."""
+    def write(self, packet: bytes) -> int:
+        """Verify a chunk, write it, and return its length."""
         chunk = read_snapshot(packet)
         if not isinstance(chunk, SnapshotChunk):
             raise WireError("a chunk was expected")
@@ -160,16 +181,16 @@ class IncomingFiles:
             raise WireError(f"a chunk of {len(chunk.data)} bytes does not fit into {info.name}")
         if xxhash.xxh3_64_intdigest(chunk.data) != chunk.checksum:
             raise Damaged(f"a chunk of {info.name} at {chunk.offset} was damaged during the transfer")
-        rest = chunk.data
-        while rest:
-            rest = rest[os.pwrite(self._descriptor, rest, chunk.offset + len(chunk.data) - len(rest)) :]
         self._digest.update(chunk.data)
-        self._offset += len(chunk.data)
-        if self._offset < info.size:
-            return
-        if self._digest.digest() != info.digest:
+        self._append(memoryview(chunk.data))
+        if self._offset == info.size:
+            self._next_file(info)
+        return len(chunk.data)
+
+    def _next_file(self, info: FileInfo) -> None:
+        if info.digest and self._digest.digest() != info.digest:
             self.close()
-            (self._directory / info.name).unlink()
+            (self.directory / info.name).unlink()
             raise Damaged(
                 f"the checksum of {info.name} does not match, although each chunk has arrived intact; "
                 "if this happens again, the disk or the memory of the leader is faulty"
@@ -181,9 +202,25 @@ class IncomingFiles:
         if not self.complete:
             self._begin_file(0, resume=False)
 
+    def _append(self, data: memoryview) -> None:
+        step = THRESHOLDS.snapshot_sync_bytes
+        while data:
+            if self._offset and not self._offset % step:
+                self._sync_file()
+            written = os.pwrite(self._descriptor, data[: step - self._offset % step], self._offset)
+            data = data[written:]
+            self._offset += written
+
+    def _sync_file(self) -> None:
+        try:
+            os.fsync(self._descriptor)
+        except OSError:
+            self.discard()  # the kernel may have dropped the data, and would not report that again
+            raise
+
     def sync(self) -> None:
         """Sync the directory. The files are synced already."""
-        descriptor = os.open(self._directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+        descriptor = os.open(self.directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
         try:
             os.fsync(descriptor)
         finally:
@@ -197,11 +234,11 @@ class IncomingFiles:
         number = 0
         while (target := self._root / f"{COMPLETE_PREFIX}{self._identity}-{number}").exists():
             number += 1
-        return self._directory.rename(target)
+        return self.directory.rename(target)
 
     def discard(self) -> None:
         self.close()
-        shutil.rmtree(self._directory, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def close(self) -> None:
         if self._descriptor >= 0:
@@ -211,11 +248,15 @@ class IncomingFiles:
     def _intact_prefix(self, position: int) -> int:
         """Return how many bytes of a file can be kept. A complete file with a wrong checksum is deleted."""
         info = self._files[position]
-        path = self._directory / info.name
+        path = self.directory / info.name
         try:
             size = path.stat().st_size
         except FileNotFoundError:
             return 0
+        if not info.digest and size <= info.size:
+            is_synced = any((self.directory / later.name).exists() for later in self._files[position + 1 :])
+            step = THRESHOLDS.snapshot_sync_bytes
+            return size if is_synced or self.was_written_here else max(size - 1, 0) // step * step
         if size < info.size:
             return size
         if size == info.size and self._hash(path, size).digest() == info.digest:
@@ -234,14 +275,16 @@ class IncomingFiles:
         return digest
 
     def _begin_file(self, offset: int, resume: bool) -> None:
-        path = self._directory / self._files[self._file].name
+        path = self.directory / self._files[self._file].name
         flags = os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC | (0 if resume else os.O_TRUNC)
         self._descriptor = os.open(path, flags, 0o644)
         self._offset = offset
-        self._digest = self._hash(path, offset)
+        self._digest = self._hash(path, offset if self._files[self._file].digest else 0)
+        if offset:
+            os.ftruncate(self._descriptor, offset)
 
     def _end_file(self) -> None:
-        os.fsync(self._descriptor)
+        self._sync_file()
         self.close()
         self._file += 1
         self._offset = 0

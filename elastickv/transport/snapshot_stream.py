@@ -1,16 +1,16 @@
-"""Transfers snapshots between nodes.
+"""Sends snapshots to other nodes, which `snapshot_receiver` serves.
 
     sender                              receiver
     handshake                       <->
     SnapshotBegin (message, files)   ->
                                      <- SnapshotResume (how much it already has), or SnapshotEnd (refused)
     SnapshotChunk ...                ->
+                                     <- SnapshotChecking ... (if a file has no checksum)
                                      <- SnapshotEnd (success, or the error and whether to retry)
 
 A transfer uses its own connection, so that heartbeats do not wait for it. Both nodes have only one chunk in memory at a
 time, apart from the buffers of TCP, and use the disk on threads. After an interruption, the receiver keeps the
-partial files, and the next attempt resumes the transfer. A node keeps at most one partial snapshot, and deletes it when
-its disk is full.
+partial files, also when it restarts, and the next attempt resumes the transfer.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
-from pathlib import Path
+from dataclasses import replace
 from random import Random
 from typing import Final
 
+from elastickv._moved import keep_moved_names
 from elastickv.errors import KvError
+from elastickv.marks import reached
 from elastickv.problems import Code, Problem
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
-from elastickv.transport import handshake, snapshot_files, wire
+from elastickv.transport import snapshot_files, wire
 from elastickv.transport.base import Inbox, SnapshotSource
 from elastickv.transport.dialing import SNAPSHOT, Dialer, Rejected, connection_backoff
-from elastickv.transport.handshake import shake_hands
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
 
@@ -38,9 +38,12 @@ logger = logging.getLogger(__name__)
 
 DISK_FULL: Final = "disk_full"
 DAMAGED: Final = "damaged"
+DAMAGED_RECORDS: Final = "damaged_records"
 SUPERSEDED: Final = "superseded"
 MALFORMED: Final = "malformed"
 FAILED: Final = "failed"
+
+_Answer = wire.SnapshotResume | wire.SnapshotChecking | wire.SnapshotEnd
 
 
 class _Broken(Exception):
@@ -53,6 +56,38 @@ class _Refused(Exception):
     def __init__(self, reason: str, code: Code = Code.SNAPSHOT_NOT_DELIVERED) -> None:
         super().__init__(reason)
         self.code = code
+
+
+class _Doubted(_Refused):
+    """The receiver has found damage in the records. Either node may have caused it."""
+
+
+class _Patience:
+    """Decides whether another attempt is worthwhile."""
+
+    def __init__(self, settings: TransportSettings, random: Random) -> None:
+        self._settings = settings
+        self._backoff = connection_backoff(settings, random)
+        self._attempts = 0
+        self._kept_bytes = -1
+        self._sent_bytes = 0
+        self._progressed_at = asyncio.get_running_loop().time()
+
+    def pause_after(self, attempt: _Attempt) -> float | None:
+        """Return the pause before the next attempt, or None to give up."""
+        now = asyncio.get_running_loop().time()
+        # Only data that the receiver has kept counts, so the attempts end even if the checksum of a file never matches.
+        if attempt.resumed_at > self._kept_bytes or attempt.has_checked:
+            self._kept_bytes = attempt.resumed_at
+            self._attempts = 0
+            self._backoff.reset()
+        if attempt.resumed_at >= 0:
+            self._sent_bytes, self._progressed_at = max(self._sent_bytes, attempt.sent_bytes), now
+        if attempt.resumed_at >= 0 or not self._sent_bytes:
+            self._attempts += 1
+        elif now - self._progressed_at > self._settings.snapshot_patience_seconds:
+            return None
+        return self._backoff.next_pause() if self._attempts < self._settings.snapshot_attempts else None
 
 
 class SnapshotSender:
@@ -115,35 +150,35 @@ class SnapshotSender:
         files = snapshot_files.OutgoingFiles(source)
         try:
             await on_thread(files.stop, files.scan)
-            backoff = connection_backoff(self._settings, self._random)
-            best = -1
-            attempts = 0
-            while attempts < self._settings.snapshot_attempts:
-                attempt = _Attempt(message, files, self._inbox, self._settings)
-                try:
-                    await attempt.run(self._dialer, address)
-                    self.failures.pop(message.to, None)
-                    return True
-                except _Refused as refusal:
-                    logger.warning("no snapshot can be sent to %s: %s", message.to, refusal)
-                    self._failed(message.to, str(refusal), refusal.code)
-                    return False
-                except (_Broken, *STREAM_ERRORS) as error:
-                    reason = str(error) or type(error).__name__
-                    logger.info("sending a snapshot to %s was interrupted: %s", message.to, reason)
-                    self._failed(message.to, f"the transfer of the snapshot was interrupted: {reason}")
-                # Only data that the receiver has kept counts as progress. So this loop ends even if the checksum of a
-                # file never matches.
-                if attempt.resumed_at > best:
-                    best = attempt.resumed_at
-                    attempts = 0
-                    backoff.reset()
-                attempts += 1
-                await asyncio.sleep(backoff.next_pause())
+            return await self._deliver(message, files, address)
         except KvError as error:
             logger.warning("the snapshot for %s could not be sent: %s", message.to, error)
             self._failed(message.to, _fault_of_sender(message, error), Code.SNAPSHOT_NOT_CREATED)
         return False
+
+    async def _deliver(self, message: Message, files: snapshot_files.OutgoingFiles, address: str) -> bool:
+        patience = _Patience(self._settings, self._random)
+        while True:
+            attempt = _Attempt(message, files, self._inbox, self._settings)
+            try:
+                await attempt.run(self._dialer, address, lambda: self.failures.pop(message.to, None))
+                self.failures.pop(message.to, None)
+                return True
+            except _Refused as refusal:
+                logger.warning("no snapshot can be sent to %s: %s", message.to, refusal)
+                self._failed(message.to, str(refusal), refusal.code)
+                if isinstance(refusal, _Doubted):
+                    await on_thread(files.stop, files.source.check_original, files.stop)
+                return False
+            except (_Broken, *STREAM_ERRORS) as error:
+                reason = str(error) or type(error).__name__
+                if message.to not in self.failures:
+                    logger.info("sending a snapshot to %s was interrupted: %s", message.to, reason)
+                self._failed(message.to, f"the transfer of the snapshot was interrupted: {reason}")
+            if (pause := patience.pause_after(attempt)) is None:
+                return False
+            await asyncio.sleep(pause)
+            files.source.require_open()
 
 
 def _fault_of_sender(message: Message, error: BaseException) -> str:
@@ -161,9 +196,12 @@ class _Attempt:
         self._inbox = inbox
         self._settings = settings
         self.resumed_at = -1
-        """How many bytes the receiver had when this attempt began."""
+        """How many bytes the receiver had when this attempt began; -1 if it has not answered."""
+        self.sent_bytes = 0
+        self.has_checked = False
+        """Whether the receiver's check of the records has made progress."""
 
-    async def run(self, dialer: Dialer, address: str) -> None:
+    async def run(self, dialer: Dialer, address: str, resumed: Callable[[], object]) -> None:
         """Send the snapshot. Raises _Refused, and other errors when another attempt may succeed."""
         try:
             stream, _ = await dialer.call(self._inbox, self._message.to, address, SNAPSHOT)
@@ -177,9 +215,14 @@ class _Attempt:
             if isinstance(answer, wire.SnapshotEnd):
                 _check_end(answer)
                 return
-            if len(answer.offsets) != len(self._files.files):
+            if not isinstance(answer, wire.SnapshotResume) or len(answer.offsets) != len(self._files.files):
                 raise wire.WireError("the receiver answered with a wrong number of files")
-            self.resumed_at = sum(answer.offsets)
+            self.resumed_at = self.sent_bytes = sum(answer.offsets)
+            if self.resumed_at:
+                reached("the transfer of a snapshot is resumed")
+            resumed()
+            total_bytes = sum(file.size for file in self._files.files)
+            self._files.source.work.begin_step("sending", total_bytes, self.resumed_at)
             await self._send_from(stream, answer.offsets)
         finally:
             stream.close()
@@ -204,20 +247,38 @@ class _Attempt:
                             raise
                         break
                     offset += size
+                    self.sent_bytes += size
+                    self._files.source.work.advance(size)
             async with asyncio.timeout(idle_seconds):
                 answer = await verdict
+            if isinstance(answer, wire.SnapshotChecking):
+                answer = await self._follow_check(stream, answer)
             if not isinstance(answer, wire.SnapshotEnd):
                 raise wire.WireError("the receiver did not send a SnapshotEnd")
             _check_end(answer)
         finally:
             await cancel(verdict)
 
-    async def _read(self, stream: PacketStream) -> wire.SnapshotResume | wire.SnapshotEnd:
+    async def _follow_check(self, stream: PacketStream, answer: _Answer) -> _Answer:
+        """Wait for as long as the receiver's check makes progress, and return the packet after it."""
+        work, done_bytes, total_bytes = self._files.source.work, 0, -1
+        while isinstance(answer, wire.SnapshotChecking):
+            if answer.total_bytes != total_bytes:
+                work.begin_step("checking", answer.total_bytes, answer.done_bytes)
+            else:
+                work.advance(answer.done_bytes - done_bytes)
+                self.has_checked = True
+            done_bytes, total_bytes = answer.done_bytes, answer.total_bytes
+            async with asyncio.timeout(self._settings.snapshot_idle_seconds):
+                answer = await self._read(stream)
+        return answer
+
+    async def _read(self, stream: PacketStream) -> _Answer:
         packet = await stream.read()
         if packet is None:
             raise _Broken("the receiver closed the connection")
         answer = wire.read_snapshot(packet)
-        if not isinstance(answer, wire.SnapshotResume | wire.SnapshotEnd):
+        if not isinstance(answer, _Answer):
             raise wire.WireError("the receiver sent an unexpected packet")
         return answer
 
@@ -230,113 +291,9 @@ def _check_end(end: wire.SnapshotEnd) -> None:
         raise _Broken(end.reason)
     if end.code == DISK_FULL:
         raise _Refused(f"it has no space for the snapshot: {end.reason}", Code.MEMBER_LACKS_SPACE)
+    if end.code == DAMAGED_RECORDS:
+        raise _Doubted(f"the snapshot has arrived damaged, so the disk or the memory of a node is faulty: {end.reason}")
     raise _Refused(f"it has refused the snapshot: {end.reason} ({end.code})")
 
 
-@dataclass(eq=False, slots=True)
-class _Receiving:
-    """The current transfer."""
-
-    term: int
-    task: asyncio.Task[object]
-    ended: asyncio.Event = field(default_factory=asyncio.Event)
-
-
-class SnapshotReceiver:
-    """Receives snapshots, one at a time: the latest one of the leader with the highest term."""
-
-    def __init__(self, own_id: NodeId, incoming: Path, inbox: Inbox, settings: TransportSettings) -> None:
-        self._own_id = own_id
-        self._incoming = incoming
-        self._inbox = inbox
-        self._settings = settings
-        self._receiving: _Receiving | None = None
-        self._is_closed = False
-
-    async def close(self) -> None:
-        self._is_closed = True
-        while self._receiving is not None:
-            self._receiving.task.cancel()
-            await self._receiving.ended.wait()
-
-    async def serve(self, stream: PacketStream) -> None:
-        """Receive a snapshot on a connection that another node has opened for it."""
-        try:
-            end = await self._serve(stream)
-        except wire.WireError as error:
-            end = wire.SnapshotEnd(False, MALFORMED, str(error))
-        except STREAM_ERRORS as error:
-            logger.info("receiving a snapshot was interrupted: %s", error or type(error).__name__)
-            end = wire.SnapshotEnd(False, FAILED, str(error), retry=True)
-        if end is not None:
-            await stream.write(wire.write_snapshot_end(end))
-            await stream.finish()
-
-    async def _serve(self, stream: PacketStream) -> wire.SnapshotEnd | None:
-        """Receive a snapshot and return the answer to the sender, or None when it has closed the connection."""
-        async with asyncio.timeout(self._settings.connect_seconds):
-            peer = await shake_hands(stream, handshake.answer(self._inbox, self._own_id, stream.is_node))
-            if peer is None:
-                return None
-            packet = await stream.read()
-        if packet is None:
-            return None
-        begin = wire.read_snapshot(packet, peer.node_id, self._own_id)
-        if not isinstance(begin, wire.SnapshotBegin):
-            raise wire.WireError("the transfer does not begin with a SnapshotBegin")
-        task = asyncio.current_task()
-        if task is None:
-            raise RuntimeError("outside of a task")
-        while self._receiving is not None:
-            if begin.message.term < self._receiving.term:
-                return wire.SnapshotEnd(False, SUPERSEDED, "a snapshot of a later term is being received")
-            self._receiving.task.cancel()
-            await self._receiving.ended.wait()
-        if self._is_closed:
-            return None
-        self._receiving = receiving = _Receiving(begin.message.term, task)
-        try:
-            return await self._receive(stream, begin)
-        finally:
-            self._receiving = None
-            receiving.ended.set()
-
-    async def _receive(self, stream: PacketStream, begin: wire.SnapshotBegin) -> wire.SnapshotEnd | None:
-        meta = begin.message.snapshot or SnapshotMeta()
-        files = snapshot_files.IncomingFiles(
-            self._incoming,
-            snapshot_files.snapshot_id(meta, begin.files),
-            begin.files,
-            self._settings.snapshot_reserve_bytes,
-        )
-        try:
-            offsets = await self._open(files, begin.message)
-            await stream.write(wire.write_snapshot_resume(wire.SnapshotResume(offsets)))
-            while not files.complete:
-                async with asyncio.timeout(self._settings.snapshot_idle_seconds):
-                    packet = await stream.read()
-                if packet is None:
-                    return None
-                await on_thread(files.stop, files.write, packet)
-            await on_thread(files.stop, files.sync)
-            # There must be no await between renaming and delivering the directory: a cancellation would leave it
-            # behind.
-            self._inbox.deliver_snapshot(begin.message, files.hand_over())
-            return wire.SnapshotEnd(True)
-        except snapshot_files.Damaged as error:
-            return wire.SnapshotEnd(False, DAMAGED, str(error), retry=True)
-        except OSError as error:
-            if not snapshot_files.is_disk_full(error):
-                raise
-            await on_thread(files.stop, files.discard)
-            return wire.SnapshotEnd(False, DISK_FULL, error.strerror or str(error))
-        finally:
-            files.close()
-
-    async def _open(self, files: snapshot_files.IncomingFiles, message: Message) -> tuple[int, ...]:
-        try:
-            return await on_thread(files.stop, files.open)
-        except snapshot_files.NoRoom as error:
-            if obstacle := await self._inbox.make_room(message, error.lacking_bytes):
-                raise snapshot_files.NoRoom(error.lacking_bytes, f"{error.strerror}; {obstacle}") from None
-        return await on_thread(files.stop, files.open)
+keep_moved_names(globals())

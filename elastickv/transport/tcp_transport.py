@@ -36,7 +36,8 @@ from elastickv.transport.links import Carrier, Links
 from elastickv.transport.messages import Messages
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
-from elastickv.transport.snapshot_stream import SnapshotReceiver, SnapshotSender
+from elastickv.transport.snapshot_receiver import SnapshotReceiver
+from elastickv.transport.snapshot_stream import SnapshotSender
 from elastickv.transport.wire import WireError, read_probe_answer, write_probe_answer
 
 logger = logging.getLogger(__name__)

@@ -405,7 +405,8 @@ def _snapshot_meta_from_pb(meta: peer_pb2.SnapshotMeta) -> SnapshotMeta:
 
 @dataclass(frozen=True, slots=True)
 class FileInfo:
-    """A file of a snapshot. `digest` is the 128-bit xxh3 hash of its content."""
+    """A file of a snapshot. `digest` is the 128-bit xxh3 hash of its content, or empty if the receiver
+    must check the records in it."""
 
     name: str
     size: int
@@ -432,6 +433,12 @@ class SnapshotChunk:
     checksum: int
     """The 64-bit xxh3 hash of the data."""
     data: bytes | memoryview  # mypyc does not accept `memoryview` alone
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotChecking:
+    done_bytes: int
+    total_bytes: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -463,6 +470,11 @@ def write_snapshot_chunk(file: int, offset: int, checksum: int, data: bytes) -> 
     return b"".join(_framed(peer_pb2.SnapshotPacket(chunk=chunk).SerializeToString(), _SNAPSHOT_DATA_TAG, [data]))
 
 
+def write_snapshot_checking(checking: SnapshotChecking) -> bytes:
+    figures = peer_pb2.SnapshotChecking(done_bytes=checking.done_bytes, total_bytes=checking.total_bytes)
+    return peer_pb2.SnapshotPacket(checking=figures).SerializeToString()
+
+
 def write_snapshot_end(end: SnapshotEnd) -> bytes:
     answer = peer_pb2.SnapshotEnd(ok=end.ok, code=end.code, reason=end.reason, retry=end.retry)
     return peer_pb2.SnapshotPacket(end=answer).SerializeToString()
@@ -470,7 +482,7 @@ def write_snapshot_end(end: SnapshotEnd) -> bytes:
 
 def read_snapshot(
     packet: bytes, sender: NodeId = "", to: NodeId = ""
-) -> SnapshotBegin | SnapshotResume | SnapshotChunk | SnapshotEnd:
+) -> SnapshotBegin | SnapshotResume | SnapshotChunk | SnapshotChecking | SnapshotEnd:
     head_end, data_start = _split(packet, _SNAPSHOT_DATA_TAG)
     try:
         parsed = peer_pb2.SnapshotPacket.FromString(packet if head_end == len(packet) else packet[:head_end])
@@ -481,6 +493,8 @@ def read_snapshot(
         return SnapshotChunk(chunk.file, chunk.offset, chunk.checksum, memoryview(packet)[data_start:])
     if parsed.HasField("resume"):
         return SnapshotResume(tuple(parsed.resume.offsets))
+    if parsed.HasField("checking"):
+        return SnapshotChecking(parsed.checking.done_bytes, parsed.checking.total_bytes)
     if parsed.HasField("end"):
         return SnapshotEnd(parsed.end.ok, parsed.end.code, parsed.end.reason, parsed.end.retry)
     if not parsed.HasField("begin"):

@@ -13,6 +13,7 @@ import tempfile
 import uuid
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
@@ -244,6 +245,8 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
         ),
     )
 
+    yield from _one_pass_records(version, snapshot)
+
     header = backup_file.Header(version, "0.1.0", "cluster", 7, 3, 1000)
     pair = backup_file.encode_pair(b"key", b"value")
     end = backup_file.encode_end(header, backup_file.End(1, xxhash.xxh3_128_hexdigest(pair)))
@@ -301,6 +304,15 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
         ),
     ):
         yield f"snapshot {name}", Encoded(packet, lambda data: wire.read_snapshot(data, "n1", "n2"), value)
+
+
+def _one_pass_records(version: int, snapshot: snapshot_file.Snapshot) -> Iterator[tuple[str, Encoded]]:
+    if version >= Since.ONE_PASS_SNAPSHOTS:
+        unchecked = replace(snapshot, parts=(replace(snapshot.parts[0], checksum=""),), name="name")
+        read_manifest = partial(snapshot_file.decode_manifest, directory=Path("/s"))
+        yield "snapshot manifest, one pass", Encoded(snapshot_file.encode_manifest(unchecked), read_manifest, unchecked)
+        checking = wire.SnapshotChecking(1, 2)
+        yield "snapshot checking", Encoded(wire.write_snapshot_checking(checking), wire.read_snapshot, checking)
 
 
 def _identities(version: int) -> Iterator[bytes]:

@@ -30,6 +30,7 @@ LIMIT = 100_000
 class Node:
     def __init__(self, group: Group, store: GroupStore) -> None:
         self.store, self.flushing, self.replica, self.view = store, group.flushing, group.replica, store.view
+        self.reserve = group.reserve
         self.rng = Random(1)
         self.model: Puts = {}
 
@@ -121,11 +122,11 @@ async def test_digests_and_long_reads_include_the_buffer_and_a_flush_empties_it(
         await node.overwrite()
         assert node.store.used_bytes() >= used + 50 * 105
         index = node.replica.machine.index
-        digest = await digest_at(node.replica, node.flushing, index)
+        digest = await digest_at(node.replica, node.flushing, node.reserve, index)
         snapshot = node.store.snapshot(lambda: None)
         await node.flushing.flush()
         assert (node.view.buffer.blocks, node.flushing.flushed_index) == ([], index)
-        assert await digest_at(node.replica, node.flushing, index) == digest
+        assert await digest_at(node.replica, node.flushing, node.reserve, index) == digest
         assert dict(snapshot.scan(b"0", b"9")) == dict(node.replica.engine.scan(b"0", b"9")) == node.model
         snapshot.close()
 
@@ -205,4 +206,4 @@ async def test_no_digest_has_the_changes_of_a_later_entry_that_were_flushed_befo
             await eventually(node.flushing._begin)
         await node.flushing._when_idle()
         with pytest.raises(KvError, match="no longer has the state"):
-            await digest_at(node.replica, node.flushing, index)
+            await digest_at(node.replica, node.flushing, node.reserve, index)

@@ -37,10 +37,10 @@ def gate(monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
     """Receivers take no chunk of a snapshot until this is set."""
     opened, write_chunk = threading.Event(), IncomingFiles.write
 
-    def wait(files: IncomingFiles, packet: bytes) -> None:
+    def wait(files: IncomingFiles, packet: bytes) -> int:
         while not (opened.wait(0.01) or files.stop.is_set()):
             pass
-        write_chunk(files, packet)
+        return write_chunk(files, packet)
 
     monkeypatch.setattr(IncomingFiles, "write", wait)
     yield opened
@@ -117,6 +117,7 @@ async def test_a_transfer_ends_before_the_state_of_the_leader_grows_too_much(
     reason: str,
 ) -> None:
     leader = await n3_needs_a_snapshot(three)
+    disks["n1"].fill(leave_bytes=9 * MIB)  # too little to set the snapshot aside once the state has grown
     await three.start("n3")
     await eventually(lambda: any((three.root / "n3" / "incoming").iterdir()))
     snapshot = leader.group.snapshots._sending["n3"].snapshot

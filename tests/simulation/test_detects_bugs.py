@@ -543,9 +543,9 @@ def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.M
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     original = copies.digest_at
 
-    async def digest_at(replica: Replica, flushing: Flusher, index: int) -> Digest:
+    async def digest_at(replica: Replica, flushing: Flusher, reserve, index: int) -> Digest:
         flushing.written_index = flushing.flushed_index
-        return await original(replica, flushing, index)
+        return await original(replica, flushing, reserve, index)
 
     monkeypatch.setattr(copies, "digest_at", digest_at)
 

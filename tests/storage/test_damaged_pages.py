@@ -15,6 +15,7 @@ from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, ReadView, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_pages import Header, nodes_of
 from elastickv.storage.lmdb_rescue import Rescue
 from tests.kit.clusters.damage import KINDS, PAGE, StateFile
 
@@ -115,8 +116,11 @@ def test_a_crash_in_a_write_has_the_pages_checked(tmp_path: Path, function: str,
     with closing(DataDirectory.open(tmp_path, "n1")) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
         engine.write(WriteBatch(Applied(1, 1), dict(RECORDS), format_version=3))
     file = StateFile(directory.state_dir)
+    free = max((Header.of(file.content[at : at + PAGE]) for at in (0, PAGE)), key=lambda meta: meta.transaction).free
     (branch,) = [page for page, kind in file.pages().items() if kind == "branch"]
-    file.flip(branch * PAGE, mask)  # its own number, which a write adds to the free pages
+    first_free_page = free.root * PAGE + nodes_of(file.content[free.root * PAGE :][:PAGE], free.root)[1][0].end + 8
+    if mask:
+        file.write(first_free_page, struct.pack("=Q", branch))  # a write would overwrite that page
     (tmp_path / "LOCK").write_text(f'1\nFatal Python error: Aborted\n\n  File "a.py", line 1 in {function}\n')
     damage.check_after_crash(tmp_path, "n1")
     assert bool(damage.recorded(directory.state_dir)) == found

@@ -2,53 +2,40 @@
 
 from __future__ import annotations
 
-import asyncio
-import logging
 from collections.abc import AsyncGenerator, Iterator
 from typing import Final
 
 import xxhash
 
-from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
+from elastickv.long_work import Kind
 from elastickv.process.tasks import on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.copies.past_state import PastState, on_disk
+from elastickv.runtime.copies.whole_state import reading_all
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log_archive import encode_entries
 
-_log = logging.getLogger(__name__)
-
 PART_BYTES: Final = 1 << 20
-_GUARD_SECONDS: Final = 0.1
 _LOG_PART_BYTES: Final = 128 << 10
 
 
 async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> AsyncGenerator[bytes, None]:
     """Yield a backup of the present state in parts. Raises the errors of `PastState`, and KvError(DISK_FULL)."""
     state = PastState(replica, flushing, replica.machine.index)
-    guard = replica.loop.create_task(_end_when_space_is_needed(replica, reserve, state), name="backup guard")
-    try:
+    async with reading_all(replica, reserve, state, Kind.BACKUP):
         header = _header(replica)  # before any await, so that the header has the index of the state
         await on_disk(replica, header.index)
         parts = _parts(header, state)
         while part := await on_thread(state.stop, next, parts, b""):
             for at in range(0, len(part), PART_BYTES):
                 yield part[at : at + PART_BYTES]
-    except KvError:
-        if guard.done():
-            raise KvError(Fault.DISK_FULL, guard.result()) from None
-        raise
-    finally:
-        guard.cancel()
-        state.stop.set()
-        await asyncio.to_thread(state.close)
 
 
 def _header(replica: Replica) -> Header:
@@ -65,21 +52,6 @@ def _header(replica: Replica) -> Header:
         unix_ms=steady_ms - corrections.lead_ms,
         time_corrections=corrections.steps,
     )
-
-
-async def _end_when_space_is_needed(replica: Replica, reserve: Reserve, state: PastState) -> str:
-    """End the backup when the node needs its disk space, and return the reason. This is a separate task, so that it
-    also runs while the receiver is stalled."""
-    size = replica.engine.size_bytes()
-    while True:
-        await asyncio.sleep(_GUARD_SECONDS)
-        if reserve.needs_space(size):
-            break
-    reason = f"{replica.settings.node_id} has ended the backup, because it needs the disk space that the backup holds"
-    _log.warning("%s; is the receiver stalled?", reason)
-    state.stop.set()
-    replica.loop.run_in_executor(None, state.close)
-    return reason
 
 
 def _parts(header: Header, state: PastState) -> Iterator[bytes]:

@@ -9,16 +9,23 @@ import xxhash
 
 from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
 from elastickv.kv.ports import Digest
+from elastickv.long_work import Kind
 from elastickv.process.tasks import on_thread
 from elastickv.runtime.copies.past_state import PastState, on_disk
+from elastickv.runtime.copies.whole_state import reading_all
 from elastickv.runtime.disk.flushing import Flusher
+from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import encode_lengths
 
 
-async def digest_at(replica: Replica, flushing: Flusher, index: int) -> Digest:
-    """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`."""
-    return await digest_of(replica, PastState(replica, flushing, index))
+async def digest_at(replica: Replica, flushing: Flusher, reserve: Reserve, index: int) -> Digest:
+    """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`, and
+    KvError(DISK_FULL)."""
+    state = PastState(replica, flushing, index)
+    async with reading_all(replica, reserve, state, Kind.DIGEST):
+        await on_disk(replica, index)
+        return await on_thread(state.stop, digest_of_pairs, index, state.steps())
 
 
 async def digest_of(replica: Replica, state: PastState) -> Digest:

@@ -14,12 +14,14 @@ import asyncio
 import threading
 import time
 from collections.abc import Iterator
+from contextlib import AbstractContextManager
 from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import Pair, merged
 from elastickv.kv.state_machine import merge_entries
+from elastickv.long_work import Work
 from elastickv.problems import Code
 from elastickv.raft.storage import StorageError
 from elastickv.runtime.disk.flushing import Flusher
@@ -27,11 +29,15 @@ from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
+from elastickv.storage.lmdb_whole_state import WholeState
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.thresholds import THRESHOLDS
 
 _POLL_SECONDS: Final = 0.005
 USUAL_PAUSES: Final = 2
+_PAUSES_OF_A_WHOLE: Final = 1
+_LONGEST_PAUSE_SECONDS: Final = 0.1
+"""The step that sorts the state makes its own pauses."""
 
 
 async def on_disk(replica: Replica, index: int) -> None:
@@ -72,6 +78,18 @@ class PastState:
         self._log = replica.log
         self._buffer = replica.view.buffer.copy(self._flushed)
         self._first = flushing.buffering.end.mark.index + 1
+        self._directory = replica.data_dir.state_dir
+        self._whole: WholeState | None = None
+        self._may_sort = False
+        self._reading: AbstractContextManager[object] = self._flushed.in_use
+
+    def read_as_a_whole(self, work: Work, step: str, *, may_sort: bool) -> WholeState:
+        """Let `steps`, which must then be called without arguments, read through a `WholeState`."""
+        self._whole = WholeState(self._flushed, self._directory, self.stop, work, step)
+        self._may_sort = may_sort
+        self._reading = threading.Lock()  # a step may take hours, and `WholeState` takes `in_use` when it needs it
+        self.pauses = _PAUSES_OF_A_WHOLE
+        return self._whole
 
     def steps(
         self, *, look_up: bool = False, start: bytes = b"", ahead_bytes: int = WINDOW_BYTES
@@ -83,7 +101,10 @@ class PastState:
         Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
         """
         newer = _changes(self._log, self._first, self.index, self.stop)
-        flushed = self._flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
+        if self._whole is None:
+            flushed = self._flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
+        else:
+            flushed = self._whole.pairs(may_sort=self._may_sort)
         pairs = merged([newer], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
         while True:
             # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
@@ -93,7 +114,7 @@ class PastState:
             if not step:
                 break
             yield step
-            if self.stop.wait(self.pauses * used):
+            if self.stop.wait(min(self.pauses * used, _LONGEST_PAUSE_SECONDS)):
                 raise KvError(Fault.SHUTTING_DOWN)
         if self.stop.is_set():  # the state may have been closed before its end
             raise KvError(Fault.SHUTTING_DOWN)
@@ -101,7 +122,7 @@ class PastState:
     def _next(self, pairs: Iterator[Pair]) -> list[Pair]:
         step: list[Pair] = []
         size = 0
-        with self._flushed.in_use:
+        with self._reading:
             for pair in pairs:
                 step.append(pair)
                 size += len(pair[1])
@@ -110,6 +131,10 @@ class PastState:
         return step
 
     def close(self) -> None:
+        if self._whole is not None:
+            self.stop.set()
+            with self._reading:
+                self._whole.close()
         with self._flushed.in_use:
             self._buffer.close()
             self._flushed.close()

@@ -28,11 +28,14 @@ from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.durable import shows_broken_disk
+from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
 _GROWTH_BYTES: Final = 1 << 20
 """A reader of an old state does no harm while the file of the state has grown by less than this."""
+_SCRATCH_RESERVES: Final = 3
+"""A scratch file must leave this many times the reserve free, so that it does not make the space scarce."""
 _LAST_BYTES: Final = 8 << 20
 """A file system may refuse writes while it still reports this many bytes as free."""
 _MAX_HALVINGS: Final = 8
@@ -143,6 +146,13 @@ class Reserve:
 
     # readers of an old state
 
+    def size_of_state(self) -> int:
+        """Return the present size of the file of the state, or its last known size while it cannot be measured."""
+        with suppress(OSError):
+            if not self._replica.paused:
+                return self._replica.engine.size_bytes()
+        return self.state_bytes
+
     def has_grown(self, size_before: int) -> bool:
         replica = self._replica
         try:
@@ -150,13 +160,29 @@ class Reserve:
         except OSError:
             return True
 
-    def why_reader_must_end(self, reader: Reader, size_before: int) -> str:
+    def has_grown_much(self, size_before: int) -> bool:
+        """Whether a reader should move what it still needs to a scratch file, and let the state reuse its pages."""
+        allowed = max(THRESHOLDS.reader_growth_bytes, size_before * THRESHOLDS.reader_growth_percent // 100)
+        return self.size_of_state() > size_before + allowed
+
+    def has_room_for_scratch(self, size_bytes: int) -> bool:
+        """Whether a scratch file of this size fits beside the state, with a quarter more for the writes meanwhile."""
+        try:
+            room = unallocated(self._replica)
+        except OSError:
+            return False
+        return not self.scarce and room.free - size_bytes * 5 // 4 >= _SCRATCH_RESERVES * room.reserve
+
+    def has_room_to_sort(self) -> bool:
+        return self.has_room_for_scratch(self.state_bytes - self.reclaimable_bytes)
+
+    def why_reader_must_end(self, reader: Reader, size_before: int, scratch_bytes: int = 0) -> str:
         """Return a description of the lacking space if a reader must end; empty if it may go on. `size_before` is the
-        size of the state when the reader began.
+        size of the state when the reader began, and `scratch_bytes` that of the reader's scratch file.
 
         The pages that a reader holds cannot be used again, so the file grows by all that is written meanwhile.
         `measure` counts these pages as free, so only the space outside of the file shows the shortage."""
-        if not self.has_grown(size_before):
+        if not scratch_bytes and not self.has_grown(size_before):
             return ""
         try:
             room = unallocated(self._replica)

@@ -35,7 +35,7 @@ class Copies(Operations):
                     # A node that receives no entries must say so soon, however long the digest itself may take.
                     async with asyncio.timeout(replica.settings.request_timeout):
                         await group.waiting.reaches(wanted)
-                return await digest_at(replica, group.flushing, wanted)
+                return await digest_at(replica, group.flushing, group.reserve, wanted)
         except TimeoutError:
             raise KvError(
                 Fault.OVERLOAD,

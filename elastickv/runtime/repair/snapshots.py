@@ -2,7 +2,8 @@
 
 A snapshot is a compact copy of the engine at one applied index. It is only taken when a follower needs it, because a
 restart uses the engine itself. It is read from the engine while it is sent (`outgoing_snapshot`). Meanwhile the file of
-the state grows by what is written, so a transfer is ended when it stalls, and before it uses the reserve.
+the state grows by what is written. Before it has grown much, the rest of the snapshot is set aside in a scratch file.
+Without room for that, a transfer is ended when it stalls. It is always ended before it uses the reserve.
 Transfers that have failed are repeated after longer and longer pauses.
 
 To install a snapshot, the group pauses, waits for the flusher, replaces the state atomically and restarts the log after
@@ -19,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from elastickv.errors import Fault, KvError
+from elastickv.long_work import Kind
 from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.process.retrying import pause_after
@@ -36,7 +38,9 @@ _log = logging.getLogger(__name__)
 _KEEP_SECONDS = 60.0
 """For this time after a transfer, the log keeps the entries that follow the snapshot."""
 _STALL_SECONDS = 20.0
-"""A snapshot that is not read for this time must not let the state grow."""
+"""A snapshot that is not read for this time must not let the state grow much."""
+_SILENT_SECONDS = 10.0
+"""After this time without progress, a transfer no longer counts as under way."""
 _FIRST_PAUSE_SECONDS = 0.25
 _LONGEST_SEND_PAUSE_SECONDS = 8.0
 _LONGEST_COPY_PAUSE_SECONDS = 60.0
@@ -69,8 +73,19 @@ class _Taken:
     snapshot: OutgoingSnapshot
     state_bytes: int
     """The size of the state when the snapshot was taken."""
-    read_at: float
+    taken_at: float
     closed: bool = False
+    setting_aside: asyncio.Future[bool] | None = None
+    """Whether the rest of the snapshot has moved to a scratch file."""
+
+    @property
+    def holds_pages(self) -> bool:
+        """Whether the state goes on growing because of this snapshot."""
+        return self.setting_aside is None or (self.setting_aside.done() and not self.setting_aside.result())
+
+    @property
+    def idle_seconds(self) -> float:
+        return self.snapshot.work.progress().idle_seconds
 
 
 class Snapshots:
@@ -96,6 +111,8 @@ class Snapshots:
         self._offered: _Taken | None = None
         """The snapshot for the next follower that needs one."""
         self._sending: dict[NodeId, _Taken] = {}
+        self._closing: set[asyncio.Future[None]] = set()
+        self._taken_count = 0
         self._pausing: set[NodeId] = set()
         self._delivered: dict[NodeId, tuple[int, float]] = {}
         """The index of the snapshot that a member has received recently, and when."""
@@ -115,15 +132,20 @@ class Snapshots:
         for task in (self._making, self._installing):
             if task is not None:
                 await asyncio.gather(task, return_exceptions=True)
+        for taken in filter(None, (self._offered, *self._sending.values())):
+            self._close(taken)
+        await asyncio.gather(*self._closing, return_exceptions=True)
 
     def tick(self, now: float) -> None:
         if self.meta is not None and self.meta.index + 1 < self._replica.log.first_index():
             self.meta = None
-        if self._offered is not None and now - self._offered.read_at > 2 * self._replica.settings.election_timeout:
+        if self._offered is not None and now - self._offered.taken_at > 2 * self._replica.settings.election_timeout:
             self._withdraw()  # the follower has not asked again
         for taken in self._sending.values():
-            if not taken.closed and (reason := self._reason_to_end(taken, now)):
+            if not taken.closed and (reason := self._reason_to_end(taken)):
                 self._close(taken, reason)
+            elif not taken.closed and self._should_set_aside(taken):
+                taken.setting_aside = self._replica.loop.run_in_executor(None, taken.snapshot.set_aside)
         if self._delivered:
             seconds = 0 if self._reserve.problem else _KEEP_SECONDS  # the kept entries would use up the reserve
             self._delivered = {
@@ -131,23 +153,35 @@ class Snapshots:
             }
             self._keep_entries()
 
-    def _reason_to_end(self, taken: _Taken, now: float) -> str:
-        replica = self._replica
+    def _reason_to_end(self, taken: _Taken) -> str:
+        replica, reserve = self._replica, self._reserve
         if replica.node.role is not Role.LEADER or replica.paused or replica.damage:
             return f"{replica.settings.node_id} is no longer the leader"
-        if taken.snapshot.is_active():
-            taken.read_at = now
-        if lack := self._reserve.why_reader_must_end(Reader.SNAPSHOT, taken.state_bytes):
+        if lack := reserve.why_reader_must_end(Reader.SNAPSHOT, taken.state_bytes, taken.snapshot.scratch_bytes):
             self._outgrown = True
             return f"the writes during the transfer need more space than the leader has: {lack}"
-        if now - taken.read_at > _STALL_SECONDS and self._reserve.has_grown(taken.state_bytes):
+        is_harmful = taken.holds_pages and taken.idle_seconds > _STALL_SECONDS
+        if is_harmful and reserve.has_grown_much(taken.state_bytes) and not self._should_set_aside(taken):
             return f"the member has taken nothing of it for {_STALL_SECONDS:g} s"
         return ""
 
+    def _should_set_aside(self, taken: _Taken) -> bool:
+        """Whether the rest of a snapshot should move to a scratch file: if the state has grown much, or if it grows at
+        all while the receiver only checks the records."""
+        reserve, size_bytes = self._reserve, taken.snapshot.bytes_to_set_aside
+        if not size_bytes or taken.setting_aside is not None:
+            return False
+        is_sent = taken.snapshot.work.progress().step == "checking"
+        has_grown = reserve.has_grown_much(taken.state_bytes) or (is_sent and reserve.has_grown(taken.state_bytes))
+        return has_grown and reserve.has_room_for_scratch(size_bytes)
+
     def _close(self, taken: _Taken, reason: str = "the snapshot is no longer needed") -> None:
-        if not taken.closed and not self._replica.stopping:  # otherwise the engine closes it
+        taken.snapshot.work.end()
+        if not taken.closed:
             taken.closed = True
-            self._replica.loop.run_in_executor(None, taken.snapshot.close, reason)
+            closing = self._replica.loop.run_in_executor(None, taken.snapshot.close, reason)
+            self._closing.add(closing)
+            closing.add_done_callback(self._closing.discard)
 
     def _withdraw(self) -> None:
         if self._offered is not None:
@@ -172,6 +206,8 @@ class Snapshots:
         attempts = self._attempts.get(peer, _Attempts())
         if self._copy_failure and peer not in self._sending:
             return self._copy_failure
+        if self._is_silent(peer) and (interruption := self._transport.snapshot_failure(peer)):
+            return interruption
         if attempts.failure and attempts.count >= _USUAL_ATTEMPTS:
             return attempts.failure
         if attempts.count > _USUAL_ATTEMPTS and peer in self._sending:
@@ -182,7 +218,10 @@ class Snapshots:
         """Report whether a snapshot is being created, or sent to this member, or may still be being installed."""
         attempts = self._attempts.get(peer)
         installing = attempts is not None and not attempts.failure and now - attempts.ended_at < _KEEP_SECONDS
-        return installing or peer in self._sending or self._making is not None
+        return installing or (peer in self._sending and not self._is_silent(peer)) or self._making is not None
+
+    def _is_silent(self, peer: NodeId) -> bool:
+        return peer in self._sending and self._sending[peer].idle_seconds > _SILENT_SECONDS
 
     def last_index_for(self, peer: NodeId) -> int:
         """Return the index of the snapshot that this member is getting, or should have got; 0 when there is none."""
@@ -224,7 +263,9 @@ class Snapshots:
         async with self._flushing.held():
             self._withdraw()
             size = replica.engine.size_bytes()
-            snapshot = OutgoingSnapshot(replica.engine, replica.data_dir.cluster_id)
+            self._taken_count += 1
+            name = f"{replica.data_dir.instance}-{replica.node.term}-{self._taken_count}"
+            snapshot = OutgoingSnapshot(replica.engine, replica.data_dir.cluster_id, name)
             self._offer(_Taken(snapshot, size, replica.clock.monotonic()))
         meta = self.meta = snapshot.meta
         _log.info("created a snapshot", extra={"index": meta.index, "term": meta.term})
@@ -270,6 +311,7 @@ class Snapshots:
             return
         meta = taken.snapshot.meta
         self._sending[peer] = taken
+        taken.snapshot.work = replica.long_work.begin(Kind.SENDING_SNAPSHOT, peer)
         self._offer(None)
         _log.info("sending a snapshot", extra={"peer": peer, "index": meta.index})
         self._transport.send_snapshot(message, meta, taken.snapshot, lambda ok: self._sent(peer, ok))
@@ -289,8 +331,7 @@ class Snapshots:
         if ok:
             self._report(peer, True)
         else:
-            # Each transfer begins by reading the whole state. The core asks for no other snapshot before it
-            # has the result.
+            # The core asks for no other snapshot before it has the result.
             reached("the transfer of a snapshot fails")
             self._pausing.add(peer)
             pause = pause_after(attempts.count, _FIRST_PAUSE_SECONDS, _LONGEST_SEND_PAUSE_SECONDS)

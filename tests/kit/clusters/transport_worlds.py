@@ -9,6 +9,8 @@ from pathlib import Path
 from random import Random
 from typing import Protocol
 
+from elastickv.long_work import Kind as WorkKind
+from elastickv.long_work import Work
 from elastickv.raft.types import Kind, Member, Message, NodeId
 from elastickv.transport.base import Hello, Refusal
 from elastickv.transport.settings import TransportSettings
@@ -82,6 +84,15 @@ class RecordingInbox:
 
     async def make_room(self, message: Message, lacking_bytes: int) -> str:
         return "it has nothing to delete"
+
+    def last_index(self) -> int:
+        return len(self.delivered)
+
+    def receiving_snapshot(self, sender: NodeId) -> Work:
+        return Work(WorkKind.RECEIVING_SNAPSHOT, sender)
+
+    def check_snapshot(self, directory: Path, stop, work: Work) -> str:
+        return ""
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self.snapshots.append((message, directory))

@@ -13,11 +13,14 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 
 from elastickv.errors import KvError
+from elastickv.long_work import Kind as WorkKind
+from elastickv.long_work import Work
 from elastickv.problems import NO_PROBLEM, Problem
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
@@ -510,6 +513,13 @@ class _Transfer:
             return
         if incoming.complete:
             incoming.sync()
+            work = Work(WorkKind.RECEIVING_SNAPSHOT)
+            if incoming.needs_check and receiver.inbox.check_snapshot(incoming.directory, incoming.stop, work):
+                incoming.discard()
+                with suppress(KvError):
+                    self._outgoing.source.check_original(self._outgoing.stop)
+                self.end(False)
+                return
             directory = incoming.hand_over()
             inbox = receiver.inbox
             self._disconnect()
@@ -523,7 +533,7 @@ class _Transfer:
             packet, size = self._outgoing.chunk(position, offset, self.sender.settings.snapshot_chunk_bytes)
             if network.random.random() < network.faults.damage:
                 packet = packet[:-1] + bytes((packet[-1] ^ 1,))
-            incoming.write(packet)
+            self._outgoing.source.work.advance(incoming.write(packet))
         except Damaged as error:
             self.break_off(str(error))
             return

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import xxhash
 
+from elastickv.long_work import Kind, Work
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.snapshot_file import Snapshot, read_manifest
@@ -15,6 +16,10 @@ class DirectorySource:
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
+        self.work = Work(Kind.SENDING_SNAPSHOT)
+
+    def require_open(self) -> None:
+        """The files stay."""
 
     def scan(self, stop: threading.Event) -> list[tuple[str, int, bytes]]:
         paths = sorted(self._directory.iterdir())

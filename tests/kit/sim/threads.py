@@ -246,7 +246,7 @@ def slow_disk() -> Iterator[None]:
 
     def pwrite(descriptor: int, data: bytes | bytearray | memoryview, offset: int) -> int:
         thread = getcurrent()
-        # Incoming snapshots cannot be read here. A start deletes them anyway.
+        # Incoming snapshots cannot be read here. A start does not trust their unsynced ends anyway.
         if isinstance(thread, SimThread) and not fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_WRONLY:
             size = len(data)
             thread.owner.unsynced = descriptor, offset, os.pread(descriptor, size, offset).ljust(size, b"\0")

@@ -1,0 +1,84 @@
+"""One transaction of an LMDB file, read without LMDB, which may crash the process when it meets a damaged page."""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from struct import error as StructError
+
+from elastickv.long_work import Work
+from elastickv.storage.bulk_io import BulkReader, Pace
+from elastickv.storage.checksums import NO_KEYS, split_mark
+from elastickv.storage.codec import Corruption, decode_applied
+from elastickv.storage.engine import Applied
+from elastickv.storage.lmdb_file_order import FileOrder
+from elastickv.storage.lmdb_pages import (
+    DATABASE_BYTES,
+    LEAF,
+    NAMED_DATABASE,
+    NO_PAGE,
+    Database,
+    Header,
+    newest_meta,
+    node_offsets,
+    nodes_of,
+)
+
+DATA = b"data"
+MARK = b"mark"
+APPLIED_KEY = b"applied"
+
+
+@contextmanager
+def parsing() -> Iterator[None]:
+    """Convert the errors of `lmdb_pages` to Corruption."""
+    try:
+        yield
+    except (ValueError, StructError, IndexError, KeyError, OverflowError) as error:
+        raise Corruption(f"a page cannot be read: {error}") from error
+
+
+def databases_of(reader: BulkReader, header: Header) -> dict[bytes, Database]:
+    """Return the named databases of a state. Raises Corruption."""
+    main = header.main
+    with parsing():
+        page = reader.read(main.root * header.page_bytes, header.page_bytes)
+        node_offsets(page, main.root, LEAF)
+        _, nodes = nodes_of(page, main.root)
+        is_list = all((node.high, node.value_bytes) == (NAMED_DATABASE, DATABASE_BYTES) for node in nodes)
+        if not is_list or [node.key for node in nodes] != [DATA, MARK] or main != Database(1, 1, 0, 2, main.root):
+            raise Corruption("its list of databases is wrong")
+        databases = {node.key: Database.of(page[node.end : node.end + DATABASE_BYTES]) for node in nodes}
+    if any(tree.flags or (not tree.depth and tree.root != NO_PAGE) for tree in databases.values()):
+        raise Corruption("its list of databases is wrong")
+    return databases
+
+
+def check(reader: BulkReader, header: Header, work: Work, scratch_directory: Path) -> Applied:
+    """Read a whole state, and return its last log entry. Raises Corruption, OSError and Stopped."""
+    databases = databases_of(reader, header)
+    data, page_bytes = databases[DATA], header.page_bytes
+    work.begin_step("checking", data.pages * page_bytes)
+    marks = FileOrder(reader, page_bytes, databases[MARK], NO_KEYS, work).records(scratch_directory)
+    records = {key: value for pairs in marks for key, value in pairs}
+    if list(records) != [APPLIED_KEY] and (records or data.records):
+        raise Corruption("the applied mark is missing")
+    bound, mark = split_mark(records[APPLIED_KEY]) if records else (NO_KEYS, b"")
+    deque(FileOrder(reader, page_bytes, data, bound, work).records(scratch_directory), maxlen=0)
+    return decode_applied(mark) if mark else Applied()
+
+
+def check_compact_file(file: Path, stop: threading.Event, work: Work) -> Applied:
+    """Like `check`, for a file that `CompactPages` has produced, and that LMDB has not opened yet."""
+    with closing(BulkReader(file, Pace(stop))) as reader:
+        with parsing():
+            page_bytes = newest_meta(reader.read).page_bytes
+            metas = reader.read(0, 2 * page_bytes)
+            header = Header.of(metas[page_bytes:])
+        pages = 2 + header.main.pages + sum(tree.pages for tree in databases_of(reader, header).values())
+        if reader.size_bytes() != pages * page_bytes or metas != header.compact(header.main.root, pages):
+            raise Corruption("its header is wrong")
+        return check(reader, header, work, file.parent)

@@ -1,0 +1,96 @@
+"""Sorts more records than fit in memory: sorted runs go to a scratch file, and are merged while they are read."""
+
+from __future__ import annotations
+
+import heapq
+import marshal
+from collections import deque
+from collections.abc import Iterable, Iterator
+from itertools import chain
+from math import isqrt
+from typing import Final
+
+from elastickv.marks import reached
+from elastickv.storage.bulk_io import Place, Scratch
+from elastickv.thresholds import THRESHOLDS
+
+Pair = tuple[bytes, bytes]
+_Record = tuple[bytes, bytes | tuple[int, ...]]
+"""A key with its value, or with the `Place` of a large value."""
+
+_PAIR_OVERHEAD_BYTES: Final = 130
+_PIECE_PAIRS: Final = 4096
+"""Sorting more at once would keep the interpreter from the event loop for too long."""
+_MOST_BLOCKS_IN_RUN: Final = 512
+_LEAST_BLOCKS_IN_RUN: Final = 32
+
+
+class Sorter:
+    """The methods raise the errors of `Scratch`."""
+
+    def __init__(self, scratch: Scratch, expected_bytes: int) -> None:
+        """The merge holds one block of each run. So the runs grow with the square root of the data, once smaller blocks
+        would slow the disk down: 32 MB of memory are enough for 16 GB, and 100 GB need 80 MB."""
+        self.size_bytes = 0
+        """The size of all keys and values."""
+        self._scratch = scratch
+        memory = THRESHOLDS.sort_memory_bytes
+        fitting = min(memory * memory // max(expected_bytes, 1), memory // _LEAST_BLOCKS_IN_RUN)
+        self._block_bytes = max(fitting, memory // _MOST_BLOCKS_IN_RUN, 1)
+        self._run_bytes = max(memory, isqrt(expected_bytes * self._block_bytes))
+        self._pieces: list[list[Pair]] = [[]]
+        self._held_bytes = 0
+        self._runs: list[list[Place]] = []
+
+    def add(self, pairs: list[Pair]) -> None:
+        """No key may be added twice."""
+        size = sum(map(len, chain.from_iterable(pairs)))
+        self.size_bytes += size
+        self._held_bytes += size + _PAIR_OVERHEAD_BYTES * len(pairs)
+        piece = self._pieces[-1]
+        piece += pairs
+        if self._held_bytes > self._run_bytes:
+            self._write_run()
+        elif len(piece) >= _PIECE_PAIRS:
+            piece.sort()
+            self._pieces.append([])
+
+    def _take_held(self) -> Iterator[Pair]:
+        pieces, self._pieces, self._held_bytes = self._pieces, [[]], 0
+        pieces[-1].sort()
+        return heapq.merge(*pieces)
+
+    def _write_run(self) -> None:
+        reached("records are sorted in a scratch file")
+        scratch, block_bytes = self._scratch, self._block_bytes
+        places, size = [], 0
+        block: list[_Record] = []
+        for pair in self._take_held():
+            key, value = pair
+            if len(value) > block_bytes:
+                block.append((key, tuple(scratch.append(value))))
+                size += len(key) + _PAIR_OVERHEAD_BYTES
+            else:
+                block.append(pair)
+                size += len(key) + len(value) + _PAIR_OVERHEAD_BYTES
+            if size >= block_bytes:
+                places.append(scratch.append(marshal.dumps(block)))
+                block, size = [], 0
+        places.append(scratch.append(marshal.dumps(block)))
+        self._runs.append(places)
+
+    def sorted(self) -> Iterator[Pair]:
+        """Return all pairs in the order of their keys."""
+        if not self._runs:
+            return self._take_held()
+        self._write_run()
+        runs, self._runs = self._runs, []
+        return self._with_values(heapq.merge(*[chain.from_iterable(self._blocks(deque(run))) for run in runs]))
+
+    def _blocks(self, places: deque[Place]) -> Iterator[list[_Record]]:
+        while places:
+            yield marshal.loads(self._scratch.read(places.popleft()))
+
+    def _with_values(self, records: Iterable[_Record]) -> Iterator[Pair]:
+        for key, value in records:
+            yield key, value if isinstance(value, bytes) else self._scratch.read(Place(*value))

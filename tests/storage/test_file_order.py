@@ -1,0 +1,168 @@
+"""Copies, checks and sorted records that are read in the order of the file. LMDB itself is the judge."""
+
+import os
+import threading
+from contextlib import closing
+from pathlib import Path
+from random import Random
+
+import lmdb
+import pytest
+from lmdb.verify import verify
+
+from elastickv.errors import KvError
+from elastickv.long_work import Kind, Work
+from elastickv.storage.bulk_io import BulkReader
+from elastickv.storage.codec import Corruption, DamagedState
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_file import check_compact_file
+from elastickv.storage.lmdb_whole_state import WholeState
+from tests.kit.clusters.damage import KINDS, StateFile
+from tests.kit.soak import in_soak
+from tests.kit.thresholds import thresholds
+
+GO = threading.Event()
+ALL = 1 << 30
+SMALL = {"bulk_request_bytes": 12288, "bulk_gap_bytes": 4096, "listed_pages": 7, "sort_memory_bytes": 60_000}
+
+
+def change(engine: LmdbEngine, rng: Random, keys: int = 300) -> dict[bytes, bytes]:
+    """Write, delete and clear ranges, with keys so long that the tree is deep."""
+
+    def key() -> bytes:
+        number = rng.randrange(1500)
+        return (b"%04d" % number).ljust(number % 7 * 70, b".")
+
+    sizes = [0, 0, 1, 50, 300, 2020, 4076, 4077, 9000, 30_000]
+    puts = {key(): rng.randbytes(rng.choice(sizes)) or rng.choice([None, b""]) for _ in range(keys)}
+    ranges = [tuple(sorted((key(), key())))] if rng.random() < 0.2 else [(b"", b"")] * (rng.random() < 0.05)
+    engine.write(WriteBatch(Applied(engine.applied().index + 1, 1), puts, ranges, format_version=3))
+    engine.refresh()
+    return dict(engine.scan(b"", b""))
+
+
+def whole_state(engine: LmdbEngine) -> WholeState:
+    return WholeState(engine.snapshot(), engine.directory, GO, Work(Kind.BACKUP), "sending")
+
+
+@pytest.mark.parametrize("seed", range(in_soak(16)))
+def test_a_copy_and_the_sorted_records_are_what_lmdb_reads(tmp_path: Path, seed: int) -> None:
+    rng = Random(seed)
+    with (
+        closing(LmdbEngine(tmp_path / "state")) as engine,
+        thresholds(cold_state_percent=0, **SMALL if seed % 2 else {}),
+    ):
+        records = {}
+        for round_number in range(5):
+            applied, state = engine.applied(), whole_state(engine)
+            with closing(engine.copy()) as copy, closing(state):
+                later = [change(engine, rng, rng.choice([0, 3, 400])) for _ in range(3)][-1]
+                copy.check(GO, Work(Kind.VERIFY), tmp_path)
+                assert list(state.pairs(may_sort=True)) == list(records.items())
+                content = copy.read(0, ALL, GO)
+                offset = rng.randrange(len(content))
+                assert (copy.size_bytes(GO), copy.read(offset, 5000, GO)) == (len(content), content[offset:][:5000])
+            (target := tmp_path / str(round_number)).mkdir()
+            (target / "data.mdb").write_bytes(content)
+            assert check_compact_file(target / "data.mdb", GO, Work(Kind.VERIFY)) == applied
+            assert verify(target) == []
+            with closing(LmdbEngine(target)) as other:
+                assert dict(other.scan(b"", b"")) == records
+                assert len(content) - other.used_bytes() <= 4 * 4096
+                change(other, rng)
+            assert verify(target) == []
+            records = later
+
+
+def test_a_scan_changes_to_sorting_and_lets_the_file_reuse_its_pages(tmp_path: Path) -> None:
+    rng = Random(1)
+    with closing(LmdbEngine(tmp_path)) as engine, thresholds(**SMALL):
+        records = change(engine, rng, 1000)
+        with closing(whole_state(engine)) as state:
+            pairs = state.pairs(may_sort=False)
+            first = [next(pairs) for _ in range(100)]
+            state.sort_the_rest()
+            assert state.scratch_bytes
+            sizes = []
+            for _ in range(12):
+                engine.write(WriteBatch(Applied(2, 1), dict.fromkeys(records, bytes(3000))))
+                engine.refresh()
+                sizes.append(engine.size_bytes())
+            assert sizes[-1] < 1.1 * sizes[4]
+            assert [*first, *pairs] == list(records.items())
+    assert sorted(os.listdir(tmp_path)) == ["data.mdb", "lock.mdb"]
+
+
+def test_a_scattered_state_is_read_once_in_large_requests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    rng, requests, request = Random(1), [], BulkReader._request
+    monkeypatch.setattr(BulkReader, "_request", lambda *call: requests.append(call[2]) or request(*call))
+    with closing(LmdbEngine(tmp_path)) as engine, thresholds(cold_state_percent=0):
+        for index in range(1, 100):
+            puts = {rng.randbytes(8): bytes(rng.randrange(1000, 4000)) for _ in range(50)}
+            engine.write(WriteBatch(Applied(index, 1), puts, format_version=3))
+            engine.refresh()
+        pages = engine.used_bytes() // 4096
+        with closing(engine.copy()) as copy:
+            assert len(copy.read(0, ALL, GO)) * 1.1 > sum(requests)
+            assert len(requests) < pages / 50
+        requests.clear()
+        with closing(whole_state(engine)) as state:
+            assert len(list(state.pairs(may_sort=True))) == 99 * 50
+            assert len(requests) < pages / 50
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_no_damage_passes_the_sender_and_the_receiver(tmp_path: Path, kind: str) -> None:
+    rng, outcomes = Random(kind), set()
+    with closing(LmdbEngine(tmp_path / "state")) as engine:
+        records = [change(engine, Random(seed), 60) for seed in (1, 2)][-1]
+    file, target = StateFile(tmp_path / "state"), tmp_path / "copy"
+    target.mkdir()
+    with closing(LmdbEngine(tmp_path / "state")) as engine:
+        for _ in range(in_soak(100)):
+            file.write(0, file.content)
+            with closing(engine.copy()) as copy:
+                file.damage(kind, rng)
+                try:
+                    (target / "data.mdb").write_bytes(copy.read(0, ALL, GO))
+                    check_compact_file(target / "data.mdb", GO, Work(Kind.VERIFY))
+                except Corruption:
+                    outcomes.add("refused")
+                    with pytest.raises(DamagedState):  # the sender comes to the same result
+                        copy.check(GO, Work(Kind.VERIFY), tmp_path)
+                    continue
+            assert verify(target) == []
+            with closing(LmdbEngine(target)) as other:
+                assert dict(other.snapshot().everything(look_up=True)) == records
+        file.write(0, file.content)
+    assert outcomes
+
+
+def test_pages_that_a_new_environment_has_used_again_are_not_taken_for_damage(tmp_path: Path) -> None:
+    reasons = []
+    with closing(LmdbEngine(tmp_path, on_damage=reasons.append)) as engine, thresholds(**SMALL):
+        change(engine, Random(1))
+        snapshot = engine.snapshot()
+        pages = snapshot.in_file_order(whole_state(engine)._pace, Work(Kind.BACKUP))
+        next(pages)
+        engine._environment._replace(1 << 30, fallback=None)
+        for seed in range(2, 8):
+            change(engine, Random(seed))
+        with pytest.raises(KvError, match="enlarged or replaced"):
+            list(pages)
+    assert not reasons
+
+
+def test_a_file_of_lmdb_1_is_copied_by_lmdb_and_scanned(tmp_path: Path) -> None:
+    lmdb.Environment(str(tmp_path), lib_version=1).close()
+    with closing(LmdbEngine(tmp_path)) as engine, thresholds(cold_state_percent=0):
+        records = change(engine, Random(1))
+        with closing(whole_state(engine)) as state:
+            assert dict(state.pairs(may_sort=True)) == records
+        with closing(engine.copy()) as copy:
+            assert not copy.is_in_file_order
+            assert copy.read(0, ALL, GO)[9000:9100] == copy.read(9000, 100, GO)
+        engine.compact()
+        engine.refresh()
+        assert dict(engine.scan(b"", b"")) == records
