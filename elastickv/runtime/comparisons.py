@@ -18,7 +18,7 @@ from elastickv.errors import KvError
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
-from elastickv.process.tasks import cancel
+from elastickv.process.tasks import cancel, on_thread
 from elastickv.runtime.comparing.leading import Leading
 from elastickv.runtime.comparing.reading import read_range
 from elastickv.runtime.comparing.records import (
@@ -135,6 +135,8 @@ class Comparisons:
         try:
             work.begin_step("comparing", self._size_before - self._group.reserve.reclaimable_bytes)
             reading = await read_range(replica, state, wanted, work.advance)
+            if wanted.start or reading.next_key:  # a scan of the whole state has counted the records itself
+                await self._count_records(wanted.start, reading.next_key, state)
             self._own = None if state.stop.is_set() else reading
         except KvError as error:
             if self._wanted is None:
@@ -146,6 +148,13 @@ class Comparisons:
         self._read_wanted()
         if self._own and not (replica.paused or replica.stopping or replica.awaits_snapshot):
             self._judge()
+
+    async def _count_records(self, start: bytes, end: bytes, state: PastState) -> None:
+        """Let the engine look for lost records, which it finds even if no majority has another digest."""
+        replica = self._replica
+        async with self._group.flushing.held():
+            if not (replica.paused or replica.stopping or replica.awaits_snapshot):
+                await on_thread(state.stop, replica.engine.count_records, start, end)
 
     def _watch(self, state: PastState) -> None:
         """Speed up or stop the reading if space is short. While the old state is read, the file grows by everything

@@ -26,6 +26,7 @@ from elastickv.formats import Since
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark, with_checksum
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
 from elastickv.storage.engine import Applied, WriteBatch, check_keys
+from elastickv.storage.lmdb_census import Census
 from elastickv.storage.lmdb_cold_pages import ColdPages
 from elastickv.storage.lmdb_copy import LmdbCopy
 from elastickv.storage.lmdb_env import (
@@ -69,6 +70,7 @@ class LmdbEngine:
             first_map_bytes=first_map_bytes,
         )
         self._cold_pages: ColdPages | None = None
+        self._census: Census | None = None
         try:
             self._applied = self._read_applied()
             self._generation = self._environment.generation
@@ -178,18 +180,49 @@ class LmdbEngine:
         check_keys(batch.puts)
         version = max(batch.format_version, batch.applied.conf_state.format_version)
 
-        def body(transaction: WriteTransaction) -> None:
+        census, self._census = self._census, None  # it is unknown what a write that fails has changed
+        counted, others = (WriteBatch(batch.applied), batch) if census is None else census.split(batch)
+
+        def body(transaction: WriteTransaction) -> int:
+            """Return how many records the keys of `counted` have gained."""
             data = self._environment.handle(DATA)
             bound = self._mark(transaction)[0]
-            for start, end in batch.ranges:
+            for start, end in others.ranges:
+                delete_range(transaction, data, start, end, bound)
+            records_before = transaction.stat(data)["entries"]
+            for start, end in counted.ranges:
                 delete_range(transaction, data, start, end, bound)
             if version >= Since.CHECKSUMS and (batch.adds_checksums or not transaction.stat(data)["entries"]):
                 bound = _add_checksums(transaction, data, bound)
-            put_sorted(transaction, data, batch.puts, bound)
+            put_sorted(transaction, data, counted.puts, bound)
+            gained = transaction.stat(data)["entries"] - records_before
+            put_sorted(transaction, data, others.puts, bound)
             transaction.put(APPLIED_KEY, join_mark(bound, mark), db=self._environment.handle(MARK))
+            return gained
 
-        self._environment.transact(body)
+        gained = self._environment.transact(body)
         self._applied = batch.applied
+        if census is not None:
+            census.records += gained
+            self._census = census
+
+    def count_records(self, start: bytes, end: bytes) -> None:
+        """Count the records of a range (`lmdb_census`). Nothing may write meanwhile.
+
+        When the ranges have covered all keys from the first one on, this raises DamagedState if records are missing."""
+        environment = self._environment
+        census, self._census = self._census if start else Census(environment.generation), None
+        if census is None or census.generation != environment.generation or start > census.bound:
+            return
+        with environment.in_use:
+            transaction = environment.begin(DATA)
+            try:
+                census.count(transaction.cursor(), end, transaction.stat(environment.handle(DATA))["entries"])
+            except (lmdb.Error, Corruption) as error:
+                raise environment.translated(error, "a read") from error
+            finally:
+                transaction.abort()
+        self._census = census if end else None
 
     def copy(self) -> LmdbCopy:
         """Return the latest state as the bytes of a compact file. This is fast. Close it soon."""

@@ -1,6 +1,7 @@
 """The members compare their data range by range, whatever happens meanwhile."""
 
 import asyncio
+import mmap
 import random
 from collections.abc import AsyncIterator, Callable
 from contextlib import closing
@@ -125,8 +126,12 @@ async def test_members_agree_whether_their_data_are_in_memory_or_on_disk(three: 
     assert not repairs(three)
 
 
-@pytest.mark.parametrize("event", ["a follower restarts", "the leader restarts", "all restart", "a new leader"])
-async def test_it_continues_where_it_was(three: GroupCluster, ranges: Ranges, event: str) -> None:
+@pytest.mark.parametrize(
+    "event", ["a follower restarts", "the leader restarts", "all restart", "a new leader", "defrag"]
+)
+async def test_it_continues_where_it_was(
+    three: GroupCluster, ranges: Ranges, monkeypatch: pytest.MonkeyPatch, event: str
+) -> None:
     ranges.held_from = MIDDLE
     await begin(three)
     await ranges.wait_for_all_at(MIDDLE)
@@ -135,6 +140,10 @@ async def test_it_continues_where_it_was(three: GroupCluster, ranges: Ranges, ev
     ranges.read.clear()
     if event == "a new leader":
         await three.lead(other)
+    elif event == "defrag":
+        monkeypatch.setattr(THRESHOLDS, "least_reclaimed_bytes", 0)
+        done = await three.running[other].control.defragment()
+        assert done.bytes_after < done.bytes_before
     else:
         names = {"a follower restarts": [other], "the leader restarts": [leader.group.replica.settings.node_id]}
         await three.put(b"later", b"so that the state is newer than the range")
@@ -190,6 +199,30 @@ async def test_no_agreement_is_claimed_for_a_member_that_has_skipped_ranges(
     ranges.held_from = None
     results = await ended(three)
     assert (results.agreed_ms, results.disputed(three.members)) == (0, {})
+
+
+async def test_a_single_node_notices_that_records_have_vanished(tmp_path: Path, ranges: Ranges) -> None:
+    cluster = GroupCluster(tmp_path, size=1, compare_interval=86400)
+    await cluster.start()
+    await fill(cluster)
+    await cluster.stop()
+    hide_last_record_of_page(tmp_path / "n1" / "state" / "data.mdb", KEYS[300] + VALUE)
+    await cluster.start()
+    try:
+        replica = (await cluster.leader()).group.replica
+        await begin(cluster)
+        await eventually(lambda: replica.damage)
+        assert "a wrong number of records" in replica.damage
+        assert len(ranges.read) >= len(KEYS) // RANGE_KEYS
+    finally:
+        await cluster.stop()
+
+
+def hide_last_record_of_page(file: Path, record: bytes) -> None:
+    content = bytearray(file.read_bytes())
+    lower = content.index(record) // mmap.PAGESIZE * mmap.PAGESIZE + 12  # where the page's list of records ends
+    content[lower] -= 2
+    file.write_bytes(content)
 
 
 async def test_a_cluster_of_format_5_writes_the_records_of_that_format(tmp_path: Path, ranges: Ranges) -> None:
