@@ -4,12 +4,41 @@ from __future__ import annotations
 
 import fcntl
 import glob
+import io
 import os
 import secrets
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import BinaryIO
+from typing import TYPE_CHECKING, BinaryIO, Final
+
+if TYPE_CHECKING:
+    from _typeshed import ReadableBuffer
+
+_UNWRITTEN_BYTES: Final = 1 << 20
+_UNSYNCED_BYTES: Final = 8 << 20
+
+
+class _SyncedInSteps(io.FileIO):
+    """A large file is written to the disk while it grows, and does not fill the page cache. Otherwise a sync of the
+    Raft log on the same disk could have to wait for gigabytes."""
+
+    _unwritten_bytes = 0
+    _unsynced_bytes = 0
+
+    def write(self, data: ReadableBuffer, /) -> int:
+        size = super().write(data)
+        self._unwritten_bytes += size
+        if self._unwritten_bytes >= _UNWRITTEN_BYTES:
+            self._unsynced_bytes += self._unwritten_bytes
+            self._unwritten_bytes = 0
+            if self._unsynced_bytes >= _UNSYNCED_BYTES:
+                self._unsynced_bytes = 0
+                os.fsync(self.fileno())
+            if sys.platform == "linux":  # this also starts to write the dirty pages, and does not wait for them
+                os.posix_fadvise(self.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        return size
 
 
 @contextmanager
@@ -61,7 +90,7 @@ def _new_draft(path: Path, mode: int) -> tuple[Path, BinaryIO]:
         with suppress(OSError):  # without locks, no other process takes it for abandoned either
             fcntl.flock(descriptor, fcntl.LOCK_EX)
         if draft.exists():
-            return draft, open(descriptor, "wb")
+            return draft, io.BufferedWriter(_SyncedInSteps(descriptor, "w"))
         os.close(descriptor)  # another process has deleted it before it was locked
 
 

@@ -95,6 +95,11 @@ class Work:
         with self._lock:
             self._total_bytes += size_bytes
 
+    def extrapolate(self, done_items: int, total_items: int) -> None:
+        """Estimate the total of this step, if only the number of its items is known, and they come in random order."""
+        with self._lock:
+            self._total_bytes = self._done_bytes * total_items // done_items if done_items else 0
+
     def end(self) -> None:
         self.has_ended = True
 

@@ -190,7 +190,7 @@ class Thresholds:
     combined_at_once: int = _threshold(128, least=1)
     """ZUNION and similar commands read this many entries without a pause."""
     dumped_members: int = _threshold(1024, least=0)
-    """DUMP expects that a hash or set with up to this many members is small enough for the compact forms."""
+    """DUMP expects that a collection with up to this many elements is small enough for the compact forms."""
     few_sketch_elements: int = _threshold(64, least=0)
     """PFADD with fewer elements uses the cached sketch."""
     few_sketch_bytes: int = _threshold(64, least=0)
@@ -434,6 +434,11 @@ class Thresholds:
     """When the file has grown by both during a snapshot or a backup, what is left to send moves to a scratch file."""
     snapshot_sync_bytes: int = _threshold(4 << 20, least=4096)
     """The receiver of a snapshot syncs at multiples of this size, and resumes at the last one after a restart."""
+    backup_block_bytes: int = _threshold(1 << 20, least=1)
+    """A backup is read in blocks of this size."""
+    restore_commit_bytes: int = _threshold(8 << 20, least=1)
+    short_scan_bytes: int = _threshold(64 << 10, least=1)
+    """A longer scan of a restored state reads ahead."""
     paced_entry_bytes: int = _threshold(16 << 10, least=0)
     """A larger entry is sent to all followers at once, because batches of such entries would save little."""
 

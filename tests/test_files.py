@@ -64,3 +64,12 @@ def test_links_and_pipes_stay(tmp_path):
 def test_an_error_names_the_file_and_not_its_draft(tmp_path):
     with pytest.raises(FileNotFoundError, match=r"missing/file'$"), writing(tmp_path / "missing/file"):
         pass
+
+
+def test_a_large_file_is_synced_while_it_is_written(tmp_path, monkeypatch):
+    sizes = []
+    monkeypatch.setattr(os, "fsync", lambda descriptor: sizes.append(os.fstat(descriptor).st_size >> 20))
+    with writing(tmp_path / "backup") as file:
+        for _ in range(20):
+            file.write(bytes(1 << 20))
+        assert sizes == [8, 16]

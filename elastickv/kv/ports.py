@@ -13,6 +13,7 @@ from elastickv.kv.hooks import Hooks
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.turns import Turns
 from elastickv.kv.view import View
+from elastickv.long_work import LongWork
 from elastickv.observability.status import ClusterStatus
 from elastickv.process.budget import Budget
 
@@ -71,6 +72,7 @@ class Store(Protocol):
     hooks: Hooks
     budget: Budget
     """Limits the memory that the clients of all APIs make this node hold."""
+    long_work: LongWork
     turns: Turns
     """Limits the time that the clients of all APIs take in one turn of the event loop."""
 

@@ -48,6 +48,7 @@ class GroupStore:
     def __init__(self, group: Group) -> None:
         self._group = group
         self._replica = group.replica
+        self.long_work = group.replica.long_work
         self._executor = group.executor
         self._view = group.replica.view
         self.hooks = group.executor.hooks

@@ -14,8 +14,10 @@ such as restic, store the parts in which no key has changed only once.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import chain
 from struct import Struct
 from typing import Final, Protocol
 
@@ -23,10 +25,13 @@ import orjson
 import xxhash
 
 from elastickv.storage.codec import Corruption, load_object
+from elastickv.storage.engine import MAX_KEY_BYTES
+from elastickv.thresholds import THRESHOLDS
 
 MAGIC: Final = b"elastickv backup\n"
 _LENGTH: Final = Struct(">Q")
 _LENGTHS: Final = Struct(">QQ")
+_LENGTHS_BYTES: Final = _LENGTHS.size
 _LONGEST_HEADER: Final = 1 << 20
 
 
@@ -97,8 +102,10 @@ def _digest_of(header: Header) -> str:
 class BackupReader:
     """Reads a backup, and verifies it. All methods raise Corruption."""
 
-    def __init__(self, source: Source, name: str) -> None:
-        """Read the header. `name` is the name of the file for messages."""
+    def __init__(self, source: Source, name: str, size_bytes: int = 0) -> None:
+        """Read the header. `name` is the name of the file for messages, and `size_bytes` its size, if that is known."""
+        self.size_bytes = size_bytes
+        self.read_bytes = len(MAGIC)
         self._source = source
         self._name = name
         if source.read(len(MAGIC)) != MAGIC:
@@ -124,27 +131,48 @@ class BackupReader:
 
     def pairs(self) -> Iterator[tuple[bytes, bytes]]:
         """Yield all keys and values. They are only verified when the iteration ends."""
-        read, total, keys = self._read, xxhash.xxh3_128(), 0
+        return chain.from_iterable(self.blocks())
+
+    def blocks(self) -> Iterator[list[tuple[bytes, bytes]]]:
+        """Like `pairs`, with a list for each read of the source."""
+        for block, records in self._blocks():
+            yield [(block[key:value], block[value:end]) for key, value, end in records]
+
+    def check(self) -> None:
+        """Read and verify the rest of the backup."""
+        deque(self._blocks(), maxlen=0)
+
+    def _blocks(self) -> Iterator[tuple[bytes, list[tuple[int, int, int]]]]:
+        """Yield parts of the file, each with the offsets of the key, the value and the end of its whole records."""
+        total, keys, block, unpack = xxhash.xxh3_128(), 0, b"", _LENGTHS.unpack_from
         while True:
-            lengths = read(_LENGTHS.size)
-            key_bytes, value_bytes = _LENGTHS.unpack(lengths)
-            if not key_bytes:
+            records, at, size = [], 0, len(block)
+            while (end := (key := at + _LENGTHS_BYTES)) <= size:
+                key_bytes, value_bytes = unpack(block, at)
+                end = key + key_bytes + value_bytes
+                if end > size or not 0 < key_bytes <= MAX_KEY_BYTES:
+                    break
+                records.append((key, key + key_bytes, end))
+                at = end
+            total.update(memoryview(block)[:at])
+            keys += len(records)
+            if records:
+                yield block, records
+            if end <= size:
                 break
-            key, value = read(key_bytes), read(value_bytes)
-            total.update(lengths + key)
-            total.update(value)
-            keys += 1
-            yield key, value
+            block = block[at:] + self._read(end - size, THRESHOLDS.backup_block_bytes)
         found = End(keys, total.hexdigest())
-        if lengths + read(value_bytes) != encode_end(self.header, found) or self._source.read(1):
+        if block[at:] != encode_end(self.header, found) or self._source.read(1):
             raise Corruption(f"{self._name} is damaged: its checksum does not match")
         self.end = found
 
-    def _read(self, size: int) -> bytes:
+    def _read(self, size: int, preferred_size: int = 0) -> bytes:
+        """Return at least `size` bytes."""
         try:
-            data = self._source.read(size)
+            data = self._source.read(max(size, preferred_size))
         except (OverflowError, MemoryError, ValueError):  # a damaged length
             data = b""
-        if len(data) != size:
+        if len(data) < size:
             raise Corruption(f"{self._name} is damaged or incomplete")
+        self.read_bytes += len(data)
         return data

@@ -224,6 +224,20 @@ class LmdbEngine:
                 transaction.abort()
         self._census = census if end else None
 
+    def append(self, pairs: list[tuple[bytes, bytes]]) -> None:
+        """Write records durably, and leave the mark as it is. A `write` must have come first. Keys that ascend from the
+        end of the database need no search, and their pages are full and in the order of the keys."""
+
+        def body(transaction: WriteTransaction) -> None:
+            data, bound = self._environment.handle(DATA), self._mark(transaction)[0]
+            stored = [(key, with_checksum(key, value) if key < bound else value) for key, value in pairs]
+            with transaction.cursor(data) as cursor:
+                added = cursor.putmulti(stored, append=True)[1]
+            if added < len(pairs):
+                put_sorted(transaction, data, dict(pairs), bound)
+
+        self._environment.transact(body)
+
     def copy(self) -> LmdbCopy:
         """Return the latest state as the bytes of a compact file. This is fast. Close it soon."""
         return self._environment.copy()

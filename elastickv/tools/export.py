@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from elastickv.config import OPTIONAL_PATH, UsageError, flag
-from elastickv.config.kinds import choice
+from elastickv.config import ADVERTISED_ADDRESSES, OPTIONAL_PATH, STRING, Address, UsageError, flag
+from elastickv.config.kinds import choice, optional
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import RedisClientSettings
+from elastickv.tools.settings import RedisClientSettings, secret_dir
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,8 +26,31 @@ class ExportSettings(RedisClientSettings):
         "scratch",
         OPTIONAL_PATH,
         "",
-        "existing directory for temporary copies of large values; by default the directory in TMPDIR",
+        "existing directory for temporary copies of large values, and with --backupFrom of all data; by default the "
+        "directory in TMPDIR",
     )
+    backup_addresses: tuple[Address, ...] | None = flag(
+        "backupFrom",
+        optional(ADVERTISED_ADDRESSES),
+        "",
+        "gRPC address of any node: fetch a backup, and make the file from it on this machine. This is much faster if "
+        "the data are larger than the memory of the nodes, but needs the cluster secret, and space for all data in "
+        "--scratch",
+    )
+    data_dir: Path | None = flag(
+        "raftDataDir",
+        OPTIONAL_PATH,
+        "",
+        "with --backupFrom: data directory of any member, from which the command reads the cluster secret and nothing "
+        "else. By default ELASTICKV_RAFT_DATA_DIR, or ./data if --backupFrom is a loopback address",
+    )
+    tls_node_name: str = flag(
+        "tlsNodeName", STRING, "elastickv-node", "with --backupFrom: the --tlsNodeName of the nodes"
+    )
+
+    @property
+    def secret_dir(self) -> Path | None:
+        return secret_dir(self.data_dir, self.backup_addresses or ())
 
 
 USAGE = """\
@@ -42,14 +65,23 @@ indexes are not in the file, so the command prints the FT.CREATE command for eac
 
 
 def _export(call: Call[ExportSettings]) -> None:
+    from elastickv.tools.migration.download import download
     from elastickv.tools.migration.session import session
-    from elastickv.tools.migration.to_file import export
+    from elastickv.tools.migration.to_file import Download, export
     from elastickv.tools.scratch import temporary_files_in
 
     if call.operands[0] == "-":
         raise UsageError("export writes only to a file; `redis-cli --rdb -` writes the same to standard output")
-    with temporary_files_in(call.settings.scratch), session(call) as (cluster, _):
-        export(cluster, Path(call.operands[0]), call.show, call.settings.dialect)
+    settings = call.settings
+    source: Download = download
+    if settings.backup_addresses:
+        from elastickv.tools.backups.to_rdb import BackupSource
+
+        source = BackupSource(list(map(str, settings.backup_addresses)), call.use_credentials()).download
+    else:
+        call.warn_unused("without --backupFrom", "raftDataDir")
+    with temporary_files_in(settings.scratch), session(call, uses_grpc=bool(settings.backup_addresses)) as (cluster, _):
+        export(cluster, Path(call.operands[0]), call.show, settings.dialect, source)
 
 
 export_ = Tool("export", USAGE, {"": Action(ExportSettings, _export, ("FILE",))})

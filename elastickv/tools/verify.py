@@ -39,9 +39,11 @@ elastickv_backup_verified_timestamp_seconds, so that an alert can fire when the 
 
 
 def _verify(call: Call[VerifySettings]) -> None:
+    from elastickv.long_work import Kind, Work
     from elastickv.tools.archives.restore_points import Source
     from elastickv.tools.backups.client import record
     from elastickv.tools.backups.verify import Verified, verify
+    from elastickv.tools.progress_bar import showing
     from elastickv.tools.recovery.restoring import with_source
 
     settings, secret = call.settings, call.use_credentials()
@@ -50,9 +52,10 @@ def _verify(call: Call[VerifySettings]) -> None:
 
     def attempt(source: Source) -> tuple[Source, Verified]:
         with tempfile.TemporaryDirectory(prefix="elastickv-verify-", dir=settings.scratch) as scratch:
-            return source, verify(source.reader, Path(scratch), source.later or ())
+            return source, verify(source.reader, Path(scratch), source.later or (), work)
 
-    source, found = with_source(call.operands[0], None, attempt)
+    with Work(Kind.VERIFY) as work, showing(work.progress):
+        source, found = with_source(call.operands[0], None, attempt)
     reader = source.reader
     if "address" in call.given:
         record(settings.address_texts, reader.header.unix_ms, secret)

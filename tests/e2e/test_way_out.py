@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import pytest
 import redis
@@ -53,6 +54,17 @@ def writing(node: Node, write: Callable[[redis.Redis, int], object]) -> Iterator
         task.result()
 
 
+def export_through_backup(node: Node, file: Path, **options: Any) -> None:
+    scratch = file.with_name("scratch")
+    scratch.mkdir()
+    backup = ("--backupFrom", node.address, "--raftDataDir", node.data_dir, "--scratch", scratch)
+    with node.redis() as client:
+        client.config_resetstat()
+        elastickv("export", file, "--redisAddress", node.redis_address, *backup, **options)
+        assert not {"cmdstat_sync", "cmdstat_scan"} & set(client.info("commandstats"))
+    assert not list(scratch.iterdir())
+
+
 def test_a_file_has_one_moment_and_all_acknowledged_writes(cluster: LocalCluster, tmp_path: Path) -> None:
     leader, follower = cluster.wait_for_leader(), cluster.followers()[0]
     acknowledged = 0
@@ -71,6 +83,7 @@ def test_a_file_has_one_moment_and_all_acknowledged_writes(cluster: LocalCluster
         partial(subprocess.run, [program("valkey-cli"), "-u", f"redis://{leader.redis_address}", "--rdb", file]),
         partial(subprocess.run, [program("redis-cli"), "-u", f"redis://{follower.redis_address}", "--rdb", file]),
         partial(elastickv, "export", file, "--redisAddress", follower.redis_address),
+        partial(export_through_backup, leader, file),
     ]
     with writing(leader, transfer):
         wait_until(lambda: acknowledged > 0, "a transfer is made")

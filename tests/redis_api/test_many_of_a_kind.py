@@ -4,15 +4,18 @@ import gc
 import sys
 from itertools import product
 from random import Random
+from unittest import mock
 
 import pytest
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.messages.pubsub import Kind, RemoteSubscribers
 from elastickv.redis_api.messages.tracked_keys import TrackedKeys
+from elastickv.redis_api.values import members
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.repetition import expand
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.compiled import needs_source
 from tests.kit.eventually import eventually
 from tests.kit.thresholds import thresholds
 
@@ -171,10 +174,29 @@ async def test_a_blocked_command_does_not_run_again_for_each_changed_key() -> No
     assert 0 < reads(100) < LINEAR * reads(10)
 
 
-@pytest.mark.parametrize("fill", ["HSET k [f{j} {j}{sha}]", "HSET k [{j} {sha}{sha}]", "SADD k [{j}{sha}]"])
+@pytest.mark.parametrize(
+    "fill",
+    [
+        "HSET k [f{j} {j}{sha}]",
+        "HSET k [{j} {sha}{sha}]",
+        "SADD k [{j}{sha}]",
+        "ZADD k [{j}.5 {j}{sha}]",
+        "RPUSH k [{j}{sha}]",
+        "RPUSH k [{j}{sha}{sha}]",
+    ],
+)
 @pytest.mark.parametrize("n", [300, 500])
 async def test_a_dump_that_reads_once_has_the_same_bytes(client: DirectClient, fill: str, n: int) -> None:
     send(client, fill, n)
     with thresholds(dumped_members=0):
         expected = client.run("DUMP", "k")
     assert client.run("DUMP", "k") == expected
+
+
+@needs_source
+@pytest.mark.parametrize("fill", ["HSET k [f{j} {sha}{sha}]", "SADD k [{j}{sha}{sha}]"])
+async def test_a_dump_reads_few_members_twice(client: DirectClient, fill: str) -> None:
+    send(client, fill, 500)
+    with mock.patch.object(members, "member_of", side_effect=members.member_of) as decoded:
+        assert len(client.run("DUMP", "k")) > 40_000
+    assert 500 <= decoded.call_count < 520

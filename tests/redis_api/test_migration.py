@@ -279,10 +279,9 @@ async def test_writes_during_an_export_are_no_difference(
         monkeypatch.setattr(leader, "status", lambda: status)
 
     monkeypatch.setattr(to_file, "scan", scan)
-    monkeypatch.setattr(progress, "SECONDS_BETWEEN_REPORTS", 0)
     assert await run(node, export_, str(tmp_path / "dump.rdb")) == 0
     shown = capsys.readouterr().out
-    assert "2 keys written, of about 4" in shown
+    assert "3 keys written to" in shown
     assert "3 keys of the sample have changed during the export" in shown
     assert "1 of 1 compared values are equal" in shown
 

@@ -107,6 +107,33 @@ def string(value: bytes | memoryview) -> list[bytes | memoryview]:
     return [length(size), value]
 
 
+def strings(words: Iterable[bytes]) -> list[bytes]:
+    """Encode each word like `string`."""
+    encoded: list[bytes] = []
+    for word in words:
+        size = len(word)
+        if 0 < size <= _COMPRESS_ABOVE and (size > 11 or word[0] > _NINE):
+            encoded.append(_SHORT_LENGTHS[size] + word)
+        else:
+            encoded.append(b"".join(string(word)))
+    return encoded
+
+
+def plain_strings(words: Iterable[bytes], part_bytes: int) -> Iterator[bytes]:
+    """Encode words without compression, and join them to parts of about this size."""
+    parts: list[bytes] = []
+    room = part_bytes
+    for word in words:
+        size = len(word)
+        parts.append(_SHORT_LENGTHS[size] if size < 1 << 6 else length(size))
+        parts.append(word)
+        room -= size + _BYTES_PER_ITEM
+        if room <= 0:
+            yield b"".join(parts)
+            parts, room = [], part_bytes
+    yield b"".join(parts)
+
+
 def _small_integer(value: bytes) -> int | None:
     """Parse a 32-bit integer in canonical form; None for anything else."""
     try:
@@ -120,7 +147,7 @@ def length(size: int) -> bytes:
     if size < 1 << 6:
         return _SHORT_LENGTHS[size]
     if size < 1 << 14:
-        return bytes((_LENGTH_14 << 6 | size >> 8, size & 0xFF))
+        return (_LENGTH_14 << 14 | size).to_bytes(2, "big")
     if size < 1 << 32:
         return bytes((_LENGTH_32,)) + size.to_bytes(4)
     return bytes((_LENGTH_64,)) + size.to_bytes(8)

@@ -112,6 +112,8 @@ def format_double(number: float) -> bytes:
     """A double as Redis 7.2 prints it: the shortest form that is parsed to the same number, formatted as by fpconv."""
     if -(2.0**62) <= number <= 2.0**62 and number.is_integer():
         return b"%d" % number if number or str(number)[0] != "-" else b"-0"
+    if 0.001 <= abs(number) < 10_000:
+        return repr(number).encode()
     if number != number:
         return b"nan"
     if number in (float("inf"), float("-inf")):

@@ -26,6 +26,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import Job
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
+from elastickv.long_work import Kind, Work
 from elastickv.redis_api.acl.permissions import may_read_any_key
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.arguments import integer
@@ -120,10 +121,10 @@ async def _download(session: Session) -> Reply:
             raise RedisError(b"NOPERM User %b has no permissions to run the 'sync' command" % session.user.name)
         if session.rdb_request.keys and not _may_download_keys(session.user):
             raise RedisError(b"NOPERM User %b needs access to all keys, or the rule +sync" % session.user.name)
-        with closing(_File(state, session.rdb_request)) as file:
+        with closing(_File(state, session.rdb_request)) as file, state.store.long_work.begin(Kind.EXPORT) as work:
             session.record("SYNC", {"keys": session.rdb_request.keys})
             try:
-                await _send(session, file)
+                await _send(session, file, work)
             except Exception as error:
                 expected = isinstance(error, KvError)
                 log.warning("the RDB file for client %d is not complete: %s", session.id, error, exc_info=not expected)
@@ -142,7 +143,7 @@ def _may_download_keys(user: User) -> bool:
     return named or may_read_any_key(user, COMMANDS["sync"], [b"sync"], 0)
 
 
-async def _send(session: Session, file: _File) -> None:
+async def _send(session: Session, file: _File, work: Work) -> None:
     link = session.link
 
     def has_room() -> bool:
@@ -150,27 +151,30 @@ async def _send(session: Session, file: _File) -> None:
             raise KvError(Fault.DISK_FULL, "this node needs the disk space that the download holds")
         return link.stats().output_bytes < 2 * THRESHOLDS.piece_bytes
 
-    async def make(take: Callable[[bytes], None]) -> int:
+    async def make(step: str, take: Callable[[bytes], None]) -> int:
         """Make the whole file, and return its size."""
         size = 0
+        work.begin_step(step)
         for piece in file.pieces():
             await _until(session, has_room)
             take(piece)
             size += len(piece)
+            work.advance(len(piece))
+            work.extrapolate(file.done_keys, file.total_keys)
             await asyncio.sleep(0)
         return size
 
     if session.rdb_request.knows_marks:
         mark = secrets.token_hex(20).encode()
         link.write_last(b"$EOF:%b\r\n" % mark)
-        await make(link.write_last)
+        await make("sending", link.write_last)
         link.write_last(mark)
     else:
         # The file is made twice, because it is not stored. Clients ignore empty lines before its size.
         steps = cycle(range(_STEPS_BETWEEN_LINES))
-        size = await make(lambda _: None if next(steps) else link.write_last(b"\n"))
+        size = await make("measuring", lambda _: None if next(steps) else link.write_last(b"\n"))
         link.write_last(b"$%d\r\n" % size)
-        await make(link.write_last)
+        await make("sending", link.write_last)
 
 
 async def _until(session: Session, ready: Callable[[], bool]) -> None:
@@ -196,6 +200,7 @@ class _File(Job):
         self.snapshot, self.space_is_needed = state.store.committed(self.pause)
         self._piece = bytearray()
         self._files = 0
+        self.done_keys = self.total_keys = 0
 
     def pieces(self) -> Iterator[bytes]:
         """Yield the file from its beginning. Each piece takes one slice, and may be empty."""
@@ -220,13 +225,18 @@ class _File(Job):
         request, piece, most = self._request, self._piece, THRESHOLDS.piece_bytes
         databases = rdb_saving.databases_with_keys(view) if request.keys else []
         libraries = view.scan(functions.PREFIX, prefix_end(functions.PREFIX)) if request.functions else iter(())
-        for part in view.paced(rdb_saving.file_parts(databases, (code for _, code in libraries), self._dialect)):
+        self.done_keys, self.total_keys = 0, sum(db.size for db in databases)
+        parts = rdb_saving.file_parts(databases, (code for _, code in libraries), self._dialect, self._count_key)
+        for part in view.paced(parts):
             if len(piece) + len(part) <= most:
                 piece += part
                 continue
             for start in range(0, len(part), most):
                 self.suspend()
                 piece += part[start : start + most]
+
+    def _count_key(self) -> None:
+        self.done_keys += 1
 
     def close(self) -> None:
         if not self.done:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Iterable, Iterator
 from functools import partial
+from itertools import islice
 from typing import Any, Final
 
 from elastickv.errors import Fault, KvError
@@ -18,14 +19,15 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.pieces import Piece, RdbValue, ReplicationRules
-from elastickv.redis_api.values.rdb_forms import Forms, Part, Pause, skip
+from elastickv.redis_api.values.rdb_forms import Forms, Part, Pause, plain_size, skip
 from elastickv.redis_api.values.records import TYPE_NAMES, Record, RecordType
+from elastickv.thresholds import THRESHOLDS
 
 RECORD_OVERHEAD: Final = 96
 """The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
 _LEAST_MEMBER_BYTES: Final = 16
 """Each member of a large set, hash or sorted set is a record, which takes more than this."""
-_MAX_LENGTH_BYTES: Final = 5
+_TYPICAL_ELEMENTS: Final = 8
 _MAX_FRAME_BYTES: Final = 16
 """The maximum size of the type, the count and the footer of a DUMP payload together."""
 
@@ -112,17 +114,27 @@ class Kind:
             return None
         return self.compact(self.encoding(db, record), self.load(db, record), db.view.pause)
 
-    def _dump_few(self, db: Database, record: Record, elements: Iterable[Any], most_bytes: int) -> bytes | None:
-        """`dump_if_small` for a split record with these few elements."""
-        found = []
-        room = most_bytes - _MAX_FRAME_BYTES
-        for element in elements:
-            for word in self.words(element):
-                room -= len(word) + _MAX_LENGTH_BYTES
-            if room < 0:
+    def _few_elements(self, db: Database, count: int, elements: Iterable[Any], most_bytes: int) -> list[Any] | None:
+        """Return the elements of a split record, if their `rdb_parts` surely have at most `most_bytes`. The first
+        elements usually show that they have more, so that few are read twice."""
+        if count > THRESHOLDS.dumped_members:
+            return None
+        found: list[Any] = []
+        rest, size = iter(elements), 0
+        while batch := list(islice(rest, len(found) or 1)):
+            found += batch
+            size += self._plain_bytes(batch)
+            if size + _MAX_FRAME_BYTES > most_bytes:
                 return None
-            found.append(element)
-        return self.compact(self.encoding(db, record), found, db.view.pause)
+            if len(found) >= _TYPICAL_ELEMENTS and (expected := size * count // len(found)) > most_bytes:
+                if expected > THRESHOLDS.part_bytes:
+                    db.view.will_read(THRESHOLDS.many_elements + 1)  # as `payload_pieces` would, after its first piece
+                return None
+        return found
+
+    def _plain_bytes(self, elements: list[Any]) -> int:
+        """An upper bound for the size of these elements in the `rdb_parts`."""
+        return plain_size(elements)
 
     # reading RDB, which raises BadFormat
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Any, Final
 
 from elastickv.redis_api.codecs import rdb, ziplist
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+from elastickv.thresholds import THRESHOLDS
 
 Part = bytes | memoryview
 Pause = Callable[[], None]
@@ -23,17 +24,31 @@ def plain(text: bytes) -> bytes:
     return rdb.length(len(text)) + text
 
 
+def plain_size(words: Sequence[bytes]) -> int:
+    """Return at least the size of these strings without compression."""
+    sizes = list(map(len, words))
+    return sum(sizes) + len(sizes) * len(rdb.length(max(sizes)))
+
+
 def counted(count: int, parts: Iterable[bytes]) -> Iterator[bytes]:
     return chain((rdb.length(count),), parts)
 
 
-def strings(count: int, words: Iterable[bytes], pause: Pause) -> list[Part]:
-    parts: list[Part] = [rdb.length(count)]
-    for number, word in enumerate(words):
-        parts += rdb.string(word)
-        if not number % WORDS_BETWEEN_PAUSES:
-            pause()
-    return parts
+def plain_strings(count: int, words: Iterable[bytes]) -> Iterator[bytes]:
+    """Encode a count and words without compression, in parts that each count as a step."""
+    return counted(count, rdb.plain_strings(words, THRESHOLDS.bytes_per_step))
+
+
+def strings(count: int, words: Sequence[bytes], pause: Pause) -> list[Part]:
+    return [rdb.length(count), *encoded(words, pause)]
+
+
+def encoded(words: Sequence[bytes], pause: Pause) -> list[bytes]:
+    found: list[bytes] = []
+    for start in range(0, len(words), WORDS_BETWEEN_PAUSES):
+        found += rdb.strings(words[start : start + WORDS_BETWEEN_PAUSES])
+        pause()
+    return found
 
 
 def read_strings(reader: Reader, each: int = 1) -> Iterator[bytes]:

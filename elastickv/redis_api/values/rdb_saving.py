@@ -10,7 +10,7 @@ deadlines need a newer version than that of Redis 7.0, and a dialect (`codecs.rd
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from random import Random
 from struct import Struct
 from typing import Final
@@ -33,7 +33,9 @@ _FUNCTION, _SIZES, _DEADLINE, _SELECT, _END = b"\xf5", b"\xfb", b"\xfc", b"\xfe"
 _TIME: Final = Struct("<q")
 
 
-def file_parts(databases: Sequence[Database], libraries: Iterable[bytes], dialect: str) -> Iterator[Part]:
+def file_parts(
+    databases: Sequence[Database], libraries: Iterable[bytes], dialect: str, on_key: Callable[[], None] = lambda: None
+) -> Iterator[Part]:
     """Yield an RDB file up to its checksum. The view must not change meanwhile."""
     version = _VERSIONS[dialect] if any(db.with_field_deadlines for db in databases) else rdb.WRITTEN_VERSION
     yield (b"VALKEY%03d" if version == rdb.VALKEY_VERSION else b"REDIS%04d") % version
@@ -46,6 +48,7 @@ def file_parts(databases: Sequence[Database], libraries: Iterable[bytes], dialec
             deadline = _DEADLINE + _TIME.pack(record.deadline) if record.deadline else b""
             yield b"%b%c%b" % (deadline, kind, plain(key))
             yield from parts
+            on_key()
     yield _END
 
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import io
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, BinaryIO
 
@@ -14,9 +13,9 @@ from elastickv.admin.watching import Watcher
 from elastickv.long_work import Kind
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.storage.backup_file import BackupReader
+from elastickv.tools.part_stream import stream_of
 
 if TYPE_CHECKING:
-    from _typeshed import WriteableBuffer
     from google.protobuf.message import Message
 
     from elastickv.admin.client import Report
@@ -26,14 +25,16 @@ STATUS_SECONDS = 3.0
 
 def receive(
     addresses: Sequence[str],
-    target: BinaryIO,
+    target: BinaryIO | None,
     *,
     timeout: float | None,
     secret: str,
     cluster_id: str = "",
     watcher: Watcher | None = None,
+    read: Callable[[BackupReader], object] = BackupReader.check,
 ) -> tuple[str, BackupReader]:
     """Write a backup to `target`. Return the node that sent it, and the reader that has verified it.
+    `read` gets that reader, and must read to its end.
 
     Without a timeout, the backup may take as long as it makes progress. Raises AdminError and Corruption.
     """
@@ -46,10 +47,8 @@ def receive(
             except AdminError as error:  # nothing was written yet
                 reasons.append(f"{report['id']} at {report['address']}: {error}")
                 continue
-            copy = _Copy((part.data for part in chain((first,), parts)), target)
-            reader = BackupReader(io.BufferedReader(copy, 1 << 20), "the backup")
-            for _ in reader.pairs():
-                pass
+            reader = BackupReader(stream_of((part.data for part in chain((first,), parts)), target), "the backup")
+            read(reader)
             return report["id"], reader
     raise AdminError("; ".join(reasons) or "no node can create a backup: there is no leader, or no node answers")
 
@@ -96,26 +95,3 @@ def candidates(reports: Sequence[Report]) -> list[Report]:
             -node["applied_index"],
         ),
     )
-
-
-class _Copy(io.RawIOBase):
-    """Reads parts, and copies what is read to another file."""
-
-    def __init__(self, parts: Iterator[bytes], target: BinaryIO) -> None:
-        self._parts = parts
-        self._target = target
-        self._rest = memoryview(b"")
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: WriteableBuffer) -> int:
-        if not self._rest:
-            part = next(self._parts, b"")
-            self._target.write(part)
-            self._rest = memoryview(part)
-        space = memoryview(buffer).cast("B")
-        size = min(len(space), len(self._rest))
-        space[:size] = self._rest[:size]
-        self._rest = self._rest[size:]
-        return size

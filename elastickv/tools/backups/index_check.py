@@ -82,8 +82,12 @@ def _list_members(view: View, prefix: bytes) -> set[tuple[bytes, bytes]]:
 
 def _check_segment(view: View, entry: layout.SegmentEntry) -> None:
     prefix, segment, digest = layout.prefix_of(entry.incarnation), f"segment {entry.incarnation}", xxh3_64()
+    chunks = view.scan(prefix + layout.CHUNK, prefix_end(prefix + layout.CHUNK))
     for number in range(-(-entry.size_bytes // entry.chunk_bytes)):
-        digest.update(_record(view, prefix + layout.CHUNK + u32(number), f"chunk {number} of {segment}"))
+        key, chunk = next(chunks, (b"", b""))
+        if key != prefix + layout.CHUNK + u32(number):
+            raise ValueError(f"chunk {number} of {segment} is missing")
+        digest.update(chunk)
     _require(digest.intdigest() == entry.digest, f"the digest of {segment}")
     if entry.deleted:
         bitmap = zlib.decompress(_record(view, prefix + layout.DELETED, f"the bitmap of {segment}"))

@@ -12,10 +12,11 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
+from itertools import islice
 from pathlib import Path
-from typing import Any, Final, cast
+from typing import Any, Final
 
 import redis
 import xxhash
@@ -26,20 +27,24 @@ from elastickv.dynamodb_api.model.signature import sign
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.kv.view import View
+from elastickv.long_work import Kind, Work
 from elastickv.metadata import access_keys
 from elastickv.raft.types import Entry
 from elastickv.redis_api.table import modules
-from elastickv.redis_api.values.kinds import KINDS, TYPE_OF_REPLY
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_long_scans import long_scans
+from elastickv.storage.lmdb_snapshot import LmdbSnapshot
 from elastickv.tools.backups.index_check import check_dictionaries, check_indexes
+from elastickv.tools.backups.key_sample import KeySample
 from elastickv.tools.recovery.directories import restore
 
 _START_SECONDS: Final = 120.0
 _KEYS_OF_EACH_TYPE: Final = 3
-_KEYS_TO_SEARCH: Final = 100_000
+_PAIRS_PER_STEP: Final = 1000
 _MAX_DATABASES: Final = 1 << 14
 _ID: Final = "verify"
 
@@ -57,20 +62,19 @@ class Verified:
     """How many indexes were checked."""
 
 
-def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]] = ()) -> Verified:
+def verify(
+    reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]] = (), work: Work | None = None
+) -> Verified:
     """Restore a backup into `scratch`, check the data, and read from a node that runs with them.
 
     Raises Corruption, KvError and OSError when the backup cannot be used. `scratch` must be empty.
     """
-    raft, redis_port, dynamo_port = _free_ports(3)
-    restore(reader, scratch, _ID, f"127.0.0.1:{raft}", later=later)
-    assert reader.end is not None
-    if not later and _digest(scratch) != reader.end.digest:
-        raise Corruption("the restored data differs from the backup")
-    with closing(LmdbEngine(scratch / "state")) as engine:
-        view = View(engine, HybridClock(SystemClock()))
-        indexes = check_indexes(view)
-        check_dictionaries(view)
+    work = work or Work(Kind.VERIFY)
+    with _reserved_ports(3) as (raft, redis_port, dynamo_port):
+        restore(reader, scratch, _ID, f"127.0.0.1:{raft}", later=later, work=work)
+        assert reader.end is not None
+        sample, indexes = _check(scratch, "" if later else reader.end.digest, reader.read_bytes, work)
+    work.begin_step("reading from a node")
     _remove_credentials(scratch)
     password = secrets.token_hex(16)
     password_file, key_file = scratch / "password", scratch / "access-key"
@@ -94,10 +98,25 @@ def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]]
     ):
         _wait_until_it_answers(client, process)
         try:
-            keys, tables = _read_redis(client), _read_dynamodb(dynamo_port, password)
+            keys, tables = _read_redis(client, sample), _read_dynamodb(dynamo_port, password)
         except (redis.RedisError, http.client.HTTPException) as error:
             raise Corruption(f"the restored data cannot be read: {error}") from error
         return Verified(reader.end.keys, reader.end.digest, keys, tables, indexes)
+
+
+def _check(path: Path, digest: str, size_bytes: int, work: Work) -> tuple[KeySample, int]:
+    """Read the restored data, which must have this digest unless it is empty. Also return the number of indexes."""
+    with long_scans(path / "state", work) as state:
+        view = View(state, HybridClock(SystemClock()))
+        sample = KeySample(view, time.time_ns() // 10**6)
+        work.begin_step("comparing", size_bytes)
+        found = _read_everything(state.snapshot, sample, work)
+        if digest and found != digest:
+            raise Corruption("the restored data differs from the backup")
+        work.begin_step("checking the indexes")
+        indexes = check_indexes(view)
+        check_dictionaries(view)
+        return sample, indexes
 
 
 def _remove_credentials(path: Path) -> None:
@@ -106,20 +125,26 @@ def _remove_credentials(path: Path) -> None:
         engine.write(WriteBatch(engine.applied(), {USERS_KEY: None, access_keys.RECORD: None}))
 
 
-def _free_ports(count: int) -> list[int]:
-    probes = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [int(probe.getsockname()[1]) for probe in probes]
-    for probe in probes:
-        probe.close()
-    return ports
+@contextmanager
+def _reserved_ports(count: int) -> Iterator[list[int]]:
+    """No other program can take these ports during the block, which may last for hours."""
+    with ExitStack() as stack:
+        yield [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
 
-def _digest(path: Path) -> str:
-    total = xxhash.xxh3_128()
-    with closing(LmdbEngine(path / "state")) as engine:
-        for key, value in engine.scan(b"", b""):
-            total.update(encode_pair(key, value))
-    return total.hexdigest()
+def _read_everything(state: LmdbSnapshot, sample: KeySample, work: Work) -> str:
+    """Test the checksum of each record, fill the sample, and return the digest."""
+    total, pairs = xxhash.xxh3_128(), state.everything()
+    while True:
+        size = 0
+        for key, value in islice(pairs, _PAIRS_PER_STEP):
+            record = encode_pair(key, value)
+            total.update(record)
+            size += len(record)
+            sample.offer(key, value)
+        if not size:
+            return total.hexdigest()
+        work.advance(size)
 
 
 @contextmanager
@@ -147,28 +172,22 @@ def _wait_until_it_answers(client: redis.Redis, process: subprocess.Popen[bytes]
             time.sleep(0.1)
 
 
-def _read_redis(client: redis.Redis) -> dict[str, int]:
+def _read_redis(client: redis.Redis, sample: KeySample) -> dict[str, int]:
     """Read some keys of each type, in any database."""
     found: Counter[str] = Counter()
-    for number, key in enumerate(_keys(client)):
-        reply = cast(bytes, client.type(key))
-        type = None if reply == b"none" else TYPE_OF_REPLY[reply]
-        if type is not None and found[name := type.name.lower()] < _KEYS_OF_EACH_TYPE:
-            kind = KINDS[type]
-            if kind.module:  # its keys stay while it is turned off; this only changes the copy
-                client.config_set(modules.SETTING, "yes")
-            command, *arguments = kind.read_command
-            client.execute_command(command, key, *arguments)  # type: ignore[no-untyped-call]
-            found[name] += 1
-        if number > _KEYS_TO_SEARCH:
-            break
+    for type, keys in sample.keys.items():
+        kind, name = KINDS[type], type.name.lower()
+        if kind.module:  # its keys stay while it is turned off; this only changes the copy
+            client.config_set(modules.SETTING, "yes")
+        for database, key in keys:
+            client.select(database)
+            if client.exists(key):  # it may have expired meanwhile
+                command, *arguments = kind.read_command
+                client.execute_command(command, key, *arguments)  # type: ignore[no-untyped-call]
+                found[name] += 1
+            if found[name] == _KEYS_OF_EACH_TYPE:
+                break
     return dict(found)
-
-
-def _keys(client: redis.Redis) -> Iterator[bytes]:
-    for name in client.info("keyspace"):
-        client.select(int(name.removeprefix("db")))
-        yield from client.scan_iter(count=1000)
 
 
 def _read_dynamodb(port: int, secret: str) -> int:

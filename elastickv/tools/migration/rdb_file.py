@@ -31,6 +31,7 @@ _MAX_NAME_BYTES: Final = 64 << 20
 _MAX_EMPTY_BYTES: Final = 64
 _MAX_FIELDS: Final = 100
 _SEARCH_MODULES: Final = {"ft_index0"}
+_type_of: Final = cache(rdb_values.type_of)
 _EMPTY_AUX_BYTES: Final = 5
 """The modules of Redis Stack write a count of 0 if they have no data. A field for the phase and an end surround it."""
 
@@ -64,7 +65,7 @@ class Key(NamedTuple):
 
     @property
     def type(self) -> RecordType:
-        return rdb_values.type_of(self.payload[0], rdb.version_of(self.payload) >= rdb.VALKEY_VERSION)
+        return _type_of(self.payload[0], rdb.version_of(self.payload) >= rdb.VALKEY_VERSION)
 
 
 class Function(NamedTuple):
@@ -258,7 +259,7 @@ class RdbReader:
             reader.room, reader.string_bytes = rdb.MAX_STRING, 0
             self._recording.keep()
             try:
-                KINDS[rdb_values.type_of(kind, reader.valkey)].skip(kind, reader)
+                KINDS[_type_of(kind, reader.valkey)].skip(kind, reader)
             except rdb_foreign.Unsupported as error:  # the value of another module, which was read to its end
                 refused = str(error)
             value, size = self._recording.kept(), reader.string_bytes
@@ -266,7 +267,7 @@ class RdbReader:
                 item = Refused(database, name, refused)
             elif isinstance(value, bytes) and size <= LARGE_BYTES:
                 item = Key(database, name, _payload(kind, value, self.version), expires_ms)
-                if len(value) + size <= _MAX_EMPTY_BYTES and _is_empty(item.payload):
+                if kind != rdb.TYPE_STRING and len(value) + size <= _MAX_EMPTY_BYTES and _is_empty(item.payload):
                     return None  # old versions have written such keys, and servers skip them
             else:
                 file = io.BytesIO(value) if isinstance(value, bytes) else value

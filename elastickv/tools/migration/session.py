@@ -33,10 +33,10 @@ TARGET: Final = Side("the target", "rediss://", "--targetTlsCaFile", "--targetTl
 
 
 @contextmanager
-def session(call: Call[RedisClientSettings]) -> Iterator[tuple[redis.Redis, Signals]]:
+def session(call: Call[RedisClientSettings], *, uses_grpc: bool = False) -> Iterator[tuple[redis.Redis, Signals]]:
     """Connect to the cluster and handle signals. Errors of the cluster, of the source and in files become a Failure."""
     settings, signals = call.settings, Signals()
-    if settings.tls_ca_file is not None:
+    if settings.tls_ca_file is not None and not uses_grpc:
         call.warn_unused("on connections to the Redis API", "tlsNodeName")
 
     def connect(password: str) -> redis.Redis:

@@ -5,16 +5,16 @@ The file is downloaded as by `redis-cli --rdb`. If the node cannot or may not do
 
 from __future__ import annotations
 
-import io
 from collections import Counter
-from collections.abc import Iterable, Iterator
-from contextlib import closing, suppress
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, closing, suppress
 from pathlib import Path
-from typing import Any, BinaryIO, Final
+from typing import Any, Final
 
 import redis
 
 from elastickv.files import writing
+from elastickv.long_work import Kind, Work
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
 from elastickv.redis_api.values.kinds import KINDS
@@ -25,18 +25,22 @@ from elastickv.tools.migration.comparison import Comparison, difference, librari
 from elastickv.tools.migration.databases import Census, Count, census, read, sample, scan
 from elastickv.tools.migration.download import download
 from elastickv.tools.migration.errors import TransferError, key_text
-from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Function, Key, LargeKey, RdbReader, RdbWriter, Refused
+from elastickv.tools.part_stream import stream_of
+from elastickv.tools.progress_bar import showing
 
 _WATCHING_CONNECTIONS: Final = 16
 
+Download = Callable[[redis.Redis, str], AbstractContextManager[Iterator[bytes] | None]]
+"""Like `download`."""
 
-def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") -> None:
+
+def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto", download: Download = download) -> None:
     """Write the keys and functions of the cluster to an RDB file, and check the file.
 
     An existing file stays unless the new one is right. Raises TransferError, redis.RedisError and OSError.
     """
-    progress, before = Progress(show), census(cluster)
+    before = census(cluster)
     total = sum(count.keys for count in before.counts.values())
     code = libraries(cluster)
     written: Counter[int] = Counter()
@@ -49,20 +53,19 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
         download(cluster, dialect) as downloaded,
     ):
         chunks = downloaded or _chunks(cluster, code, sorted(before.counts))
-        # The comparison uses what a reader finds in the bytes of the file.
-        reader = RdbReader(_Tee(chunks, file))
-        for item in reader.items():
-            if isinstance(item, Refused):
-                raise TransferError(str(item))
-            if isinstance(item, Function):
-                written_code.append(item.code)
-                continue
-            written[item.database] += 1
-            lasting[item.database] += not item.expires_ms
-            types[item.type] += 1
-            watched.note(item)
-            if progress.due():
-                show(f"{written.total()} keys written, of about {total}")
+        with Work(Kind.EXPORT) as work, showing(work.progress):
+            # The comparison uses what a reader finds in the bytes of the file.
+            reader = RdbReader(stream_of(_reported(chunks, work, written, total), file))
+            for item in reader.items():
+                if isinstance(item, Refused):
+                    raise TransferError(str(item))
+                if isinstance(item, Function):
+                    written_code.append(item.code)
+                    continue
+                written[item.database] += 1
+                lasting[item.database] += not item.expires_ms
+                types[item.type] += 1
+                watched.note(item)
         comparison = Comparison("the cluster", "the file")
         comparison.functions(code, written_code)
         fields_expire = reader.version > rdb.WRITTEN_VERSION
@@ -76,6 +79,14 @@ def export(cluster: redis.Redis, path: Path, show: Show, dialect: str = "auto") 
             show(f"warning: {count} keys have the type {name}; only {loader} can load the file")
     show_indexes(cluster, show)
     show(f"{written.total()} keys written to {path}")
+
+
+def _reported(chunks: Iterator[bytes], work: Work, written: Counter[int], total_keys: int) -> Iterator[bytes]:
+    work.begin_step("writing")
+    for chunk in chunks:
+        work.extrapolate(written.total(), total_keys)
+        work.advance(len(chunk))
+        yield chunk
 
 
 def _chunks(cluster: redis.Redis, code: Iterable[bytes], databases: Iterable[int]) -> Iterator[bytes]:
@@ -100,22 +111,6 @@ def _chunks(cluster: redis.Redis, code: Iterable[bytes], databases: Iterable[int
 
 def _has_field_deadlines(key: Key | None) -> bool:
     return key is not None and rdb_values.has_field_deadlines(key.payload[0])
-
-
-class _Tee:
-    """Writes chunks to a file while they are read."""
-
-    def __init__(self, chunks: Iterator[bytes], file: BinaryIO) -> None:
-        self._chunks, self._file = chunks, file
-        self._chunk = io.BytesIO()
-
-    def read(self, size: int, /) -> bytes:
-        data = self._chunk.read(size)
-        while len(data) < size and (chunk := next(self._chunks, None)) is not None:
-            self._file.write(chunk)
-            self._chunk = io.BytesIO(chunk)
-            data += self._chunk.read(size - len(data))
-        return data
 
 
 def _compare_counts(

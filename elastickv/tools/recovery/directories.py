@@ -13,6 +13,7 @@ import re
 import secrets
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -21,12 +22,15 @@ from typing import Final
 import orjson
 
 from elastickv.admin.playbooks import PLAYBOOKS_FILE
+from elastickv.clock import SystemClock
 from elastickv.formats import SUPPORTED, Since, newer
-from elastickv.kv.hybrid_clock import earliest, milliseconds
+from elastickv.kv.hybrid_clock import HybridClock, earliest, milliseconds
 from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
+from elastickv.kv.view import View
+from elastickv.long_work import Kind, Work
 from elastickv.problems import Code
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
@@ -39,8 +43,10 @@ from elastickv.storage.durable import make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.lmdb_long_scans import long_scans
 from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import AWAITS_SNAPSHOT, has_entry, lost_part
+from elastickv.thresholds import THRESHOLDS
 from elastickv.tools.archives.archive import timestamp_of
 
 CLOCK_TOLERANCE_MS: Final = 500
@@ -98,6 +104,7 @@ def restore(
     later: Iterable[Sequence[Entry]] = (),
     newest_timestamp: int = 0,
     corrections: bytes = b"",
+    work: Work | None = None,
 ) -> Contents:
     """Create a data directory for the first node of a new cluster.
 
@@ -106,16 +113,38 @@ def restore(
     DataDirectoryError when `path` contains data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
     """
     with draft_directory(path, node_id) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
-        header = reader.header
-        for puts in _batches(reader.pairs()):
-            engine.write(WriteBatch(Applied(), puts, format_version=header.format_version))
+        header, work = reader.header, work or Work(Kind.RESTORE)
+        _write_backup(reader, engine, work)
         mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
+        work.begin_step("applying the log")
         for entries in _collected(later):
             mark = apply(engine, mark, entries)
+            engine.refresh()  # so that the next commit can reuse the old pages
+            work.advance(sum(len(entry.data) for entry in entries))
         engine.refresh()
         engine.write(WriteBatch(mark, _clock_records(engine, mark, newest_timestamp, corrections)))
         begin_cluster(directory, engine, mark, address, header.cluster_id)
     return inspect(path)
+
+
+def _write_backup(reader: BackupReader, engine: LmdbEngine, work: Work) -> None:
+    """Read the next records while the disk writes the last ones. The commits are small, because the Raft log of a node
+    on the same disk may have to wait for one of them."""
+    work.begin_step("restoring", reader.size_bytes)
+    with ThreadPoolExecutor(1, "restore") as writer:
+        written = writer.submit(engine.write, WriteBatch(Applied(), format_version=reader.header.format_version))
+        pairs: list[tuple[bytes, bytes]] = []
+        done_bytes = 0
+        for block in reader.blocks():
+            pairs += block
+            size = reader.read_bytes - done_bytes
+            if size + len(pairs) * _PAIR_OVERHEAD_BYTES >= THRESHOLDS.restore_commit_bytes:
+                written.result()
+                written, pairs, done_bytes = writer.submit(engine.append, pairs), [], reader.read_bytes
+                work.advance(size)
+        written.result()
+    engine.append(pairs)
+    engine.refresh()
 
 
 def _clock_records(engine: Engine, mark: Applied, newest_timestamp: int, record: bytes) -> Puts:
@@ -168,10 +197,19 @@ def draft_directory(path: Path, node_id: str) -> Iterator[DataDirectory]:
             remove_tree(leftover)
 
 
+@contextmanager
+def restored_view(path: Path, unix_ms: int) -> Iterator[View]:
+    """Open a restored data directory as it was at this time. No node runs with it, so nothing expires meanwhile."""
+    with long_scans(path / "state") as state:
+        view = View(state, HybridClock(SystemClock()))
+        view.now_ms, view.format_version = unix_ms, state.applied.conf_state.format_version
+        yield view
+
+
 def count_expired(path: Path, since_ms: int, now_ms: int) -> int:
     """Return how many Redis keys in a data directory have their deadline between these times."""
-    with closing(LmdbEngine(path / "state")) as engine:
-        return sum(1 for _ in engine.scan(expiry_key(since_ms, b""), expiry_key(now_ms, b"")))
+    with long_scans(path / "state") as state:
+        return sum(1 for _ in state.scan(expiry_key(since_ms, b""), expiry_key(now_ms, b"")))
 
 
 def _batches(pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[Puts]:

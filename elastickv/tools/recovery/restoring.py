@@ -13,11 +13,13 @@ from typing import Any, TypeVar
 
 from elastickv.formats import Since
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.long_work import Kind, Work
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.tools.archive_locations import is_archive, open_store
 from elastickv.tools.archives import restore_points
 from elastickv.tools.archives.restore_points import Source, time_text
+from elastickv.tools.progress_bar import showing
 from elastickv.tools.recovery import directories
 
 T = TypeVar("T")
@@ -39,8 +41,12 @@ def with_source(
         with closing(open_store(file, unix_ms(as_of))) as store:
             return restore_points.use(store, until_ms, work, cluster_id)
     with sys.stdin.buffer if file == "-" else Path(file).open("rb") as stream:
-        reader = BackupReader(stream, "the backup" if file == "-" else file)
+        reader = BackupReader(stream, "the backup" if file == "-" else file, _size_of(file))
         return work(Source(reader, None, reader.header.unix_ms, reader.header.index))
+
+
+def _size_of(file: str) -> int:
+    return 0 if file == "-" else Path(file).stat().st_size
 
 
 def restore(
@@ -61,9 +67,11 @@ def restore(
             later=source.later or (),
             newest_timestamp=source.newest_timestamp,
             corrections=source.corrections.encode(),
+            work=work,
         )
 
-    source, made = with_source(file, unix_ms(until), attempt, cluster_id, as_of)
+    with Work(Kind.RESTORE) as work, showing(work.progress):
+        source, made = with_source(file, unix_ms(until), attempt, cluster_id, as_of)
     header, end = source.reader.header, source.reader.end
     assert end is not None
     left_out = max(source.last_index - made.last_index, 0)

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
-from elastickv.clock import SystemClock
 from elastickv.config import UsageError
-from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.view import View
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.long_work import Kind, Work
 from elastickv.tools.archives.restore_points import Source, time_text
+from elastickv.tools.progress_bar import showing
 from elastickv.tools.recovery import directories
 from elastickv.tools.recovery.restoring import unix_ms, with_source
 
@@ -41,11 +40,10 @@ def opened(file: str, until: datetime | None, cluster_id: str, scratch: Path | N
                 raise UsageError(f"{'--until' if until else '--cluster'} needs an archive, and {file} is a backup")
             if source.later is not None and not until:
                 raise UsageError("an archive needs --until; `elastickv restore SOURCE --list` shows the times")
-            directories.restore(source.reader, path, "undo", "localhost:1", later=source.later or ())
+            directories.restore(source.reader, path, "undo", "localhost:1", later=source.later or (), work=work)
             return source
 
-        source = with_source(file, unix_ms(until), attempt, cluster_id)
-        with closing(LmdbEngine(path / "state")) as engine:
-            view = View(engine, HybridClock(SystemClock()))
-            view.now_ms, view.format_version = source.unix_ms, engine.applied().conf_state.format_version
+        with Work(Kind.RESTORE) as work, showing(work.progress):
+            source = with_source(file, unix_ms(until), attempt, cluster_id)
+        with directories.restored_view(path, source.unix_ms) as view:
             yield Past(view, source.reader.header.cluster_id, path)

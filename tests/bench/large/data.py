@@ -42,10 +42,10 @@ _TEN_YEARS_MS = 10 * 365 * 86_400_000
 class Counts:
     """The defaults result in a file of 5 GB."""
 
-    lasting_values: int = 1_035_000
+    lasting_values: int = 1_150_000
     """Of 1 to 4 KB."""
-    expiring_values: int = 115_000
-    small_keys: int = 2_000_000
+    expiring_values: int = 125_000
+    small_keys: int = 2_200_000
     hashes: int = 15_000
     """One in a hundred has 500 fields, and the others have 20."""
     documents: int = 15_000

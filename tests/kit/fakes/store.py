@@ -17,6 +17,7 @@ from elastickv.kv.ports import Leader, Ticket, Waiter
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.turns import Turns
 from elastickv.kv.view import View
+from elastickv.long_work import LongWork
 from elastickv.process.budget import Budget
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
@@ -80,6 +81,7 @@ class FakeStore:
         self.engine = engine or DictEngine()
         self.clock = clock or ManualClock()
         self.budget = Budget()
+        self.long_work = LongWork()
         self.turns = Turns(self.clock.stopwatch_ns, _in_next_turn)
         self.view = View(self.engine, HybridClock(self.clock))
         self.view.format_version = SUPPORTED.newest

@@ -208,6 +208,20 @@ async def test_a_download_that_is_ended_has_no_mark(
     writer.close()
 
 
+async def test_a_download_is_long_work(node: RedisNode, client: DirectClient) -> None:
+    large = 24 << 20
+    for number in range(large >> 16):
+        client.run("SET", f"key{number}", bytes(1 << 16))
+    reader, writer, _ = await begin(node)
+    await eventually(lambda: any(work.total_bytes for work in node.store.long_work.progress()))
+    (work,) = node.store.long_work.progress()
+    assert (work.kind, work.step) == ("export", "sending")
+    assert work.done_bytes < large / 2 < work.total_bytes < 2 * large
+    await rest(reader)
+    writer.close()
+    assert node.store.long_work.progress() == []
+
+
 @pytest.mark.parametrize("cli", ["redis-cli", "redis-cli-8.8", "valkey-cli"])
 async def test_the_program_fails_if_the_file_is_not_complete(
     node: RedisNode, client: DirectClient, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, cli: str

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from itertools import chain
 from struct import Struct
 from typing import Any, Final, cast
 
@@ -32,7 +33,6 @@ from elastickv.redis_api.values.kind import Kind
 from elastickv.redis_api.values.pieces import Piece, RdbValue
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record, summary_of
-from elastickv.thresholds import THRESHOLDS
 
 _DEADLINE_BYTES: Final = 160
 """The approximate size of the deadline of a field in a large hash."""
@@ -88,7 +88,7 @@ class HashKind(Kind):
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, record)
         if not isinstance(found, ExpiringHash):
-            return 4, forms.counted(len(found), map(_field, found.items()))
+            return 4, forms.plain_strings(len(found), chain.from_iterable(found.items()))
         if dialect == "valkey":
             return VALKEY_TYPE, forms.counted(len(found), map(_valkey_field, found.timed_items()))
         return 24, _redis_fields(found, summary_of(record.raw)[1])
@@ -96,16 +96,20 @@ class HashKind(Kind):
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
         if value and len(value[0]) > 2:
             return rdb.dump_payload(VALKEY_TYPE, write(value, pause), rdb.VALKEY_VERSION)
-        words = [word for pair in value for word in pair]
+        words = list(chain.from_iterable(value))
         if encoding == b"listpack":
             return rdb.dump_payload(16, rdb.string(listpack.encode(words)))
         return rdb.dump_payload(4, forms.strings(len(value), words, pause))
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
         found = opened(db, record)
-        if isinstance(found, SplitHash) and len(found) <= THRESHOLDS.dumped_members:
-            return self._dump_few(db, record, found.items(), most_bytes)
+        if isinstance(found, SplitHash):
+            few = self._few_elements(db, len(found), found.items(), most_bytes)
+            return self.compact(self.encoding(db, record), few, db.view.pause) if few else None
         return None if record.field_deadlines else super().dump_if_small(db, record, most_bytes)
+
+    def _plain_bytes(self, elements: list[Any]) -> int:
+        return forms.plain_size(list(chain.from_iterable(elements)))
 
     def has_deadlines(self, kind: int) -> bool:
         return kind in REDIS_TYPES
@@ -148,10 +152,6 @@ def _pieces(kind: Kind, value: RdbValue) -> Iterator[Piece]:
                 yield Piece(command, count, expiring=True, needs_format_2="its fields expire")
             else:
                 yield Piece([b"HSET", value.name, *words], count)
-
-
-def _field(pair: tuple[bytes, bytes]) -> bytes:
-    return forms.plain(pair[0]) + forms.plain(pair[1])
 
 
 def _valkey_field(timed: TimedField) -> bytes:

@@ -8,6 +8,7 @@ from typing import Any, Final
 from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
+from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import Kind, measure_memory
 from elastickv.redis_api.values.list.lists import List, store_list
@@ -55,7 +56,7 @@ class ListKind(Kind):
 
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         opened = List(db, b"", record)
-        return 1, forms.counted(opened.count, map(forms.plain, opened))
+        return 1, forms.plain_strings(opened.count, opened)
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
         nodes: list[list[bytes]] = [[]]
@@ -71,6 +72,12 @@ class ListKind(Kind):
             parts += [rdb.length(_PACKED_NODE), *rdb.string(listpack.encode(node))]
             pause()
         return rdb.dump_payload(18, parts)
+
+    def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
+        opened = List(db, b"", record)
+        is_inline = incarnation_of(record.raw) is None
+        few = list(opened) if is_inline else self._few_elements(db, opened.count, opened, most_bytes)
+        return self.compact(b"quicklist", few, db.view.pause) if few else None
 
 
 def _read_quicklist(reader: Reader) -> Iterator[bytes]:

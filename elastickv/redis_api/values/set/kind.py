@@ -14,7 +14,6 @@ from elastickv.redis_api.values.kind import Kind
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.set.sets import SplitSet, encoding_after_load, opened, store
-from elastickv.thresholds import THRESHOLDS
 
 
 class SetKind(Kind):
@@ -34,7 +33,7 @@ class SetKind(Kind):
 
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, record)
-        return 2, forms.counted(len(found), map(forms.plain, found.members()))
+        return 2, forms.plain_strings(len(found), found.members())
 
     def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
         if encoding == b"intset":
@@ -43,8 +42,9 @@ class SetKind(Kind):
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
         found = opened(db, record)
-        if isinstance(found, SplitSet) and len(found) <= THRESHOLDS.dumped_members:
-            return self._dump_few(db, record, found.members(), most_bytes)
+        if isinstance(found, SplitSet):
+            few = self._few_elements(db, len(found), found.members(), most_bytes)
+            return self.compact(self.encoding(db, record), few, db.view.pause) if few else None
         return super().dump_if_small(db, record, most_bytes)
 
     def name_of(self, element: Any) -> bytes | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
+from itertools import chain
 from struct import Struct
 from typing import Any, Final, cast
 
@@ -13,7 +14,7 @@ from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.values import rdb_forms as forms
-from elastickv.redis_api.values.collections import read_split
+from elastickv.redis_api.values.collections import incarnation_of, read_split
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, estimate_memory, measure_memory
 from elastickv.redis_api.values.paced_sorting import paced_sorted
@@ -23,6 +24,7 @@ from elastickv.redis_api.values.zset.score_keys import member_of, score_key, sco
 from elastickv.redis_api.values.zset.sorted_sets import ENCODINGS, MEMBERS_INFIX, opened, store
 
 _DOUBLE: Final = Struct("<d")
+_SLICE: Final = 32
 _NAN, _INFINITE, _MINUS_INFINITE = 253, 254, 255
 _MEMBER_BYTES: Final = 18 + RECORD_OVERHEAD
 """The memory of a member's record, without the member and its score."""
@@ -60,12 +62,21 @@ class SortedSetKind(Kind):
         if encoding == b"listpack":
             words = [word for member, score in value for word in (member, format_double(score))]
             return rdb.dump_payload(17, rdb.string(listpack.encode(words)))
-        parts: list[Part] = [rdb.length(len(value))]
-        for number, (member, score) in enumerate(reversed(value)):
-            parts += [*rdb.string(member), _DOUBLE.pack(score)]
-            if not number % forms.WORDS_BETWEEN_PAUSES:
-                pause()
-        return rdb.dump_payload(5, parts)
+        members, scores = zip(*reversed(value), strict=True)
+        pairs = zip(forms.encoded(members, pause), map(_DOUBLE.pack, scores), strict=True)
+        return rdb.dump_payload(5, forms.counted(len(value), chain.from_iterable(pairs)))
+
+    def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
+        if incarnation_of(record.raw) is None:
+            return super().dump_if_small(db, record, most_bytes)
+        found = opened(db, b"", record)
+        count = len(found)
+        slices = (found.slice(rank, min(rank + _SLICE, count)) for rank in range(0, count, _SLICE))
+        # An entry has the size of its member and its score.
+        if not (few := self._few_elements(db, count, chain.from_iterable(slices), most_bytes)):
+            return None
+        value = list(zip(map(member_of, few), map(score_of, few), strict=True))
+        return self.compact(ENCODINGS[found.encoding], value, db.view.pause)
 
     def name_of(self, element: Any) -> bytes | None:
         return cast(bytes, element[0])
@@ -81,7 +92,8 @@ class SortedSetKind(Kind):
 
 
 def _written(entry: bytes) -> bytes:
-    return forms.plain(member_of(entry)) + _DOUBLE.pack(score_of(entry))
+    member = member_of(entry)
+    return rdb.length(len(member)) + member + _DOUBLE.pack(score_of(entry))
 
 
 def _read_zset(score: Callable[[Reader], float], reader: Reader) -> Iterator[tuple[bytes, float]]:
