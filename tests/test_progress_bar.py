@@ -30,7 +30,8 @@ def test_the_text_has_bytes_rate_and_remaining_time(changes, figures):
 
 
 def test_the_bar_fits_into_any_terminal():
-    assert bar_line(SNAPSHOT, 83) == f"snapshot for n4, sending [##......] {FIGURES}"
+    assert bar_line(SNAPSHOT, 91) == f"snapshot for n4, sending [##......] {FIGURES}"
+    assert bar_line(SNAPSHOT, 79) == f"sending [###..........] {FIGURES}"
     assert all(len(bar_line(SNAPSHOT, columns)) <= columns for columns in range(1, 200))
 
 

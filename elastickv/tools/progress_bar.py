@@ -21,7 +21,8 @@ BAR_SECONDS = 0.5
 LINE_SECONDS = 30.0
 """How often a line is written to a log or a pipe."""
 
-_BAR_COLUMNS: Final = range(5, 31)
+_BAR_COLUMNS: Final = range(8, 31)
+_FIGURE_COLUMNS: Final = len("1.25 GB of 4.75 GB (100 %), 96.8 MB/s, 100 minutes left")
 _CLEAR_LINE: Final = "\r\x1b[K"
 
 
@@ -48,11 +49,14 @@ def showing(progress: Callable[[], Progress | None]) -> Iterator[None]:
 
 def bar_line(progress: Progress, columns: int) -> str:
     """Return a line of at most `columns` characters. If they are too few, it lacks the bar, and then its beginning."""
-    work, figures = work_text(progress), figures_text(progress)
-    width = min(columns - len(f"{work} [] {figures}"), _BAR_COLUMNS[-1])
-    if not progress.total_bytes or width not in _BAR_COLUMNS:
-        return progress_text(progress)[-columns:]
-    return f"{work} [{'#' * (width * progress.done_bytes // progress.total_bytes):.<{width}}] {figures}"
+    if progress.total_bytes:
+        for title in (work_text(progress), progress.step):
+            # The bar keeps its width while the figures change.
+            width = min(columns - len(f"{title} [] ") - _FIGURE_COLUMNS, _BAR_COLUMNS[-1])
+            if width in _BAR_COLUMNS:
+                bar = "#" * (width * progress.done_bytes // progress.total_bytes)
+                return f"{title} [{bar:.<{width}}] {figures_text(progress)}"[:columns]
+    return progress_text(progress)[-columns:]
 
 
 def _draw_bars(stream: TextIO, progress: Callable[[], Progress | None], ended: threading.Event) -> None:
