@@ -398,7 +398,7 @@ class Thresholds:
     """The log is truncated by about this many files between two appends."""
     append_entries: int = _threshold(1024, least=1)
     """A message to a follower has at most this many entries."""
-    backlog_bytes: int = _threshold(256 << 20, least=1024)
+    unflushed_backlog_bytes: int = _threshold(256 << 20, least=1024)
     """A follower takes no committed entries while this much is not flushed, or less if it has little memory."""
     lag_marks: int = _threshold(512, least=2)
     """When the leader has noted more times of commits, it joins those that are close to each other."""

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import threading
 from collections import deque
 from collections.abc import Callable
 from dataclasses import replace
@@ -73,10 +72,10 @@ from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.runtime.waiting import ApplyWaiters
-from elastickv.storage.codec import Corruption, decode_conf_change, effects_in
+from elastickv.storage.codec import decode_conf_change, effects_in
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.page_loaders import PageLoaders
-from elastickv.storage.snapshot_file import check_records
+from elastickv.storage.snapshot_file import RecordCheck
 from elastickv.storage.threads import SYSTEM_THREADS, Threads
 from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusal
 
@@ -411,12 +410,8 @@ class Group:
     def receiving_snapshot(self, sender: NodeId) -> Work:
         return self.replica.long_work.begin(WorkKind.RECEIVING_SNAPSHOT, sender)
 
-    def check_snapshot(self, directory: Path, stop: threading.Event, work: Work) -> str:
-        try:
-            check_records(directory, stop, work)
-        except Corruption as error:
-            return error.message
-        return ""
+    def check_snapshot(self, directory: Path) -> RecordCheck:
+        return RecordCheck(directory)
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self.snapshots.arrived(message, directory)

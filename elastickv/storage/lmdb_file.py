@@ -14,7 +14,7 @@ from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.checksums import NO_KEYS, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_file_order import FileOrder
+from elastickv.storage.lmdb_file_order import CheckedLeaves, FileOrder
 from elastickv.storage.lmdb_pages import (
     DATABASE_BYTES,
     LEAF,
@@ -57,7 +57,9 @@ def databases_of(reader: BulkReader, header: Header) -> dict[bytes, Database]:
     return databases
 
 
-def check(reader: BulkReader, header: Header, work: Work, scratch_directory: Path) -> Applied:
+def check(
+    reader: BulkReader, header: Header, work: Work, scratch_directory: Path, known: CheckedLeaves | None = None
+) -> Applied:
     """Read a whole state, and return its last log entry. Raises Corruption, OSError and Stopped."""
     databases = databases_of(reader, header)
     data, page_bytes = databases[DATA], header.page_bytes
@@ -67,11 +69,11 @@ def check(reader: BulkReader, header: Header, work: Work, scratch_directory: Pat
     if list(records) != [APPLIED_KEY] and (records or data.records):
         raise Corruption("the applied mark is missing")
     bound, mark = split_mark(records[APPLIED_KEY]) if records else (NO_KEYS, b"")
-    deque(FileOrder(reader, page_bytes, data, bound, work).records(scratch_directory), maxlen=0)
+    deque(FileOrder(reader, page_bytes, data, bound, work).records(scratch_directory, known), maxlen=0)
     return decode_applied(mark) if mark else Applied()
 
 
-def check_compact_file(file: Path, stop: threading.Event, work: Work) -> Applied:
+def check_compact_file(file: Path, stop: threading.Event, work: Work, known: CheckedLeaves | None = None) -> Applied:
     """Like `check`, for a file that `CompactPages` has produced, and that LMDB has not opened yet."""
     with closing(BulkReader(file, Pace(stop))) as reader:
         with parsing():
@@ -81,4 +83,4 @@ def check_compact_file(file: Path, stop: threading.Event, work: Work) -> Applied
         pages = 2 + header.main.pages + sum(tree.pages for tree in databases_of(reader, header).values())
         if reader.size_bytes() != pages * page_bytes or metas != header.compact(header.main.root, pages):
             raise Corruption("its header is wrong")
-        return check(reader, header, work, file.parent)
+        return check(reader, header, work, file.parent, known)

@@ -10,11 +10,11 @@ from __future__ import annotations
 import marshal
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import pairwise
+from itertools import chain, pairwise
 from operator import lt
 from pathlib import Path
 from struct import error as StructError
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from elastickv.long_work import Work
 from elastickv.storage.bulk_io import BulkReader, Place, Scratch
@@ -35,11 +35,12 @@ from elastickv.storage.lmdb_pages import (
 from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]
+_NODE_BYTES: Final = NODE.size
 _DEEPEST: Final = 32
 """The limit of LMDB's cursors."""
 
 
-class _PageList:
+class PageList:
     """Pages with what is known about them. They are added in any order, and returned in the order of the file."""
 
     def __init__(self, scratch: Scratch) -> None:
@@ -74,6 +75,37 @@ class _PageList:
             yield ordered
 
 
+class CheckedLeaves(NamedTuple):
+    """Leaves whose records have been checked already."""
+
+    leaves: PageList
+    """The page, its first and its last key, and the number of its records."""
+    large_values: PageList
+    """What `read_leaf` has returned for them."""
+
+
+def read_leaf(page: bytes, number: int, bound: bytes) -> tuple[list[bytes], list[Pair], list[tuple[int, bytes, int]]]:
+    """Return all keys, the records whose values are in the leaf, and the first page, key and size of each large value.
+    Raises Corruption, ValueError and struct.error."""
+    keys, pairs, large_values = [], [], []
+    for offset in node_offsets(page, number, LEAF):
+        size, flags, key_bytes = NODE.unpack_from(page, offset)
+        key_start = offset + _NODE_BYTES
+        value_start = key_start + key_bytes
+        key = page[key_start:value_start]
+        keys.append(key)
+        if flags == IN_OVERFLOW_PAGES:
+            large_values.append((PAGE_NUMBER.unpack_from(page, value_start)[0], key, size))
+        elif flags or value_start + size > len(page):
+            raise Corruption(f"page {number} has a malformed record")
+        else:
+            stored = page[value_start : value_start + size]
+            pairs.append((key, checked(key, stored) if bound is ALL_KEYS or key < bound else stored))
+    if not all(map(lt, keys, keys[1:])):
+        raise Corruption("its keys are not in order")
+    return keys, pairs, large_values
+
+
 class FileOrder:
     def __init__(self, reader: BulkReader, page_bytes: int, tree: Database, bound: bytes, work: Work) -> None:
         """The records before `bound` have checksums. `work` advances by the size of each page of the tree."""
@@ -85,31 +117,37 @@ class FileOrder:
         self._file_pages = reader.size_bytes() // page_bytes
         self._branches = self._leaves = self._overflow_pages = self._records = 0
 
-    def records(self, scratch_directory: Path) -> Iterator[list[Pair]]:
-        """Yield all keys and values, those of one page at a time. Raises Corruption, OSError and Stopped."""
+    def records(self, scratch_directory: Path, known: CheckedLeaves | None = None) -> Iterator[list[Pair]]:
+        """Yield all keys and values, some at a time, but not those in `known` leaves. Raises Corruption, OSError and
+        Stopped."""
         scratch = Scratch(scratch_directory, self._reader.pace)
         try:
-            yield from self._read(_PageList(scratch), _PageList(scratch))
+            yield from self._read(PageList(scratch), known or CheckedLeaves(PageList(scratch), PageList(scratch)))
         except (ValueError, StructError, IndexError) as error:
             raise Corruption(f"a page cannot be read: {error}") from error
         finally:
             scratch.close()
 
-    def _read(self, leaves: _PageList, large_values: _PageList) -> Iterator[list[Pair]]:
-        tree, page_bytes, advance = self._tree, self._page_bytes, self._work.advance
+    def _read(self, leaves: PageList, known: CheckedLeaves) -> Iterator[list[Pair]]:
+        tree, page_bytes = self._tree, self._page_bytes
         if tree.depth > _DEEPEST:
             raise Corruption("its tree is too deep")
         if tree.depth:
             self._find_leaves(tree.root, tree.depth, b"", ALL_KEYS, leaves)
-        for entries in leaves.regions():
+        for entries in self._unknown(leaves, known.leaves):
             pages = self._reader.extents([(entry[0] * page_bytes, page_bytes) for entry in entries])
             for (number, low, high), page in zip(entries, pages, strict=True):
-                advance(page_bytes)
-                yield self._records_in(page, number, low, high, large_values)
-        for entries in large_values.regions():
+                keys, pairs, large_values = read_leaf(page, number, self._bound)
+                self._count_leaf(low, high, keys[0], keys[-1], len(keys))
+                for entry in large_values:
+                    known.large_values.add(entry)
+                yield pairs
+        for entries in known.large_values.regions():
+            self._require_page(entries[0][0])
+            self._require_page(entries[-1][0])
             runs = self._reader.extents([(entry[0] * page_bytes, self._run_bytes(entry[2])) for entry in entries])
             for (number, key, size), run in zip(entries, runs, strict=True):
-                advance(len(run))
+                self._work.advance(len(run))
                 yield [(key, self._large_value(run, number, key, size))]
         if self._records != tree.records:
             raise Corruption("it has a wrong number of records")
@@ -121,7 +159,7 @@ class FileOrder:
         if not 2 <= number < self._file_pages:
             raise Corruption(f"page {number} is outside of the file")
 
-    def _find_leaves(self, number: int, depth: int, low: bytes, high: bytes, leaves: _PageList) -> None:
+    def _find_leaves(self, number: int, depth: int, low: bytes, high: bytes, leaves: PageList) -> None:
         """List the leaves below this page, each with the range of keys that a search expects in it."""
         self._require_page(number)
         if depth == 1:
@@ -140,30 +178,27 @@ class FileOrder:
                 raise Corruption("a record cannot be found by its key")
             self._find_leaves(node.child, depth - 1, first, end, leaves)
 
-    def _records_in(self, page: bytes, number: int, low: bytes, high: bytes, large_values: _PageList) -> list[Pair]:
-        """Return the records of a leaf, apart from those with large values, which are listed for the second pass."""
-        keys, pairs, bound, unpack = [], [], self._bound, NODE.unpack_from
-        for offset in node_offsets(page, number, LEAF):
-            size, flags, key_bytes = unpack(page, offset)
-            key_start = offset + NODE.size
-            value_start = key_start + key_bytes
-            key = page[key_start:value_start]
-            keys.append(key)
-            if flags == IN_OVERFLOW_PAGES:
-                (first,) = PAGE_NUMBER.unpack_from(page, value_start)
-                self._require_page(first)
-                large_values.add((first, key, size))
-            elif flags or value_start + size > len(page):
-                raise Corruption(f"page {number} has a malformed record")
-            else:
-                stored = page[value_start : value_start + size]
-                pairs.append((key, checked(key, stored) if key < bound else stored))
-        if not all(map(lt, keys, keys[1:])):
-            raise Corruption("its keys are not in order")
-        if keys[0] < low or keys[-1] >= high:
+    def _unknown(self, leaves: PageList, checked_leaves: PageList) -> Iterator[list[tuple[Any, ...]]]:
+        """Yield the leaves that must be read, and count the others."""
+        summaries = chain.from_iterable(checked_leaves.regions())
+        summary = next(summaries, None)
+        for entries in leaves.regions():
+            unknown = []
+            for entry in entries:
+                if summary is not None and summary[0] == entry[0]:
+                    self._count_leaf(entry[1], entry[2], summary[1], summary[2], summary[3])
+                    summary = next(summaries, None)
+                else:
+                    unknown.append(entry)
+            yield unknown
+        if summary is not None:
+            raise Corruption(f"page {summary[0]} has records, but is not in the tree")
+
+    def _count_leaf(self, low: bytes, high: bytes, first_key: bytes, last_key: bytes, records: int) -> None:
+        if first_key < low or last_key >= high:
             raise Corruption("a record cannot be found by its key")
-        self._records += len(keys)
-        return pairs
+        self._records += records
+        self._work.advance(self._page_bytes)
 
     def _run_bytes(self, value_bytes: int) -> int:
         return -(-(PAGE_HEADER_BYTES + value_bytes) // self._page_bytes) * self._page_bytes

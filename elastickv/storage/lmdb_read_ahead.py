@@ -24,7 +24,7 @@ from elastickv.storage.lmdb_pages import PAGE_HEADER_BYTES, Database, nodes_of
 WINDOW_BYTES: Final = 16 << 20
 _BATCHES: Final = 4
 """The window is requested in this many batches, so that the disk has work while the scan uses the first one."""
-_GAP_PAGES: Final = 4
+_GAP_PAGES: Final = 12
 """One request that includes up to this many unneeded pages is faster than two requests."""
 _REQUEST_BYTES: Final = 128 << 10
 """Linux ignores the part of a request that exceeds the read-ahead of the device, which is usually at least this."""

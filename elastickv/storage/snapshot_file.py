@@ -31,6 +31,7 @@ from elastickv.storage.codec import (
 )
 from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied
+from elastickv.storage.lmdb_arriving import ArrivingFile
 from elastickv.storage.lmdb_file import check_compact_file
 
 MANIFEST = "manifest.json"
@@ -44,7 +45,7 @@ class SnapshotPart:
     name: str
     size: int
     checksum: str
-    """xxh3-128, hexadecimal. Empty if the receiver checks the records instead (`check_records`)."""
+    """xxh3-128, hexadecimal. Empty if the receiver checks the records instead (`RecordCheck`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,13 +148,32 @@ def verify(directory: Path) -> Snapshot:
     return snapshot
 
 
-def check_records(directory: Path, stop: threading.Event, work: Work) -> None:
-    """Read a snapshot without a checksum completely. Raises Corruption, OSError, and KvError when `stop` is set."""
-    snapshot = verify(directory)
-    for part in snapshot.parts:
-        applied = check_compact_file(directory / part.name, stop, work)
+class RecordCheck:
+    """Checks a snapshot without a checksum. Implements `transport.base.SnapshotCheck`."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._arriving = ArrivingFile(directory)
+
+    def feed(self, offset: int, data: bytes) -> None:
+        self._arriving.feed(offset, data)
+
+    def close(self) -> None:
+        self._arriving.close()
+
+    def finish(self, stop: threading.Event, work: Work) -> str:
+        try:
+            snapshot = verify(self._directory)
+            if len(snapshot.parts) != 1:
+                return f"it has {len(snapshot.parts)} files instead of one"
+            applied = check_compact_file(self._directory / snapshot.parts[0].name, stop, work, self._arriving.checked)
+        except Corruption as error:
+            return error.message
+        finally:
+            self.close()
         if replace(applied, writer="") != snapshot.applied:
-            raise Corruption(f"it has the state after entry {applied.index} instead of {snapshot.meta.index}")
+            return f"it has the state after entry {applied.index} instead of {snapshot.meta.index}"
+        return ""
 
 
 # -- installing -------------------------------------------------------------------------------------------------------

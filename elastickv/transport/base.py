@@ -145,14 +145,27 @@ class Inbox(Protocol):
         """Note that a transfer begins. The transport advances and ends the work."""
         ...
 
-    def check_snapshot(self, directory: Path, stop: threading.Event, work: Work) -> str:
-        """Check the records of a complete snapshot that has no checksum, on a thread. Return what is wrong with them;
-        empty if they are intact. Raises OSError."""
+    def check_snapshot(self, directory: Path) -> SnapshotCheck:
+        """Begin to check a snapshot that has no checksum, and that is going to arrive in this directory."""
         ...
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         """Handle a complete and verified snapshot. `message.kind` is SNAPSHOT. The receiver now owns `directory`."""
         ...
+
+
+class SnapshotCheck(Protocol):
+    """Checks the records of a snapshot. The methods wait for the disk, and raise OSError."""
+
+    def feed(self, offset: int, data: bytes) -> None:
+        """Look at a part of the file without a checksum while it arrives. Parts may be left out or repeated."""
+        ...
+
+    def finish(self, stop: threading.Event, work: Work) -> str:
+        """Return what is wrong with the complete snapshot; empty if it is intact."""
+        ...
+
+    def close(self) -> None: ...
 
 
 class SnapshotSource(Protocol):

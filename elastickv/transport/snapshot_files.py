@@ -26,7 +26,7 @@ import xxhash
 
 from elastickv.raft.types import SnapshotMeta
 from elastickv.thresholds import THRESHOLDS
-from elastickv.transport.base import SnapshotSource
+from elastickv.transport.base import SnapshotCheck, SnapshotSource
 from elastickv.transport.wire import FileInfo, SnapshotChunk, WireError, read_snapshot, write_snapshot_chunk
 
 PARTIAL_PREFIX: Final = "partial-"
@@ -107,6 +107,14 @@ class OutgoingFiles:
             raise ValueError(f"{info.name} became shorter while it was being sent")
         return write_snapshot_chunk(file, offset, xxhash.xxh3_64_intdigest(data), data), len(data)
 
+    def chunks(self, file: int, offset: int, limit_bytes: int, count: int) -> list[tuple[bytes, int]]:
+        """Like `chunk`, for up to `count` chunks. At the end of the file there are none."""
+        chunks: list[tuple[bytes, int]] = []
+        while len(chunks) < count and offset < self.files[file].size:
+            chunks.append(self.chunk(file, offset, limit_bytes))
+            offset += chunks[-1][1]
+        return chunks
+
 
 class IncomingFiles:
     """Writes the files of a received snapshot."""
@@ -125,6 +133,8 @@ class IncomingFiles:
         """The position of the current file. All files before it are complete and synced."""
         self._offset = 0
         self._digest = xxhash.xxh3_128()
+        self.check: SnapshotCheck | None = None
+        """Is shown the chunks of the file that has no checksum."""
         self.was_written_here = False
         """Whether this process has written the partial files, so that a power cut cannot have torn their ends."""
 
@@ -181,8 +191,11 @@ class IncomingFiles:
             raise WireError(f"a chunk of {len(chunk.data)} bytes does not fit into {info.name}")
         if xxhash.xxh3_64_intdigest(chunk.data) != chunk.checksum:
             raise Damaged(f"a chunk of {info.name} at {chunk.offset} was damaged during the transfer")
-        self._digest.update(chunk.data)
         self._append(memoryview(chunk.data))
+        if info.digest:
+            self._digest.update(chunk.data)
+        elif self.check is not None:
+            self.check.feed(chunk.offset, bytes(chunk.data))
         if self._offset == info.size:
             self._next_file(info)
         return len(chunk.data)
@@ -208,6 +221,8 @@ class IncomingFiles:
             if self._offset and not self._offset % step:
                 self._sync_file()
             written = os.pwrite(self._descriptor, data[: step - self._offset % step], self._offset)
+            # This makes the kernel begin to write, so that the next sync has less to wait for.
+            os.posix_fadvise(self._descriptor, self._offset, written, os.POSIX_FADV_DONTNEED)
             data = data[written:]
             self._offset += written
 

@@ -18,7 +18,7 @@ from elastickv.marks import reached
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, snapshot_files, wire
-from elastickv.transport.base import Inbox
+from elastickv.transport.base import Inbox, SnapshotCheck
 from elastickv.transport.handshake import shake_hands
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
@@ -60,6 +60,8 @@ class SnapshotReceiver:
         self._check: _Check | None = None
         """The last check. Its result stays, for a sender that has missed it."""
         self._last_identity = ""
+        self._records: SnapshotCheck | None = None
+        """Has seen what this process has received of the snapshot with that identity."""
         self._is_closed = False
         self._discarding: asyncio.Task[None] | None = None
         self._discard_later()
@@ -70,6 +72,12 @@ class SnapshotReceiver:
             self._receiving.task.cancel()
             await self._receiving.ended.wait()
         await cancel(None if self._check is None else self._check.task, self._discarding)
+        self._forget_records()
+
+    def _forget_records(self) -> None:
+        records, self._records, self._last_identity = self._records, None, ""
+        if records is not None:
+            records.close()
 
     def _discard_later(self) -> None:
         if not self._is_closed and snapshot_files.partial_snapshots(self._incoming):
@@ -83,6 +91,7 @@ class SnapshotReceiver:
         if self._check is not None and not self._check.task.done():
             await asyncio.wait((self._check.task,))
         reached("a partial snapshot is deleted")
+        self._forget_records()
         await on_thread(threading.Event(), snapshot_files.discard_partial_snapshots, self._incoming)
 
     async def serve(self, stream: PacketStream) -> None:
@@ -149,7 +158,10 @@ class SnapshotReceiver:
         try:
             with self._inbox.receiving_snapshot(message.sender) as work:
                 offsets = await self._open(files, message)
-                self._last_identity = identity
+                if not (files.was_written_here and any(offsets)):
+                    self._forget_records()
+                    self._records = self._inbox.check_snapshot(files.directory) if files.needs_check else None
+                self._last_identity, files.check = identity, self._records
                 work.begin_step("receiving", sum(file.size for file in begin.files), sum(offsets))
                 await stream.write(wire.write_snapshot_resume(wire.SnapshotResume(offsets)))
                 if not await self._write_chunks(stream, files, work, is_resumed=any(offsets)):
@@ -160,6 +172,7 @@ class SnapshotReceiver:
         except OSError as error:
             if not snapshot_files.is_disk_full(error):
                 raise
+            self._forget_records()
             await on_thread(files.stop, files.discard)
             return wire.SnapshotEnd(False, DISK_FULL, error.strerror or str(error))
         finally:
@@ -196,8 +209,10 @@ class SnapshotReceiver:
     async def _check_and_deliver(
         self, files: snapshot_files.IncomingFiles, message: Message, work: Work
     ) -> wire.SnapshotEnd:
+        assert files.check is not None
+        self._records, self._last_identity = None, ""  # `finish` uses them up
         try:
-            damage = await on_thread(files.stop, self._inbox.check_snapshot, files.directory, files.stop, work)
+            damage = await on_thread(files.stop, files.check.finish, files.stop, work)
             if not damage:
                 return self._deliver(files, message)
             logger.error("the snapshot from %s is damaged, and is not used: %s", message.sender, damage)

@@ -8,9 +8,9 @@
                                      <- SnapshotChecking ... (if a file has no checksum)
                                      <- SnapshotEnd (success, or the error and whether to retry)
 
-A transfer uses its own connection, so that heartbeats do not wait for it. Both nodes have only one chunk in memory at a
-time, apart from the buffers of TCP, and use the disk on threads. After an interruption, the receiver keeps the
-partial files, also when it restarts, and the next attempt resumes the transfer.
+A transfer uses its own connection, so that heartbeats do not wait for it. Both nodes have only a few chunks in memory,
+apart from the buffers of TCP, and use the disk on threads. After an interruption, the receiver keeps the partial
+files, also when it restarts, and the next attempt resumes the transfer.
 """
 
 from __future__ import annotations
@@ -42,6 +42,9 @@ DAMAGED_RECORDS: Final = "damaged_records"
 SUPERSEDED: Final = "superseded"
 MALFORMED: Final = "malformed"
 FAILED: Final = "failed"
+
+_CHUNKS_AT_ONCE: Final = 3
+"""A busy event loop takes milliseconds to hand work to a thread and to take the result."""
 
 _Answer = wire.SnapshotResume | wire.SnapshotChecking | wire.SnapshotEnd
 
@@ -231,24 +234,8 @@ class _Attempt:
         idle_seconds = self._settings.snapshot_idle_seconds
         verdict = asyncio.create_task(self._read(stream))
         try:
-            for position, info in enumerate(self._files.files):
-                offset = offsets[position]
-                while offset < info.size and not verdict.done():
-                    packet, size = await on_thread(
-                        self._files.stop, self._files.chunk, position, offset, self._settings.snapshot_chunk_bytes
-                    )
-                    try:
-                        async with asyncio.timeout(idle_seconds):
-                            await stream.write(packet)
-                    except STREAM_ERRORS:
-                        if not verdict.done():
-                            await asyncio.wait((verdict,), timeout=1.0)
-                        if not verdict.done():
-                            raise
-                        break
-                    offset += size
-                    self.sent_bytes += size
-                    self._files.source.work.advance(size)
+            for position, offset in enumerate(offsets):
+                await self._send_file(stream, position, offset, verdict)
             async with asyncio.timeout(idle_seconds):
                 answer = await verdict
             if isinstance(answer, wire.SnapshotChecking):
@@ -258,6 +245,37 @@ class _Attempt:
             _check_end(answer)
         finally:
             await cancel(verdict)
+
+    async def _send_file(
+        self, stream: PacketStream, position: int, offset: int, verdict: asyncio.Task[_Answer]
+    ) -> None:
+        """Send a file from `offset` on, unless the receiver answers before. The disk reads while the network sends."""
+        files, chunk_bytes = self._files, self._settings.snapshot_chunk_bytes
+        chunks: list[tuple[bytes, int]] = []
+        while (chunks or offset < files.files[position].size) and not verdict.done():
+            writing = asyncio.create_task(self._write(stream, chunks, verdict))
+            try:
+                chunks = await on_thread(files.stop, files.chunks, position, offset, chunk_bytes, _CHUNKS_AT_ONCE)
+                await writing
+            finally:
+                await cancel(writing)
+            offset += sum(size for _, size in chunks)
+
+    async def _write(
+        self, stream: PacketStream, chunks: list[tuple[bytes, int]], verdict: asyncio.Task[_Answer]
+    ) -> None:
+        for packet, size in chunks:
+            if verdict.done():
+                return
+            try:
+                async with asyncio.timeout(self._settings.snapshot_idle_seconds):
+                    await stream.write(packet)
+            except STREAM_ERRORS:
+                if not (await asyncio.wait((verdict,), timeout=1.0))[0]:
+                    raise
+                return
+            self.sent_bytes += size
+            self._files.source.work.advance(size)
 
     async def _follow_check(self, stream: PacketStream, answer: _Answer) -> _Answer:
         """Wait for as long as the receiver's check makes progress, and return the packet after it."""

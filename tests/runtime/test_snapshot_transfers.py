@@ -9,10 +9,10 @@ from random import Random
 import pytest
 
 from elastickv.formats import FormatRange
-from elastickv.runtime.group import Group
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.bulk_io import BulkReader
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.storage.snapshot_file import RecordCheck
 from elastickv.transport import snapshot_receiver, snapshot_stream
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.damage import StateFile
@@ -30,9 +30,10 @@ class Meter:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.leader_bytes = self.chunks = self.checks = 0
         self.most_chunks = 1000
+        self.is_holding = False
         self.may_check = threading.Event()
         self.may_check.set()
-        request, write, check = BulkReader._request, IncomingFiles.write, Group.check_snapshot
+        request, write, check = BulkReader._request, IncomingFiles.write, RecordCheck.finish
 
         def counted_request(reader: BulkReader, offset: int, size: int) -> bytes:
             self.leader_bytes += size if "/n1/" in reader._file.name else 0
@@ -40,19 +41,19 @@ class Meter:
 
         def held_write(files: IncomingFiles, packet: bytes) -> int:
             while self.chunks >= self.most_chunks and not files.stop.wait(0.01):
-                pass
+                self.is_holding = True
             self.chunks += 1
             return write(files, packet)
 
-        def held_check(group: Group, directory: Path, stop: threading.Event, work) -> str:
+        def held_check(records: RecordCheck, stop: threading.Event, work) -> str:
             self.checks += 1
             while not (self.may_check.wait(0.01) or stop.is_set()):
                 work.advance(1)
-            return check(group, directory, stop, work)
+            return check(records, stop, work)
 
         monkeypatch.setattr(BulkReader, "_request", counted_request)
         monkeypatch.setattr(IncomingFiles, "write", held_write)
-        monkeypatch.setattr(Group, "check_snapshot", held_check)
+        monkeypatch.setattr(RecordCheck, "finish", held_check)
         monkeypatch.setattr(snapshot_receiver, "_POLL_SECONDS", 0.02)
 
 
@@ -113,7 +114,7 @@ async def test_a_transfer_resumes(three: GroupCluster, meter: Meter, interruptio
     leader = await n3_needs_a_snapshot(three)
     meter.most_chunks = 8
     await three.start("n3")
-    await eventually(lambda: meter.chunks == 8)
+    await eventually(lambda: meter.is_holding)
     assert steps(leader) == [("sending_snapshot", "n3", "sending")]
     assert steps(three.running["n3"]) == [("receiving_snapshot", "n1", "receiving")]
     if interruption == "reset":

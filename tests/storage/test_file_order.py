@@ -15,6 +15,7 @@ from elastickv.long_work import Kind, Work
 from elastickv.storage.bulk_io import BulkReader
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.lmdb_arriving import ArrivingFile
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_file import check_compact_file
 from elastickv.storage.lmdb_whole_state import WholeState
@@ -42,6 +43,16 @@ def change(engine: LmdbEngine, rng: Random, keys: int = 300) -> dict[bytes, byte
     return dict(engine.scan(b"", b""))
 
 
+def receive(content: bytes, file: Path, rng: Random) -> Applied:
+    """Check a copy as its receiver does, which may have seen only its beginning arrive."""
+    file.write_bytes(content)
+    step, seen = rng.choice([1000, 4096, 1 << 20]), rng.choice([0, len(content), rng.randrange(len(content))])
+    with closing(ArrivingFile(file.parent)) as arriving:
+        for offset in range(0, seen, step):
+            arriving.feed(offset, content[offset : offset + step])
+        return check_compact_file(file, GO, Work(Kind.VERIFY), arriving.checked)
+
+
 def whole_state(engine: LmdbEngine) -> WholeState:
     return WholeState(engine.snapshot(), engine.directory, GO, Work(Kind.BACKUP), "sending")
 
@@ -64,8 +75,7 @@ def test_a_copy_and_the_sorted_records_are_what_lmdb_reads(tmp_path: Path, seed:
                 offset = rng.randrange(len(content))
                 assert (copy.size_bytes(GO), copy.read(offset, 5000, GO)) == (len(content), content[offset:][:5000])
             (target := tmp_path / str(round_number)).mkdir()
-            (target / "data.mdb").write_bytes(content)
-            assert check_compact_file(target / "data.mdb", GO, Work(Kind.VERIFY)) == applied
+            assert receive(content, target / "data.mdb", rng) == applied
             assert verify(target) == []
             with closing(LmdbEngine(target)) as other:
                 assert dict(other.scan(b"", b"")) == records
@@ -104,8 +114,15 @@ def test_a_scattered_state_is_read_once_in_large_requests(tmp_path: Path, monkey
             engine.refresh()
         pages = engine.used_bytes() // 4096
         with closing(engine.copy()) as copy:
-            assert len(copy.read(0, ALL, GO)) * 1.1 > sum(requests)
+            content = copy.read(0, ALL, GO)
+            assert len(content) * 1.1 > sum(requests)
             assert len(requests) < pages / 50
+        requests.clear()
+        (tmp_path / "copy").write_bytes(content)
+        arriving = ArrivingFile(tmp_path)
+        arriving.feed(0, content)
+        check_compact_file(tmp_path / "copy", GO, Work(Kind.VERIFY), arriving.checked)
+        assert len(content) * 1.1 > sum(requests)
         requests.clear()
         with closing(whole_state(engine)) as state:
             assert len(list(state.pairs(may_sort=True))) == 99 * 50
@@ -125,8 +142,7 @@ def test_no_damage_passes_the_sender_and_the_receiver(tmp_path: Path, kind: str)
             with closing(engine.copy()) as copy:
                 file.damage(kind, rng)
                 try:
-                    (target / "data.mdb").write_bytes(copy.read(0, ALL, GO))
-                    check_compact_file(target / "data.mdb", GO, Work(Kind.VERIFY))
+                    receive(copy.read(0, ALL, GO), target / "data.mdb", rng)
                 except Corruption:
                     outcomes.add("refused")
                     with pytest.raises(DamagedState):  # the sender comes to the same result

@@ -35,7 +35,7 @@ class Backpressure:
         replica = self._replica
         known = replica.node.last_index - append.index
         unflushed_bytes = replica.view.unflushed_bytes
-        most_bytes = min(self._most_unflushed_bytes, THRESHOLDS.backlog_bytes)
+        most_bytes = min(self._most_unflushed_bytes, THRESHOLDS.unflushed_backlog_bytes)
         if unflushed_bytes < most_bytes or not 0 <= known < len(append.entries):
             return append
         if replica.awaits_snapshot:

@@ -91,9 +91,6 @@ class RecordingInbox:
     def receiving_snapshot(self, sender: NodeId) -> Work:
         return Work(WorkKind.RECEIVING_SNAPSHOT, sender)
 
-    def check_snapshot(self, directory: Path, stop, work: Work) -> str:
-        return ""
-
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self.snapshots.append((message, directory))
 

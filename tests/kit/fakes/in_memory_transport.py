@@ -458,6 +458,8 @@ class _Transfer:
     def _disconnect(self) -> None:
         if self._incoming is not None:
             self._incoming.close()
+            if self._incoming.check is not None:
+                self._incoming.check.close()
             self._incoming = None
         if self._receiver is not None and self._receiver.receiving is self:
             self._receiver.receiving = None
@@ -489,6 +491,8 @@ class _Transfer:
         try:
             self._incoming = IncomingFiles(receiver.incoming, identity, self._outgoing.files, reserve)
             self._offsets = list(self._incoming.open())
+            if self._incoming.needs_check:
+                self._incoming.check = receiver.inbox.check_snapshot(self._incoming.directory)
         except (OSError, WireError) as error:
             logger.warning("%s cannot take a snapshot: %s", self.message.to, error)
             if self._incoming is not None:
@@ -514,7 +518,7 @@ class _Transfer:
         if incoming.complete:
             incoming.sync()
             work = Work(WorkKind.RECEIVING_SNAPSHOT)
-            if incoming.needs_check and receiver.inbox.check_snapshot(incoming.directory, incoming.stop, work):
+            if incoming.check is not None and incoming.check.finish(incoming.stop, work):
                 incoming.discard()
                 with suppress(KvError):
                     self._outgoing.source.check_original(self._outgoing.stop)

@@ -137,8 +137,8 @@ class _Mailbox:
     def disconnected(self, node_id: NodeId) -> None:
         self._loop.call_soon(self._inbox.disconnected, node_id)
 
-    def check_snapshot(self, directory: Path, stop, work) -> str:
-        return self._inbox.check_snapshot(directory, stop, work)
+    def check_snapshot(self, directory: Path):
+        return self._inbox.check_snapshot(directory)
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self._loop.call_soon(self._inbox.deliver_snapshot, message, directory)
