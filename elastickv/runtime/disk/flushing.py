@@ -129,6 +129,11 @@ class Flusher:
         replica.view.buffer.free_some()
         self._begin_if_due(now)
 
+    def hurry(self) -> None:
+        """Begin a flush without waiting for its interval, because entries wait for it."""
+        if self._replica.clock.monotonic() >= self._retry_at:
+            self._begin()
+
     def _begin_if_due(self, now: float) -> None:
         replica = self._replica
         applied = replica.view.applied

@@ -40,6 +40,7 @@ class Backpressure:
             return append
         if replica.awaits_snapshot:
             return append  # no flush will come, and the core answers with a request for the snapshot
+        self._flushing.hurry()
         if (
             now - self._taken_at >= SIGN_OF_LIFE_SECONDS
             and self._flushing.commits > self._commits
