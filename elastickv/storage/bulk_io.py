@@ -25,7 +25,7 @@ from elastickv.storage.page_cache import CachedFile
 from elastickv.thresholds import THRESHOLDS
 
 _ALIGNMENT: Final = 4096
-_UNSYNCED_BYTES: Final = 8 << 20
+_UNSYNCED_BYTES: Final = 2 << 20
 """A sync of the Raft log may have to wait for all that the disk has not written yet."""
 _DISK_SHARE: Final = 0.8
 _SHORTEST_PAUSE_SECONDS: Final = 0.001

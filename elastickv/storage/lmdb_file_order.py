@@ -172,7 +172,7 @@ class FileOrder:
         self._branches += 1
         self._work.advance(self._page_bytes)
         # The key of the first child is not stored.
-        limits = pairwise([low, *(node.key for node in nodes[1:]), high])
+        limits = pairwise([low, *[node.key for node in nodes[1:]], high])
         for node, (first, end) in zip(nodes, limits, strict=True):
             if first >= end:
                 raise Corruption("a record cannot be found by its key")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 
 import xxhash
@@ -26,15 +25,6 @@ async def digest_at(replica: Replica, flushing: Flusher, reserve: Reserve, index
     async with reading_all(replica, reserve, state, Kind.DIGEST):
         await on_disk(replica, index)
         return await on_thread(state.stop, digest_of_pairs, index, state.steps())
-
-
-async def digest_of(replica: Replica, state: PastState) -> Digest:
-    """Calculate the digest of this state, and close it."""
-    try:
-        await on_disk(replica, state.index)
-        return await on_thread(state.stop, digest_of_pairs, state.index, state.steps(look_up=True))
-    finally:
-        await asyncio.to_thread(state.close)
 
 
 def digest_of_pairs(index: int, steps: Iterable[list[tuple[bytes, bytes]]]) -> Digest:
