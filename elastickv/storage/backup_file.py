@@ -79,6 +79,12 @@ def encode_pair(key: bytes, value: bytes) -> bytes:
     return encode_lengths(key, value) + key + value
 
 
+def encode_pairs(pairs: list[tuple[bytes, bytes]]) -> bytes:
+    """Like `encode_pair` for each, with fewer calls and copies."""
+    pack = _LENGTHS.pack
+    return b"".join([part for key, value in pairs for part in (pack(len(key), len(value)), key, value)])
+
+
 def encode_header(header: Header) -> bytes:
     text = orjson.dumps({"version": header.format_version, **_fields(header)})
     return MAGIC + _LENGTH.pack(len(text)) + text

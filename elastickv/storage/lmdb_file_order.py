@@ -36,6 +36,7 @@ from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]
 _NODE_BYTES: Final = NODE.size
+_BATCH_BYTES: Final = 64 << 10
 _DEEPEST: Final = 32
 """The limit of LMDB's cursors."""
 
@@ -115,7 +116,7 @@ class FileOrder:
         self._bound = bound
         self._work = work
         self._file_pages = reader.size_bytes() // page_bytes
-        self._branches = self._leaves = self._overflow_pages = self._records = 0
+        self._branches = self._leaves = self._overflow_pages = self._records = self._unreported_bytes = 0
 
     def records(self, scratch_directory: Path, known: CheckedLeaves | None = None) -> Iterator[list[Pair]]:
         """Yield all keys and values, some at a time, but not those in `known` leaves. Raises Corruption, OSError and
@@ -129,31 +130,55 @@ class FileOrder:
             scratch.close()
 
     def _read(self, leaves: PageList, known: CheckedLeaves) -> Iterator[list[Pair]]:
-        tree, page_bytes = self._tree, self._page_bytes
+        tree = self._tree
         if tree.depth > _DEEPEST:
             raise Corruption("its tree is too deep")
         if tree.depth:
             self._find_leaves(tree.root, tree.depth, b"", ALL_KEYS, leaves)
         for entries in self._unknown(leaves, known.leaves):
-            pages = self._reader.extents([(entry[0] * page_bytes, page_bytes) for entry in entries])
-            for (number, low, high), page in zip(entries, pages, strict=True):
-                keys, pairs, large_values = read_leaf(page, number, self._bound)
-                self._count_leaf(low, high, keys[0], keys[-1], len(keys))
-                for entry in large_values:
-                    known.large_values.add(entry)
-                yield pairs
+            yield from self._in_batches(self._read_leaves(entries, known.large_values))
         for entries in known.large_values.regions():
-            self._require_page(entries[0][0])
-            self._require_page(entries[-1][0])
-            runs = self._reader.extents([(entry[0] * page_bytes, self._run_bytes(entry[2])) for entry in entries])
-            for (number, key, size), run in zip(entries, runs, strict=True):
-                self._work.advance(len(run))
-                yield [(key, self._large_value(run, number, key, size))]
+            yield from self._in_batches(self._read_large_values(entries))
         if self._records != tree.records:
             raise Corruption("it has a wrong number of records")
         pages_found = self._branches, self._leaves, self._overflow_pages
         if pages_found != (tree.branch_pages, tree.leaf_pages, tree.overflow_pages):
             raise Corruption("it has a wrong number of pages")
+
+    def _read_leaves(self, entries: list[tuple[Any, ...]], large_values: PageList) -> Iterator[list[Pair]]:
+        page_bytes = self._page_bytes
+        pages = self._reader.extents([(entry[0] * page_bytes, page_bytes) for entry in entries])
+        for number, low, high in entries:
+            keys, pairs, pointers = read_leaf(next(pages), number, self._bound)
+            self._count_leaf(low, high, keys[0], keys[-1], len(keys))
+            for pointer in pointers:
+                large_values.add(pointer)
+            yield pairs
+
+    def _read_large_values(self, entries: list[tuple[Any, ...]]) -> Iterator[list[Pair]]:
+        self._require_page(entries[0][0])
+        self._require_page(entries[-1][0])
+        runs = self._reader.extents([(entry[0] * self._page_bytes, self._run_bytes(entry[2])) for entry in entries])
+        for number, key, size in entries:
+            run = next(runs)
+            self._unreported_bytes += len(run)
+            yield [(key, self._large_value(run, number, key, size))]
+
+    def _in_batches(self, pages: Iterator[list[Pair]]) -> Iterator[list[Pair]]:
+        """Join the records of several pages, and report the progress. Each batch costs the caller microseconds."""
+        batch: list[Pair] = []
+        for pairs in pages:
+            batch += pairs
+            if self._unreported_bytes >= _BATCH_BYTES:
+                self._report()
+                yield batch
+                batch = []
+        self._report()
+        yield batch
+
+    def _report(self) -> None:
+        self._work.advance(self._unreported_bytes)
+        self._unreported_bytes = 0
 
     def _require_page(self, number: int) -> None:
         if not 2 <= number < self._file_pages:
@@ -198,7 +223,7 @@ class FileOrder:
         if first_key < low or last_key >= high:
             raise Corruption("a record cannot be found by its key")
         self._records += records
-        self._work.advance(self._page_bytes)
+        self._unreported_bytes += self._page_bytes
 
     def _run_bytes(self, value_bytes: int) -> int:
         return -(-(PAGE_HEADER_BYTES + value_bytes) // self._page_bytes) * self._page_bytes

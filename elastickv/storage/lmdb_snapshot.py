@@ -7,9 +7,10 @@ few snapshots, for a short time. A snapshot becomes invalid when the environment
 from __future__ import annotations
 
 import threading
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Mapping
 from contextlib import AbstractContextManager, closing
 from itertools import islice
+from typing import Final, cast
 
 import lmdb
 
@@ -24,6 +25,9 @@ from elastickv.storage.lmdb_pages import DATABASE_BYTES, Database
 from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
 from elastickv.storage.lmdb_records import Records
 from elastickv.thresholds import THRESHOLDS
+
+_RECORD_OVERHEAD_BYTES: Final = 14
+"""The offset and the header of a node, and the checksum."""
 
 
 class LmdbSnapshot:
@@ -98,11 +102,20 @@ class LmdbSnapshot:
 
     def used_bytes(self) -> int:
         """Return the size of the pages with records. Needs `in_use` on other threads than the event loop's."""
+        figures = self._figures()
+        return figures["psize"] * (figures["branch_pages"] + figures["leaf_pages"] + figures["overflow_pages"])
+
+    def estimate_record_bytes(self) -> int:
+        """Like `used_bytes`, for the keys and values alone. Writes leave the pages between half full and full."""
+        figures = self._figures()
+        page_bytes = figures["psize"] * (figures["leaf_pages"] + figures["overflow_pages"])
+        return max(page_bytes * 2 // 3 - _RECORD_OVERHEAD_BYTES * figures["entries"], 0)
+
+    def _figures(self) -> Mapping[str, int]:
         try:
-            figures = self._transaction.stat(self._environment.handle(self._database))
+            return cast("Mapping[str, int]", self._transaction.stat(self._environment.handle(self._database)))
         except lmdb.Error as error:
             raise self._environment.damage(error) or _invalid() from error
-        return figures["psize"] * (figures["branch_pages"] + figures["leaf_pages"] + figures["overflow_pages"])
 
     # Reading without LMDB, on any thread but the event loop's, and without `in_use`. The methods also raise OSError.
 

@@ -10,11 +10,12 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator
 from contextlib import closing
+from itertools import chain
 from pathlib import Path
 
 from elastickv.long_work import Work
 from elastickv.marks import reached
-from elastickv.storage.bulk_io import Pace, Scratch, Stopped
+from elastickv.storage.bulk_io import Pace, Scratch
 from elastickv.storage.durable import disk_faults
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
 from elastickv.storage.sorting import Pair, Sorter
@@ -43,23 +44,22 @@ class WholeState:
         return self._scratch.size_bytes
 
     def pairs(self, *, may_sort: bool) -> Iterator[Pair]:
-        """`may_sort` says whether the disk has room for the scratch file."""
+        """Return the records, which takes long if they must be sorted. `may_sort` says whether the disk has room for
+        the scratch file."""
         with disk_faults("to read the state"):
             is_cold = may_sort and self._snapshot.cold_percent(self._pace) >= THRESHOLDS.cold_state_percent
         if is_cold:
             self.sort_the_rest()
-        while step := self._next_step():
-            yield from step
+        return chain.from_iterable(iter(self._next_step, []))
 
     def _next_step(self) -> list[Pair]:
         with self._lock, disk_faults("to read a temporary file"):
-            if self._pace.stop.is_set():
-                raise Stopped
+            self._pace.pause()
             if self._sorted is not None:
                 return self._take(self._sorted)
             with self._snapshot.in_use:
                 if self._scan is None:
-                    self._work.begin_step(self._step, self._snapshot.used_bytes())
+                    self._work.begin_step(self._step, self._snapshot.estimate_record_bytes())
                     self._scan = self._snapshot.everything(look_up=True)
                 return self._take(self._scan)
 

@@ -19,7 +19,7 @@ from elastickv.runtime.copies.whole_state import reading_all
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
-from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
+from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pairs
 from elastickv.storage.log_archive import encode_entries
 
 PART_BYTES: Final = 1 << 20
@@ -60,7 +60,7 @@ def _parts(header: Header, state: PastState) -> Iterator[bytes]:
     part = bytearray(encode_header(header))
     for step in state.steps():
         keys += len(step)
-        data = b"".join([encode_pair(key, value) for key, value in step])
+        data = encode_pairs(step)
         total.update(data)
         part += data
         if len(part) >= PART_BYTES:

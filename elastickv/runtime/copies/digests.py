@@ -15,7 +15,7 @@ from elastickv.runtime.copies.whole_state import reading_all
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
-from elastickv.storage.backup_file import encode_lengths
+from elastickv.storage.backup_file import encode_pairs
 
 
 async def digest_at(replica: Replica, flushing: Flusher, reserve: Reserve, index: int) -> Digest:
@@ -32,9 +32,7 @@ def digest_of_pairs(index: int, steps: Iterable[list[tuple[bytes, bytes]]]) -> D
     keys = redis_keys = 0
     for step in steps:
         keys += len(step)
-        for key, value in step:
-            total.update(encode_lengths(key, value) + key)
-            total.update(value)
+        total.update(encode_pairs(step))
         if step and step[0][0] < AFTER_META and step[-1][0] >= SIZE_PREFIX:
             redis_keys += sum(read_u64(value) for key, value in step if key.startswith(SIZE_PREFIX))
     return Digest(index, total.hexdigest(), keys, redis_keys)

@@ -35,9 +35,6 @@ from elastickv.thresholds import THRESHOLDS
 
 _POLL_SECONDS: Final = 0.005
 USUAL_PAUSES: Final = 2
-_PAUSES_OF_A_WHOLE: Final = 1
-_LONGEST_PAUSE_SECONDS: Final = 0.1
-"""The step that sorts the state makes its own pauses."""
 
 
 async def on_disk(replica: Replica, index: int) -> None:
@@ -88,7 +85,7 @@ class PastState:
         self._whole = WholeState(self._flushed, self._directory, self.stop, work, step)
         self._may_sort = may_sort
         self._reading = threading.Lock()  # a step may take hours, and `WholeState` takes `in_use` when it needs it
-        self.pauses = _PAUSES_OF_A_WHOLE
+        self.pauses = 0  # it has its own
         return self._whole
 
     def steps(
@@ -104,7 +101,8 @@ class PastState:
         if self._whole is None:
             flushed = self._flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
         else:
-            flushed = self._whole.pairs(may_sort=self._may_sort)
+            with self._reading:
+                flushed = self._whole.pairs(may_sort=self._may_sort)
         pairs = merged([newer], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
         while True:
             # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
@@ -114,7 +112,7 @@ class PastState:
             if not step:
                 break
             yield step
-            if self.stop.wait(min(self.pauses * used, _LONGEST_PAUSE_SECONDS)):
+            if self.stop.wait(self.pauses * used):
                 raise KvError(Fault.SHUTTING_DOWN)
         if self.stop.is_set():  # the state may have been closed before its end
             raise KvError(Fault.SHUTTING_DOWN)

@@ -20,16 +20,24 @@ _FURTHER = ("restore", "export", "digest", "defrag")
 
 def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=large.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    option = parser.add_argument
-    option("--only", nargs="+", choices=(*_USUAL, *_FURTHER), default=_USUAL, help=f"default: {' '.join(_USUAL)}")
-    option("--scale", type=float, default=1, help="multiplies the amount of data")
-    option("--keep", type=Path, help="keep the data in this directory, and use them again if they exist")
-    option("--build", type=Path, help="take the package elastickv from this directory, and compile nothing")
-    option("--nodes", type=int, help="including a new member; by default as few as each row needs")
-    option("--in-place", action="store_true", help="the first node uses the kept file itself, and changes it")
-    option("--writes", type=float, default=500, help="a second; during an absence, twice as many small ones")
-    option("--minutes", type=float, default=10, help="of the absence")
-    option("--patience", type=float, default=180, metavar="MINUTES", help="after which a row is given up")
+
+    parser.add_argument(
+        "--only", nargs="+", choices=(*_USUAL, *_FURTHER), default=_USUAL, help=f"default: {' '.join(_USUAL)}"
+    )
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the amount of data")
+    parser.add_argument("--keep", type=Path, help="keep the data in this directory, and use them again if they exist")
+    parser.add_argument(
+        "--build", type=Path, help="take the package elastickv from this directory, and compile nothing"
+    )
+    parser.add_argument("--nodes", type=int, help="including a new member; by default as few as each row needs")
+    parser.add_argument(
+        "--in-place", action="store_true", help="the first node uses the kept file itself, and changes it"
+    )
+    parser.add_argument(
+        "--writes", type=float, default=500, help="a second; during an absence, twice as many small ones"
+    )
+    parser.add_argument("--minutes", type=float, default=10, help="of the absence")
+    parser.add_argument("--patience", type=float, default=180, metavar="MINUTES", help="after which a row is given up")
     return parser.parse_args()
 
 
