@@ -10,6 +10,7 @@ from struct import error as StructError
 from elastickv.storage.bulk_io import Pace, Scratch
 from elastickv.storage.checksums import ALL_KEYS
 from elastickv.storage.codec import Corruption
+from elastickv.storage.lmdb_file import APPLIED_KEY
 from elastickv.storage.lmdb_file_order import CheckedLeaves, PageList, read_leaf
 from elastickv.storage.lmdb_pages import LEAF, OVERFLOW, kind_of, newest_meta, overflow_pages
 
@@ -51,9 +52,10 @@ class ArrivingFile:
         self._rest = data[at:]
 
     def _check_leaf(self, page: bytes, number: int) -> None:
-        # The leaves of the other databases have no checksums of this kind, and so are left out.
-        with suppress(Corruption, ValueError, StructError):
+        with suppress(Corruption, ValueError, StructError):  # the leaf of the main database ends up here
             keys, _, large_values = read_leaf(page, number, ALL_KEYS)
+            if keys == [APPLIED_KEY]:
+                return  # this may be the leaf of the mark
             self.checked.leaves.add((number, keys[0], keys[-1], len(keys)))
             for entry in large_values:
                 self.checked.large_values.add(entry)

@@ -12,6 +12,7 @@ from lmdb.verify import verify
 
 from elastickv.errors import KvError
 from elastickv.long_work import Kind, Work
+from elastickv.raft.types import ConfState, Member
 from elastickv.storage.bulk_io import BulkReader
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
@@ -83,6 +84,16 @@ def test_a_copy_and_the_sorted_records_are_what_lmdb_reads(tmp_path: Path, seed:
                 change(other, rng)
             assert verify(target) == []
             records = later
+
+
+def test_the_mark_of_a_large_cluster_is_not_taken_for_a_record(tmp_path: Path) -> None:
+    members = tuple(Member(f"n{number}", "host" * 50, "instance") for number in range(12))
+    applied = Applied(1, 1, ConfState(("n1",), members=members))
+    with closing(LmdbEngine(tmp_path / "state")) as engine:
+        engine.write(WriteBatch(applied, {b"key": b"value"}, format_version=3))
+        content = engine.copy().read(0, ALL, GO)
+    for seed in range(10):
+        assert receive(content, tmp_path / "data.mdb", Random(seed)).conf_state.members == members
 
 
 def test_a_scan_changes_to_sorting_and_lets_the_file_reuse_its_pages(tmp_path: Path) -> None:
