@@ -9,6 +9,7 @@ import logging
 import os
 import signal
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 import uvloop
 
@@ -26,9 +27,13 @@ __all__ = ["Node", "StartError", "run"]
 
 _log = logging.getLogger(__name__)
 
+_WORKER_THREADS = 64
+
 
 async def _serve(settings: Settings, load: Callable[[], Settings]) -> int:
     loop = asyncio.get_running_loop()
+    # Each backup, digest and snapshot may keep a thread for hours. Threads are only started when they are needed.
+    loop.set_default_executor(ThreadPoolExecutor(_WORKER_THREADS, thread_name_prefix="asyncio"))
     damage.check_after_crash(settings.raft.data_dir, settings.raft.id)
     damage.note_crashes(settings.raft.data_dir)
     node = Node(settings, loop)

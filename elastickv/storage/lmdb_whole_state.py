@@ -27,6 +27,7 @@ class WholeState:
 
     def __init__(self, snapshot: LmdbSnapshot, directory: Path, stop: threading.Event, work: Work, step: str) -> None:
         """`step` names what the caller does with the records, for `work`."""
+        self.has_begun_to_sort = False
         self._snapshot = snapshot
         self._directory = directory
         self._work = work
@@ -78,7 +79,7 @@ class WholeState:
 
     def sort_the_rest(self) -> None:
         """Read the records that have not been returned yet, and end the transaction."""
-        snapshot = self._snapshot
+        snapshot, self.has_begun_to_sort = self._snapshot, True
         with self._lock, disk_faults("to sort the records in a temporary file"):
             if self._sorted is not None or not snapshot.has_file_order():
                 return

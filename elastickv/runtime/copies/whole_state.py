@@ -62,7 +62,8 @@ class _Guard:
         try:
             while not reserve.why_reader_must_end(Reader.COPY, self._size_before, whole.scratch_bytes):
                 await asyncio.sleep(_GUARD_SECONDS)
-                if sorting is None and reserve.has_grown_much(self._size_before) and reserve.has_room_to_sort():
+                is_scanning = sorting is None and not whole.has_begun_to_sort
+                if is_scanning and reserve.has_grown_much(self._size_before) and reserve.has_room_to_sort():
                     sorting = replica.loop.create_task(self._sort(), name="sorting")
             reason = (
                 f"{replica.settings.node_id} has ended the {self._kind}, because it needs the disk space that the "

@@ -103,7 +103,7 @@ class _Defragmentation:
         """The draft has the changes of all log entries up to this one."""
         self._logged_bytes = flushing.buffering.end.logged_bytes
         """`Point.logged_bytes` at the end of the last round."""
-        self._holds_flushes = False
+        self._waits_for_flush = self._holds_flushes = False
         self._stop = threading.Event()
         self._failure: KvError | None = None
 
@@ -112,8 +112,10 @@ class _Defragmentation:
         guard = replica.loop.create_task(self._guard(), name="defragmentation guard")
         try:
             await self._copy()
-            await self._catch_up()
-            await self._replace()
+            for attempts_left in reversed(range(_VAIN_ROUNDS)):
+                await self._catch_up()
+                if await self._replace(may_postpone=attempts_left > 0):
+                    break
         except KvError as error:
             raise self._failure or error from None
         finally:
@@ -157,9 +159,15 @@ class _Defragmentation:
                     "behind; repeat this when clients write less",
                 )
 
-    async def _replace(self) -> None:
-        engine = self._replica.engine
-        async with self._flushing.held(by_defragmentation=True):
+    async def _replace(self, *, may_postpone: bool) -> bool:
+        """Do the last round. Return False instead if much has piled up behind the flush that was in progress."""
+        engine, flushing = self._replica.engine, self._flushing
+        self._waits_for_flush = True
+        async with flushing.held(by_defragmentation=True):
+            self._waits_for_flush = False
+            piled_up_bytes = max(self._lacking_bytes(), self._replica.view.unflushed_bytes)
+            if may_postpone and piled_up_bytes > _LAST_LAYERS * flushing.buffering.layer_bytes:
+                return False
             self._holds_flushes = True
             await self._round()
             await self._write(WriteBatch(engine.applied()))
@@ -170,6 +178,7 @@ class _Defragmentation:
                 await on_thread(self._stop, engine.use_draft, self._directory)
             finally:
                 engine.refresh()
+        return True
 
     def _lacking_bytes(self) -> int:
         return self._flushing.buffering.end.logged_bytes - self._logged_bytes
@@ -238,7 +247,10 @@ class _Defragmentation:
         try:
             while True:
                 self._check()
+                commits = self._flushing.commits
                 await asyncio.sleep(_GUARD_SECONDS)
+                if self._waits_for_flush and self._flushing.commits > commits:
+                    self._work.advance(0)  # a flush may take minutes
         except KvError as error:
             self._failure = error
             self._stop.set()
