@@ -28,6 +28,8 @@ _libc: Final = ctypes.PyDLL(None)
 _libc.mmap.restype = ctypes.c_void_p
 _libc.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int, ctypes.c_int, ctypes.c_int64]
 _libc.munmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t]
+_libc.pread.restype = ctypes.c_ssize_t
+_libc.pread.argtypes = [ctypes.c_int, ctypes.c_char_p, ctypes.c_size_t, ctypes.c_int64]
 _libc.mincore.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_char_p]
 
 MAX_EXTENT_BYTES: Final = 256 << 10
@@ -103,7 +105,12 @@ class CachedFile:
         """Return a part that is cached. Raises OSError, also if the kernel cannot tell whether it is cached."""
         if not self.contains(offset + size):
             raise OSError("the page cache is unknown")
-        return os.pread(self._descriptor, size, offset)
+        # `os.pread` would give up the interpreter lock, which a thread that copies the state then keeps for 5 ms.
+        buffer = ctypes.create_string_buffer(size)
+        read_bytes = _libc.pread(self._descriptor, buffer, size, offset)
+        if read_bytes < 0:
+            raise OSError("the file cannot be read")
+        return buffer.raw[:read_bytes]
 
     def load(self, offset: int, size: int) -> None:
         # An error is left to the read that needs the page.

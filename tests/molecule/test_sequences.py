@@ -63,7 +63,7 @@ def test_a_sequence_verifies_the_cluster_and_removes_it(scenario: Path) -> None:
     steps = [step.split()[0] for step in sequence(scenario)]
     assert steps[0] == steps[-1] == "destroy"
     assert {"create", "converge", "verify"} <= set(steps)
-    # These check instead that the refused playbooks change nothing, or deploy with an inventory of their own, or as `bare`.
+    # These check instead that the refused playbooks change nothing, or deploy in a way of their own.
     assert "idempotence" in steps or scenario.name in ("disaster", "first-day", "large", "refusals")
 
 

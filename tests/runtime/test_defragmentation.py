@@ -86,6 +86,19 @@ async def test_what_is_written_during_the_copy_is_kept(
     assert [await single.get(key) for key in (b"k0", b"k1", b"k2")] == [VALUE[::2], VALUE, None]
 
 
+async def test_the_last_round_waits_while_much_has_piled_up_behind_a_flush(
+    single: GroupCluster, disk: SmallDisk, gate: threading.Event
+) -> None:
+    node = await single.leader()
+    task = await begin(node, disk)
+    async with node.group.flushing.held():
+        await single.put(b"k0", VALUE * 3 + b"!" * (MIB // 16))  # more than the last round may keep waiting
+        gate.set()
+        await eventually(lambda: node.group.replica.long_work.progress()[0].step == "catching up")
+    await task
+    assert (await single.get(b"k0")).endswith(b"!")
+
+
 @pytest.mark.parametrize("unbuffered_bytes", [16 << 10, 32 * MIB], ids=["write buffer", "no write buffer"])
 async def test_it_finishes_although_far_more_is_written_than_fits_into_memory(
     tmp_path: Path, gate: threading.Event, monkeypatch: pytest.MonkeyPatch, unbuffered_bytes: int
@@ -114,10 +127,10 @@ async def test_it_finishes_although_far_more_is_written_than_fits_into_memory(
                 for key in deleted:
                     model.pop(key, None)
 
-        async def write_and_go_on(defragmentation: _Defragmentation) -> None:
+        async def write_and_go_on(defragmentation: _Defragmentation, **options) -> bool:
             await write(3)
             await eventually(lambda: not node.group.flushing.busy)
-            await replace(defragmentation)
+            return await replace(defragmentation, **options)
 
         replace = _Defragmentation._replace
         monkeypatch.setattr(_Defragmentation, "_replace", write_and_go_on)

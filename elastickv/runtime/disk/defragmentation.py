@@ -116,6 +116,7 @@ class _Defragmentation:
                 await self._catch_up()
                 if await self._replace(may_postpone=attempts_left > 0):
                     break
+                await asyncio.sleep(2 * replica.settings.tick_interval)  # until the next flush has begun
         except KvError as error:
             raise self._failure or error from None
         finally:
