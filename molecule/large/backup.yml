@@ -21,6 +21,7 @@
         molecule_drill: backup
         molecule_change: backup.yml makes and verifies a backup, and starts the archive
         molecule_arguments: ["{{ molecule_playbooks }}/backup.yml"]
+        molecule_only_reads: true
 
     - name: Check that the backup was verified
       ansible.builtin.assert:

@@ -6,6 +6,7 @@
 #   molecule_arguments  arguments for ansible-playbook
 #   molecule_absent     IDs of members that do not run afterwards
 #   molecule_searchers  if set: a command of tests/kit/clients/catalogue.py that searches while it runs the playbook
+#   molecule_only_reads if true, the data is not checked afterwards, which takes minutes when it is large
 #   molecule_survivors  see record_report.yml
 #   molecule_failure    if the playbook must fail: texts that its output must contain. Afterwards, molecule_down contains the node
 #                       whose change has failed
@@ -57,3 +58,4 @@
 
 - name: Check the data
   ansible.builtin.include_tasks: check_data.yml
+  when: not molecule_only_reads | default(false)

@@ -13,6 +13,7 @@ import os
 import random
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from itertools import count, cycle
 from pathlib import Path
 
@@ -47,8 +48,8 @@ def surplus(keys):
 def fill(hosts, _directory, keys):
     store, numbers = connect(hosts[0]), [*range(keys), *surplus(keys)]
     random.Random(0).shuffle(numbers)
-    for batch in batches(numbers):
-        store.mset({f"large:{number}": value_of(number, 0) for number in batch})
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda batch: store.mset({f"large:{n}": value_of(n, 0) for n in batch}), batches(numbers)))
 
 
 def expire(hosts, _directory, keys):
