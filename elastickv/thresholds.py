@@ -425,7 +425,7 @@ class Thresholds:
     """They read a gap of up to this size, too, because a cloud disk delivers about as much instead of one request."""
     listed_pages: int = _threshold(1 << 15, least=1)
     """A reader in the order of the file keeps the places of this many pages in memory, and others in a scratch file."""
-    sort_memory_bytes: int = _threshold(32 << 20, least=1)
+    sort_memory_bytes: int = _threshold(48 << 20, least=1)
     """More records than this are sorted in a scratch file."""
     cold_state_percent: int = _threshold(10, least=0)
     """If this much of the file is not cached, a backup or a digest reads it in the order of its pages, and sorts."""

@@ -29,6 +29,10 @@ _UNSYNCED_BYTES: Final = 2 << 20
 """A sync of the Raft log may have to wait for all that the disk has not written yet."""
 _DISK_SHARE: Final = 0.8
 _SHORTEST_PAUSE_SECONDS: Final = 0.001
+_CREDIT_SECONDS: Final = 0.02
+"""So much of a wait for something else, such as the interpreter lock, counts for later pauses."""
+_READS_BETWEEN_EVICTIONS: Final = 16
+"""After each system call, a thread waits milliseconds for the interpreter lock."""
 
 Extent = tuple[int, int]
 """The offset and the size of a part of a file."""
@@ -67,7 +71,8 @@ class Pace:
             return
         if (seconds := due - (time.perf_counter() - self._began)) > 0 and self.stop.wait(seconds):
             raise Stopped
-        self._disk_seconds, self._began = 0.0, time.perf_counter()
+        now = time.perf_counter()
+        self._disk_seconds, self._began = 0.0, max(min(self._began + due, now), now - _CREDIT_SECONDS)
         self._thread, self._processor_began = threading.get_ident(), time.thread_time()
 
 
@@ -172,7 +177,7 @@ class Scratch:
         self._directory = directory
         self._pace = pace
         self._descriptor = -1
-        self._synced_bytes = 0
+        self._synced_bytes = self._reads = 0
 
     def append(self, block: bytes) -> Place:
         self._pace.pause()
@@ -198,8 +203,9 @@ class Scratch:
         began = time.perf_counter()
         block = os.pread(self._descriptor, place.size, place.offset)
         self._pace.used_disk(began)
-        if place.offset < self._synced_bytes:
-            os.posix_fadvise(self._descriptor, place.offset, place.size, os.POSIX_FADV_DONTNEED)
+        self._reads += 1
+        if self._synced_bytes and not self._reads % _READS_BETWEEN_EVICTIONS:
+            os.posix_fadvise(self._descriptor, 0, self._synced_bytes, os.POSIX_FADV_DONTNEED)
         if xxh3_64_intdigest(block) != place.checksum:
             raise OSError(errno.EIO, f"a temporary file in {self._directory} has other bytes than were written")
         return block

@@ -62,6 +62,7 @@ class CachedFile:
         self._unseen_reads = 0
         self._loaded_at = 0.0
         self._vector = ctypes.create_string_buffer(1)
+        self._buffer = ctypes.create_string_buffer(1)
 
     def contains(self, end: int) -> bool:
         """Whether the kernel can be asked about the file up to this offset."""
@@ -102,15 +103,17 @@ class CachedFile:
             _libc.munmap(self._address, size)
 
     def read(self, offset: int, size: int) -> bytes:
-        """Return a part that is cached. Raises OSError, also if the kernel cannot tell whether it is cached."""
+        """Return a part that is cached. Only for the event loop's thread. Raises OSError, also if the kernel cannot
+        tell whether it is cached."""
         if not self.contains(offset + size):
             raise OSError("the page cache is unknown")
         # `os.pread` would give up the interpreter lock, which a thread that copies the state then keeps for 5 ms.
-        buffer = ctypes.create_string_buffer(size)
-        read_bytes = _libc.pread(self._descriptor, buffer, size, offset)
+        if len(self._buffer) != size:
+            self._buffer = ctypes.create_string_buffer(size)
+        read_bytes = _libc.pread(self._descriptor, self._buffer, size, offset)
         if read_bytes < 0:
             raise OSError("the file cannot be read")
-        return buffer.raw[:read_bytes]
+        return self._buffer.raw[:read_bytes]
 
     def load(self, offset: int, size: int) -> None:
         # An error is left to the read that needs the page.

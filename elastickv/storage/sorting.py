@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from itertools import chain
 from math import isqrt
+from operator import itemgetter
 from typing import Final
 
 from elastickv.marks import reached
@@ -23,6 +24,8 @@ _PIECE_PAIRS: Final = 4096
 """Sorting more at once would keep the interpreter from the event loop for too long."""
 _MOST_BLOCKS_IN_RUN: Final = 512
 _LEAST_BLOCKS_IN_RUN: Final = 32
+_KEY: Final = itemgetter(0)
+"""Keys compare faster than the pairs that begin with them."""
 
 
 class Sorter:
@@ -30,7 +33,7 @@ class Sorter:
 
     def __init__(self, scratch: Scratch, expected_bytes: int) -> None:
         """The merge holds one block of each run. So the runs grow with the square root of the data, once smaller blocks
-        would slow the disk down: 32 MB of memory are enough for 16 GB, and 100 GB need 80 MB."""
+        would slow the disk down: 48 MB of memory are enough for 24 GB, and 100 GB need 100 MB."""
         self.size_bytes = 0
         """The size of all keys and values."""
         self._scratch = scratch
@@ -52,13 +55,13 @@ class Sorter:
         if self._held_bytes > self._run_bytes:
             self._write_run()
         elif len(piece) >= _PIECE_PAIRS:
-            piece.sort()
+            piece.sort(key=_KEY)
             self._pieces.append([])
 
     def _take_held(self) -> Iterator[Pair]:
         pieces, self._pieces, self._held_bytes = self._pieces, [[]], 0
-        pieces[-1].sort()
-        return heapq.merge(*pieces)
+        pieces[-1].sort(key=_KEY)
+        return heapq.merge(*pieces, key=_KEY)
 
     def _write_run(self) -> None:
         reached("records are sorted in a scratch file")
@@ -85,7 +88,8 @@ class Sorter:
             return self._take_held()
         self._write_run()
         runs, self._runs = self._runs, []
-        return self._with_values(heapq.merge(*[chain.from_iterable(self._blocks(deque(run))) for run in runs]))
+        records = [chain.from_iterable(self._blocks(deque(run))) for run in runs]
+        return self._with_values(heapq.merge(*records, key=_KEY))
 
     def _blocks(self, places: deque[Place]) -> Iterator[list[_Record]]:
         while places:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncGenerator, Iterator
 from typing import Final
 
@@ -12,7 +13,7 @@ from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.long_work import Kind
-from elastickv.process.tasks import on_thread
+from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.copies.past_state import PastState, on_disk
 from elastickv.runtime.copies.whole_state import reading_all
@@ -22,7 +23,8 @@ from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pairs
 from elastickv.storage.log_archive import encode_entries
 
-PART_BYTES: Final = 1 << 20
+PART_BYTES: Final = 3 << 20
+"""Each message costs several turns of the event loop. By default, clients of gRPC accept 4 MB."""
 _LOG_PART_BYTES: Final = 128 << 10
 
 
@@ -33,9 +35,18 @@ async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> Async
         header = _header(replica)  # before any await, so that the header has the index of the state
         await on_disk(replica, header.index)
         parts = _parts(header, state)
-        while part := await on_thread(state.stop, next, parts, b""):
-            for at in range(0, len(part), PART_BYTES):
-                yield part[at : at + PART_BYTES]
+
+        def prepare_part() -> asyncio.Task[bytes]:
+            return replica.loop.create_task(on_thread(state.stop, next, parts, b""), name="part of a backup")
+
+        preparing = prepare_part()
+        try:
+            while part := await preparing:
+                preparing = prepare_part()  # while this part is sent
+                for at in range(0, len(part), PART_BYTES):
+                    yield part[at : at + PART_BYTES]
+        finally:
+            await cancel(preparing)
 
 
 def _header(replica: Replica) -> Header:
@@ -56,17 +67,26 @@ def _header(replica: Replica) -> Header:
 
 def _parts(header: Header, state: PastState) -> Iterator[bytes]:
     total = xxhash.xxh3_128()
-    keys = 0
-    part = bytearray(encode_header(header))
+    keys = size = 0
+    beginning = encode_header(header)
+    steps: list[bytes] = []
+
+    def take_steps() -> bytes:
+        """Hashing gives up the interpreter lock, and getting it back takes milliseconds. So it is done once a part."""
+        data = b"".join(steps)
+        steps.clear()
+        total.update(data)
+        return data
+
     for step in state.steps():
         keys += len(step)
         data = encode_pairs(step)
-        total.update(data)
-        part += data
-        if len(part) >= PART_BYTES:
-            yield bytes(part)
-            part.clear()
-    yield bytes(part) + encode_end(header, End(keys, total.hexdigest()))
+        if steps and size + len(data) > PART_BYTES:
+            yield beginning + take_steps()
+            beginning, size = b"", 0
+        steps.append(data)
+        size += len(data)
+    yield beginning + take_steps() + encode_end(header, End(keys, total.hexdigest()))
 
 
 async def entries_after(replica: Replica, after: int) -> tuple[bytes, int]:
