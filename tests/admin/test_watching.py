@@ -14,6 +14,7 @@ from elastickv.admin.watching import Watcher
 from elastickv.long_work import Kind, Progress
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import Code
+from elastickv.tools.backups import client as backups
 from tests.kit.fakes.reports import three
 
 READING = Progress("digest", "", "reading", 1000, 4000, 100, 30, 0)
@@ -25,6 +26,7 @@ class Node:
     def __init__(self):
         self.now, self.looks, self.work = 0.0, 0, lambda: [READING]
         self.deadlines, self.indexes = [], []
+        self.header = [pb.BackupResponse(data=b"header")]
         self.finished, self.cancelled = threading.Event(), threading.Event()
 
     def monotonic(self):
@@ -48,7 +50,7 @@ class Node:
         return pb.DigestResponse(digest="c0ffee")
 
     def backup(self, request, context):
-        yield pb.BackupResponse(data=b"header")
+        yield from self.header
         yield pb.BackupResponse(data=self.digest(request, context).digest.encode())
 
     def addvoter(self, _, context):
@@ -133,6 +135,15 @@ def test_a_backup_may_send_nothing_while_the_node_sorts_it(node):
     node.looks, node.work = 70, lambda: [replace(READING, kind="backup")]
     with Watcher().client(node.address, Kind.BACKUP, None, "") as client:
         assert [part.data for part in client.stream(pb.BackupRequest(), pb.BackupResponse)] == [b"header", b"c0ffee"]
+
+
+def test_the_timeout_of_a_backup_is_for_all_nodes_together(node, monkeypatch):
+    node.header = []
+    monkeypatch.setattr(backups, "ask_members", lambda *_: [])
+    monkeypatch.setattr(backups, "candidates", lambda _: [{"id": "n2", "address": node.address}] * 3)
+    with pytest.raises(AdminError, match=r"no answer in time; the timeout of 0\.2 s is over$"):
+        backups.receive([node.address], None, timeout=0.2, secret="")
+    assert len(node.deadlines) <= 2  # gRPC may end a call a little early
 
 
 def test_the_target_of_a_backup_may_pause_for_an_hour(node):

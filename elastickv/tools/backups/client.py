@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, BinaryIO
@@ -39,8 +40,13 @@ def receive(
     Without a timeout, the backup may take as long as it makes progress. Raises AdminError and Corruption.
     """
     reasons = []
-    for report in candidates(ask_members(addresses, STATUS_SECONDS, cluster_id)):
-        with (watcher or Watcher()).client(report["address"], Kind.BACKUP, timeout, secret) as client:
+    reports, began = candidates(ask_members(addresses, STATUS_SECONDS, cluster_id)), time.monotonic()
+    for report in reports:
+        seconds_left = None if timeout is None else timeout - (time.monotonic() - began)
+        if seconds_left is not None and seconds_left <= 0:
+            reasons.append(f"the timeout of {timeout:g} s is over")
+            break
+        with (watcher or Watcher()).client(report["address"], Kind.BACKUP, seconds_left, secret) as client:
             parts = client.stream(pb.BackupRequest(), pb.BackupResponse)
             try:
                 first = next(parts)
