@@ -5,6 +5,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 
 from tests.bench import large
@@ -42,16 +43,16 @@ def _parse_arguments() -> argparse.Namespace:
 
 
 def _run(arguments: argparse.Namespace, setup: Setup, kept: Path) -> int:
-    def measurements(scale: float) -> Measurements:
+    def measurements(scale: float, setup: Setup) -> Measurements:
         cluster = setup.cluster(setup.root / f"loading-{scale:g}", 1)
         state = data.kept_state(kept / f"scale-{scale:g}", data.Counts().times(scale), cluster)
         print(state)
         return Measurements(setup, state)
 
-    full = measurements(arguments.scale)
+    full = measurements(arguments.scale, setup)
     special: dict[str, Callable[[], Rows]] = {
         "absence": lambda: full.absence(arguments.minutes),
-        "scaling": lambda: full.scaling(measurements(arguments.scale / 10)),
+        "scaling": lambda: full.scaling(measurements(arguments.scale / 10, replace(setup, keeps_cache_empty=True))),
     }
     table, failures = ["| | result |", "|---|---|"], 0
     for name in arguments.only:

@@ -66,9 +66,10 @@ def machine(directory: Path) -> Iterator[Machine]:
         yield Machine(memory, disk)
 
 
-def drop_from_cache(file: Path) -> None:
+def drop_from_cache(file: Path, *, sync: bool = True) -> None:
     with file.open("rb") as opened:
-        os.fsync(opened.fileno())
+        if sync:
+            os.fsync(opened.fileno())
         os.posix_fadvise(opened.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 

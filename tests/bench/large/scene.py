@@ -17,7 +17,7 @@ from random import Random
 from elastickv.admin.client import AdminError, Report
 from elastickv.storage.lmdb_env import DATA_FILE
 from tests.bench.large import data
-from tests.bench.large.machines import DiskUse, Machine, machine
+from tests.bench.large.machines import DiskUse, Machine, drop_from_cache, machine
 from tests.bench.large.writers import Write, Writes, writing
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.processes import cpu_seconds
@@ -42,6 +42,8 @@ class Setup:
     in_place: bool
     writes_per_second: float
     patience_seconds: float
+    keeps_cache_empty: bool = False
+    """Whether the database files are dropped from the page cache all the time, for a state that would fit into it."""
 
     def cluster(self, directory: Path, nodes: int, flags: Sequence[str] = ()) -> LocalCluster:
         return LocalCluster(
@@ -127,6 +129,8 @@ class Scene:
                     asked_at = now
                 if now - began > self.setup.patience_seconds:
                     raise Unfinished(f"not finished after {now - began:.0f} s")
+                if self.setup.keeps_cache_empty:
+                    self._empty_cache()
                 for file, size in sizes.items():
                     with suppress(FileNotFoundError):  # a snapshot replaces the file
                         observed.growth = max(observed.growth, file.stat().st_size / size - 1)
@@ -147,6 +151,12 @@ class Scene:
                 f"{f' ({errors[0]})' if errors else ''}; {max(elections, 0)} elections"
             )
         return observed
+
+    def _empty_cache(self) -> None:
+        for node in self.cluster.nodes:
+            with suppress(FileNotFoundError):  # a snapshot is renamed
+                for file in node.data_dir.rglob(DATA_FILE):
+                    drop_from_cache(file, sync=False)
 
     def _ask(self) -> Iterator[str]:
         """Refresh `reports`, and yield the present steps of long work."""

@@ -12,7 +12,7 @@ from random import Random
 
 import hiredis
 
-_CONNECTIONS = 25
+_CONNECTIONS = 50
 _CATCH_UP_SECONDS = 1.0
 """A client that is later than this omits writes, so that no burst follows a pause."""
 
