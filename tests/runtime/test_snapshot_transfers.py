@@ -1,5 +1,7 @@
 """A snapshot reads the state once, resumes, spreads no damage, and does not let the leader's file grow."""
 
+import asyncio
+import errno
 import io
 import threading
 from collections.abc import AsyncIterator, Iterator
@@ -8,7 +10,9 @@ from random import Random
 
 import pytest
 
+from elastickv.errors import Fault, KvError
 from elastickv.formats import FormatRange
+from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.bulk_io import BulkReader
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
@@ -130,6 +134,62 @@ async def test_a_transfer_resumes(three: GroupCluster, meter: Meter, interruptio
     meter.most_chunks = 1000
     await assert_n3_has_everything(three)
     assert meter.chunks <= 13 + 1 + 1  # the state, the manifest, and what was not synced
+
+
+async def test_a_member_that_has_got_space_counts_as_catching_up(
+    three: GroupCluster, meter: Meter, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def without_space(files: IncomingFiles) -> None:
+        raise OSError(errno.ENOSPC, "no space")
+
+    leader = await n3_needs_a_snapshot(three)
+    meter.most_chunks = 4
+    with monkeypatch.context() as full_disk:
+        full_disk.setattr(IncomingFiles, "open", without_space)
+        await three.start("n3")
+        await eventually(lambda: "no space" in leader.group.stragglers.reasons.get("n3", ""))
+    await eventually(lambda: meter.is_holding)
+    await eventually(lambda: not leader.group.stragglers.reasons, timeout=5)
+
+
+async def test_transfers_that_break_count_as_an_obstacle_until_one_gets_further(
+    three: GroupCluster, meter: Meter, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    leader = await n3_needs_a_snapshot(three)
+    snapshots, read, permitted = leader.group.snapshots, OutgoingSnapshot.read, threading.Semaphore(0)
+    failures = [KvError(Fault.INTERNAL, "a bad sector")] * 2
+
+    def faulty_read(snapshot: OutgoingSnapshot, name: str, offset: int, size: int, stop: threading.Event) -> bytes:
+        if failures and offset == 4 * MIB:
+            raise failures.pop()
+        if not failures and offset in (2 * MIB, 8 * MIB):
+            permitted.acquire(timeout=30)
+        return read(snapshot, name, offset, size, stop)
+
+    monkeypatch.setattr(OutgoingSnapshot, "read", faulty_read)
+    await three.start("n3")
+    await eventually(lambda: "a bad sector; another transfer is running" in snapshots.obstacle("n3"))
+    permitted.release()
+    await eventually(lambda: not snapshots.obstacle("n3"), timeout=5)
+    permitted.release()
+    await assert_n3_has_everything(three)
+
+
+async def test_a_dead_receiver_does_not_keep_the_log_beyond_the_limit(
+    three: GroupCluster, meter: Meter, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    three.changes["log_retain_bytes"] = MIB
+    leader = await n3_needs_a_snapshot(three)
+    meter.most_chunks = 2
+    await three.start("n3")
+    await eventually(lambda: meter.is_holding)
+    await three.stop("n3")
+    monkeypatch.setattr("elastickv.runtime.repair.snapshots._KEEP_SECONDS", 0.1)
+    await asyncio.sleep(0.5)
+    assert steps(leader) == [("sending_snapshot", "n3", "sending")]
+    for _ in range(3):
+        await three.put(b"busy", bytes(MIB // 2))
+    await eventually(lambda: leader.group.replica.log.kept_after is None)
 
 
 async def test_the_check_goes_on_when_the_connection_breaks(three: GroupCluster, meter: Meter) -> None:

@@ -29,7 +29,7 @@ MOST_ENTRIES = 2_000_000
 """The limits for what is kept for absent members and archives, because a node reads the whole log when it starts."""
 ARCHIVE_SHARE = 0.1
 """The log keeps entries for an archive while it has at most this share of its disk."""
-_STATE_SHARE = 2
+STATE_SHARE = 2
 """A member must also apply the entries, so a snapshot is cheaper than a log of more than half the size of the data."""
 _DISK_SHARE = 4
 """The entries for absent members may take a quarter of the spare disk space."""
@@ -73,7 +73,7 @@ class Truncation:
             MOST_ENTRIES if entries is None else min(entries, MOST_ENTRIES),
             min(
                 MOST_BYTES if size_bytes is None else min(size_bytes, MOST_BYTES),
-                replica.engine.used_bytes() // _STATE_SHARE,
+                replica.engine.used_bytes() // STATE_SHARE,
                 0 if space.scarce else max(space.spare_for_log + replica.log.used_bytes(), 0) // _DISK_SHARE,
             ),
         )

@@ -38,12 +38,14 @@ class OutgoingSnapshot:
         applied = engine.applied()
         self.meta = SnapshotMeta(applied.index, applied.term, applied.conf_state)
         self.work = Work(Kind.SENDING_SNAPSHOT)
+        self.position = 0
+        """Where the last part that was read for the receiver begins."""
         self._engine = engine
         self._conf_index = applied.conf_index
         self._cluster_id = cluster_id
         self._manifest = b""
         self._why_closed = ""
-        self._size_bytes = self._position = 0
+        self._size_bytes = 0
         self._records = engine.snapshot()  # also checks the list of databases
         self._copy = engine.copy()
         can_be_checked = self._copy.is_in_file_order and not engine.lacks_checksums
@@ -86,7 +88,7 @@ class OutgoingSnapshot:
         number, skipped = divmod(offset, BLOCK_BYTES)
         with self._lock:
             self.require_open()
-            self._position = offset
+            self.position = offset
             if (place := self._set_aside.get(number)) is None:
                 return self._copy.read(offset, size, stop)
             try:
@@ -119,7 +121,7 @@ class OutgoingSnapshot:
         return self._scratch.size_bytes
 
     def _first_needed(self) -> int:
-        return max(0, self._position - REPEATED_BYTES) // BLOCK_BYTES * BLOCK_BYTES
+        return max(0, self.position - REPEATED_BYTES) // BLOCK_BYTES * BLOCK_BYTES
 
     def set_aside(self) -> bool:
         """Move what the receiver may still need to a scratch file, at the speed of the disk, and let the state use the

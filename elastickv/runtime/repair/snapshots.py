@@ -22,12 +22,14 @@ from pathlib import Path
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Kind
 from elastickv.marks import reached
+from elastickv.observability.texts import progress_text
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.process.retrying import pause_after
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reader, Reserve
+from elastickv.runtime.disk.truncation import STATE_SHARE
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
 from elastickv.storage.snapshot_file import install
@@ -64,6 +66,10 @@ class _Attempts:
     ended_at: float = 0.0
     index: int = 0
     """The index of the last snapshot."""
+    broken: int = 0
+    """How many transfers have failed after the member had accepted them."""
+    furthest_bytes: int = 0
+    """How far the best of these has got."""
 
 
 @dataclass(slots=True)
@@ -163,7 +169,19 @@ class Snapshots:
         is_harmful = taken.holds_pages and taken.idle_seconds > _STALL_SECONDS
         if is_harmful and reserve.has_grown_much(taken.state_bytes) and not self._should_set_aside(taken):
             return f"the member has taken nothing of it for {_STALL_SECONDS:g} s"
+        if taken.idle_seconds > _KEEP_SECONDS and self._keeps_too_many_entries(taken):
+            return f"the member has taken nothing of it for {_KEEP_SECONDS:g} s, and the log after it is too long"
         return ""
+
+    def _keeps_too_many_entries(self, taken: _Taken) -> bool:
+        """Whether the log after a snapshot exceeds an operator's limit, or costs more than a new snapshot."""
+        log, settings, index = self._replica.log, self._replica.settings, taken.snapshot.meta.index
+        if settings.log_retain is not None and log.last_index() - index > settings.log_retain:
+            return True
+        most_bytes = settings.log_retain_bytes
+        if most_bytes is None:
+            most_bytes = max(settings.least_log_retain_bytes, taken.state_bytes // STATE_SHARE)
+        return log.bytes_after(index) > most_bytes
 
     def _should_set_aside(self, taken: _Taken) -> bool:
         """Whether the rest of a snapshot should move to a scratch file: if the state has grown much, or if it grows at
@@ -209,10 +227,20 @@ class Snapshots:
         if self._is_silent(peer) and (interruption := self._transport.snapshot_failure(peer)):
             return interruption
         if attempts.failure and attempts.count >= _USUAL_ATTEMPTS:
-            return attempts.failure
+            return self._lasting_failure(peer, attempts)
         if attempts.count > _USUAL_ATTEMPTS and peer in self._sending:
             return Problem(Code.SNAPSHOT_NOT_DELIVERED, f"it needs a snapshot again after {attempts.count} transfers")
         return NO_PROBLEM
+
+    def _lasting_failure(self, peer: NodeId, attempts: _Attempts) -> Problem:
+        """Return the last failure, unless the present transfer shows that its cause is gone."""
+        taken = self._sending.get(peer)
+        if taken is None or self._is_silent(peer) or not taken.snapshot.position:
+            return attempts.failure
+        if attempts.broken < _USUAL_ATTEMPTS or taken.snapshot.position > attempts.furthest_bytes:
+            return NO_PROBLEM
+        progress = progress_text(taken.snapshot.work.progress())
+        return Problem(attempts.failure.code, f"{attempts.failure}; another transfer is running ({progress})")
 
     def under_way(self, peer: NodeId, now: float) -> bool:
         """Report whether a snapshot is being created, or sent to this member, or may still be being installed."""
@@ -327,6 +355,9 @@ class Snapshots:
         if ok:
             self.sent += 1
             self._delivered[peer] = attempts.index, attempts.ended_at
+        elif taken.snapshot.position:
+            attempts.broken += 1
+            attempts.furthest_bytes = max(attempts.furthest_bytes, taken.snapshot.position)
         self._keep_entries()
         if ok:
             self._report(peer, True)
