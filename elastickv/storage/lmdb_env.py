@@ -18,6 +18,7 @@ reasons.
 
 from __future__ import annotations
 
+import errno
 import logging
 import mmap
 import os
@@ -41,7 +42,7 @@ from elastickv.storage.durable import (
     remove_tree,
     rename,
 )
-from elastickv.storage.file_systems import release_deleted
+from elastickv.storage.file_systems import release_deleted, space
 from elastickv.storage.lmdb_cold_pages import ColdPages
 from elastickv.storage.lmdb_copy import LmdbCopy
 from elastickv.storage.lmdb_drafts import DRAFT, begin_draft, write_copy
@@ -413,7 +414,8 @@ class LmdbEnvironment:
         """Convert an error of LMDB to an error of this project; `what` completes "the disk refused …"."""
         code = getattr(error, "code", 0)  # errors of the Python binding have none
         if code in DISK_ERRORS:
-            return disk_error(f"{what} ({self.directory})", code)
+            remark = ", whose disk is full" if code == errno.EIO and _is_full(self.directory) else ""
+            return disk_error(f"{what} ({self.directory}{remark})", code)
         if damage := self.damage(error):
             return damage
         if isinstance(error, lmdb.PanicError):
@@ -421,6 +423,13 @@ class LmdbEnvironment:
         if isinstance(error, lmdb.ReadersFullError):
             return KvError(Fault.OVERLOAD, "too many reads of the database are open; try again later")
         return error
+
+
+def _is_full(directory: Path) -> bool:
+    try:
+        return space(directory)[0] < 1 << 20
+    except OSError:
+        return False
 
 
 def _whole_pages(size: int) -> int:

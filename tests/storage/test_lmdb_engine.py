@@ -42,6 +42,7 @@ def test_a_failed_write_changes_nothing(small_disk: SmallDisk) -> None:
         with pytest.raises(KvError) as caught:
             engine.write(large)
         assert caught.value.fault is Fault.DISK_FULL
+        assert "whose disk is full" in caught.value.message or "No space left" in caught.value.message
         engine.refresh()
         assert list(engine.scan(b"", b"")) == [(b"a", b"1"), (b"b", b"2")]
         assert engine.applied() == Applied(1, 1)
