@@ -12,7 +12,7 @@ from tests.kit.sim.violation import Violation
 
 def test_the_seeds_pass_and_reach_the_commands():
     commands = set()
-    for seed in SEEDS[:3]:
+    for seed in SEEDS[:5]:
         outcome = run_seed(seed, "server")
         assert isinstance(outcome, Result), str(outcome)
         commands.update(outcome.commands)

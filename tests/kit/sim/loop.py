@@ -12,7 +12,7 @@ import socket
 from asyncio import events
 from collections import deque
 from collections.abc import Callable, Coroutine, Generator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import Context
 from heapq import heappop, heappush
 from random import Random
@@ -127,6 +127,10 @@ class NodeClock:
         return seconds / self._pace
 
 
+class _Cleared(BaseException):
+    """Ends a coroutine after the run."""
+
+
 class NodeLoop(asyncio.AbstractEventLoop):
     """An event loop with only the methods that asyncio and the node use."""
 
@@ -175,10 +179,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         for task in self.tasks:
             if not task.done():
                 task._log_destroy_pending = False
-                try:
-                    task.get_coro().close()
-                except (Exception, asyncio.CancelledError):
-                    continue
+                # `close` would leave an asynchronous generator suspended at an `await` in its `finally`.
+                with suppress(_Cleared, Exception, asyncio.CancelledError):
+                    for _ in range(100):
+                        task.get_coro().throw(_Cleared())
         self.tasks.clear()
         self._ready.clear()
 
