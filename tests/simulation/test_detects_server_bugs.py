@@ -81,7 +81,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     monkeypatch.setattr(Job, "suspend", suspend)
 
 
-@inject(65, "watch")
+@inject(436, "watch")
 def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     def watch(handler, call):
         with patch.object(View, "depend_on_all"):
