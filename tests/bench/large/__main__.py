@@ -26,6 +26,7 @@ def _parse_arguments() -> argparse.Namespace:
         "--only", nargs="+", choices=(*_USUAL, *_FURTHER), default=_USUAL, help=f"default: {' '.join(_USUAL)}"
     )
     parser.add_argument("--scale", type=float, default=1, help="multiplies the amount of data")
+    parser.add_argument("--pad-to", type=float, metavar="GB", help="add values of 4 to 12 KB up to this size")
     parser.add_argument("--keep", type=Path, help="keep the data in this directory, and use them again if they exist")
     parser.add_argument(
         "--build", type=Path, help="take the package elastickv from this directory, and compile nothing"
@@ -46,6 +47,8 @@ def _run(arguments: argparse.Namespace, setup: Setup, kept: Path) -> int:
     def measurements(scale: float, setup: Setup) -> Measurements:
         cluster = setup.cluster(setup.root / f"loading-{scale:g}", 1)
         state = data.kept_state(kept / f"scale-{scale:g}", data.Counts().times(scale), cluster)
+        if arguments.pad_to:
+            state = data.padded_state(kept / f"padded-{arguments.pad_to:g}", state, round(arguments.pad_to * 1e9))
         print(state)
         return Measurements(setup, state)
 

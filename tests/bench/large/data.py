@@ -7,7 +7,7 @@ import secrets
 import shutil
 import time
 from base64 import b64encode
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import asdict, astuple, dataclass
 from pathlib import Path
@@ -35,6 +35,8 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 _PAGE_BYTES = 4096
 _SAMPLED_RECORDS = 100_000
+_PADDING_ROUNDS = 6
+_PADDING_BYTES_IN_FILE = 10_250
 _TEN_YEARS_MS = 10 * 365 * 86_400_000
 
 
@@ -91,12 +93,38 @@ def kept_state(directory: Path, counts: Counts, cluster: LocalCluster) -> State:
         shutil.rmtree(directory, ignore_errors=True)
         _write_collections(cluster, counts)
         (cluster.nodes[0].data_dir / "state").rename(directory)
-        used_bytes = _write_strings(directory, counts)
+        used_bytes = _write_records(directory, lambda db: _strings(db, counts))
         facts = {"counts": asdict(counts), "used": used_bytes, "requests": _requests_in_key_order(directory)}
         drop_from_cache(file)
         description.write_bytes(orjson.dumps(facts))
     facts = orjson.loads(description.read_bytes())
     return State(file, Counts(**facts["counts"]), facts["used"], facts["requests"])
+
+
+def padded_state(directory: Path, state: State, size_bytes: int) -> State:
+    """Return a copy of a state that values of 4 to 12 KB fill up to this size, which is faster than
+    `kept_state`. They are written in several rounds, each in the order of the keys."""
+    file, complete = directory / DATA_FILE, directory / "complete"
+    if not complete.exists():
+        directory.mkdir(exist_ok=True)
+        shutil.copyfile(state.file, file)
+        count = (size_bytes - state.used_bytes) // _PADDING_BYTES_IN_FILE
+        _write_records(directory, lambda db: _padding(db, state.counts, count))
+        drop_from_cache(file)
+        complete.touch()
+    with closing(LmdbEngine(directory)) as engine:
+        used_bytes = engine.used_bytes()
+    return State(file, state.counts, used_bytes, _requests_in_key_order(directory))
+
+
+def _padding(db: Database, counts: Counts, count: int) -> Iterator[tuple[bytes, bytes]]:
+    rng = Random(3)
+    noise = rng.randbytes(1 << 20)
+    for first in range(_PADDING_ROUNDS):
+        for key in sorted((b"padding:%d" % number for number in range(first, count, _PADDING_ROUNDS)), key=db.physical):
+            at = rng.randrange(len(noise) - 12_000)
+            yield db.physical(key), build(key, RecordType.STRING, noise[at : at + rng.randrange(4000, 12_000)], 0)
+    yield SIZE_PREFIX + u32(db.generation), pack_sizes(db.size + count, counts.expiring_values, 0)
 
 
 def _write_collections(cluster: LocalCluster, counts: Counts) -> None:
@@ -138,14 +166,14 @@ def _strings(db: Database, counts: Counts) -> Iterator[tuple[bytes, bytes]]:
     yield SIZE_PREFIX + u32(db.generation), pack_sizes(keys, counts.expiring_values, 0)
 
 
-def _write_strings(directory: Path, counts: Counts) -> int:
-    """Write all strings in one transaction, which leaves no free pages. Return the size of the data."""
+def _write_records(directory: Path, records: Callable[[Database], Iterator[tuple[bytes, bytes]]]) -> int:
+    """Write records of database 0 in one transaction, which leaves no free pages. Return the size of the data."""
     with closing(LmdbEngine(directory)) as engine:
         databases = Databases(View(engine, HybridClock(SystemClock())), 1, Random())
         databases.follow()
     with lmdb.Environment(str(directory), map_size=MAP_LIMIT_BYTES, max_dbs=2, writemap=True, readahead=False) as file:
         with file.begin(file.open_db(DATA), write=True) as transaction:
-            for key, value in _strings(databases.numbered[0], counts):
+            for key, value in records(databases.numbered[0]):
                 transaction.put(key, with_checksum(key, value))
         size = (file.info()["last_pgno"] + 1) * _PAGE_BYTES
     os.truncate(directory / DATA_FILE, size)  # a writable map makes the file as long as itself
