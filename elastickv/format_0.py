@@ -62,8 +62,9 @@ from elastickv.storage.data_dir import (
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.durable import disk_faults, remove_tree
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_engine import APPLIED_KEY, DATA, MARK, put_sorted
+from elastickv.storage.lmdb_engine import put_sorted
 from elastickv.storage.lmdb_env import DATA_FILE, LOCK_FILE, LmdbEnvironment, ReadTransaction, WriteTransaction
+from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
 from elastickv.storage.log_segment import SUFFIX
 from elastickv.storage.snapshot_file import repair_install
 
