@@ -148,11 +148,12 @@ runpy.run_module("elastickv", run_name="__main__")
 """
 
 
-def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
+@pytest.mark.parametrize(("mebibytes", "has_room_to_sort"), [(80, False), (192, True)])
+def test_a_stalled_backup_does_not_fill_the_disk(make_cluster, mebibytes, has_room_to_sort):
     flags = ["--storageReserveBytes=16mb", "--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"]
     cluster = make_cluster(1, started=False, extra_flags=flags)
     (node,) = cluster.nodes
-    with mounted(node.data_dir, 128), cluster, node.redis() as client:
+    with mounted(node.data_dir, mebibytes), cluster, node.redis() as client:
         cluster.wait_until_ready()
 
         def overwrite(rounds):
@@ -165,7 +166,7 @@ def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
         command = [sys.executable, "-c", WITHOUT_READING_AHEAD, "backup", "-", *member(cluster)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
             backup.stdout.read(1)
-            overwrite(7)  # more than the disk has; no write may be refused
+            overwrite(mebibytes // 20 + 1)  # more than the disk has; no write may be refused
             _, error = backup.communicate(timeout=60)
-        assert backup.returncode == 1
-        assert b"needs the disk space that the backup holds" in error
+        assert backup.returncode == (0 if has_room_to_sort else 1), error
+        assert has_room_to_sort or b"needs the disk space that the backup holds" in error
