@@ -14,6 +14,7 @@ from elastickv.runtime.disk.truncation import Amount
 from elastickv.runtime.repair import backpressure, catching_up, snapshots, stragglers
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
+from tests.kit.compiled import needs_source
 from tests.kit.eventually import eventually
 from tests.kit.small_disk import mounted
 
@@ -199,8 +200,10 @@ async def test_a_member_takes_entries_only_as_fast_as_it_flushes_and_shows_its_p
     leader, n3 = await three.leader(), three.running["n3"]
     work = leader.group.replica.long_work
     with SlowFlushes(n3) as flushes:
-        await eventually(lambda: "n3" in leader.group.stragglers.reasons and work.progress())
-        assert UNFLUSHED_BYTES <= n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES + 64 * KIB
+        await eventually(lambda: n3.group.replica.view.unflushed_bytes >= UNFLUSHED_BYTES)
+        await eventually(lambda: "acknowledged no entry" in leader.group.stragglers.reasons.get("n3", ""))
+        await eventually(work.progress)
+        assert n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES + 64 * KIB
         (before,) = work.progress()
         assert (before.kind, before.member) == ("sending_log", "n3")
         assert 600 * KIB < before.total_bytes < 900 * KIB
@@ -225,6 +228,7 @@ async def test_a_member_with_slow_flushes_takes_the_entries_that_need_it_for_the
         assert n2.group.replica.view.unflushed_bytes > UNFLUSHED_BYTES
 
 
+@needs_source
 async def test_after_a_snapshot_the_entries_stay_while_the_member_catches_up_despite_the_flags(
     three: GroupCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

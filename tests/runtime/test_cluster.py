@@ -457,7 +457,7 @@ async def test_a_member_is_added_while_the_leadership_is_lost(tmp_path: Path) ->
         core = leader.group.replica.node._core
         core.become_follower(core.term, "")
         with pytest.raises(KvError) as caught:
-            leader.control._caught_up("n2", 0)
+            leader.control._caught_up("n2", "", 0)
         assert caught.value.fault is Fault.NOT_LEADER
 
 

@@ -159,7 +159,7 @@ async def test_it_finishes_although_far_more_is_written_than_fits_into_memory(
                 pairs = merged([rest], engine.scan(b"k", b"l"), b"k", b"l", lambda _: None, reverse=False)
                 assert dict(pairs) == model
         kept_index = replica.log.first_index()
-        await write(1)
+        await write(3)  # the log may be empty already
         await node.control.snapshot()
         await eventually(lambda: replica.log.first_index() > kept_index + 1)
 

@@ -4,6 +4,7 @@ import asyncio
 import errno
 import os
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
@@ -28,7 +29,7 @@ def make_a_bad_sector(log_directory, monkeypatch):
 
     def read(descriptor, size, offset):
         data = pread(descriptor, size, offset)
-        if OLD_VALUE in data:
+        if OLD_VALUE in data and Path(f"/proc/self/fd/{descriptor}").readlink().parent == log_directory.resolve():
             raise OSError(errno.EIO, os.strerror(errno.EIO))
         return data
 
