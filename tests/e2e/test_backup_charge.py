@@ -63,7 +63,7 @@ class Machines:
         return self.start(sys.executable, "-c", program, "create", "--poll-seconds=0.1", *options)
 
     def is_locked(self) -> bool:
-        return any((self.root / "repository" / "locks").iterdir())
+        return any("-tmp-" not in lock.name for lock in (self.root / "repository" / "locks").iterdir())
 
     def has_waited(self) -> bool:
         return (self.root / "calls").read_text().count("list locks") > 1
