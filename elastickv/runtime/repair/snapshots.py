@@ -66,10 +66,10 @@ class _Attempts:
     ended_at: float = 0.0
     index: int = 0
     """The index of the last snapshot."""
-    broken: int = 0
+    broken_transfers: int = 0
     """How many transfers have failed after the member had accepted them."""
     furthest_bytes: int = 0
-    """How far the best of these has got."""
+    """The furthest position that a broken transfer has reached."""
 
 
 @dataclass(slots=True)
@@ -178,10 +178,10 @@ class Snapshots:
         log, settings, index = self._replica.log, self._replica.settings, taken.snapshot.meta.index
         if settings.log_retain is not None and log.last_index() - index > settings.log_retain:
             return True
-        most_bytes = settings.log_retain_bytes
-        if most_bytes is None:
-            most_bytes = max(settings.least_log_retain_bytes, taken.state_bytes // STATE_SHARE)
-        return log.bytes_after(index) > most_bytes
+        log_limit_bytes = settings.log_retain_bytes
+        if log_limit_bytes is None:
+            log_limit_bytes = max(settings.least_log_retain_bytes, taken.state_bytes // STATE_SHARE)
+        return log.bytes_after(index) > log_limit_bytes
 
     def _should_set_aside(self, taken: _Taken) -> bool:
         """Whether the rest of a snapshot should move to a scratch file: if the state has grown much, or if it grows at
@@ -237,7 +237,7 @@ class Snapshots:
         taken = self._sending.get(peer)
         if taken is None or self._is_silent(peer) or not taken.snapshot.position:
             return attempts.failure
-        if attempts.broken < _USUAL_ATTEMPTS or taken.snapshot.position > attempts.furthest_bytes:
+        if attempts.broken_transfers < _USUAL_ATTEMPTS or taken.snapshot.position > attempts.furthest_bytes:
             return NO_PROBLEM
         progress = progress_text(taken.snapshot.work.progress())
         return Problem(attempts.failure.code, f"{attempts.failure}; another transfer is running ({progress})")
@@ -356,7 +356,7 @@ class Snapshots:
             self.sent += 1
             self._delivered[peer] = attempts.index, attempts.ended_at
         elif taken.snapshot.position:
-            attempts.broken += 1
+            attempts.broken_transfers += 1
             attempts.furthest_bytes = max(attempts.furthest_bytes, taken.snapshot.position)
         self._keep_entries()
         if ok:
