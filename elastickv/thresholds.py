@@ -434,6 +434,9 @@ class Thresholds:
     """When the file has grown by both during a snapshot or a backup, what is left to send moves to a scratch file."""
     snapshot_sync_bytes: int = _threshold(4 << 20, least=4096)
     """The receiver of a snapshot syncs at multiples of this size, and resumes at the last one after a restart."""
+    backup_part_bytes: int = _threshold(3 << 20, least=256)
+    """A backup is sent in messages of this size. Each costs several turns of the event loop, and by default, clients of
+    gRPC accept 4 MB."""
     backup_block_bytes: int = _threshold(1 << 20, least=1)
     """A backup is read in blocks of this size."""
     restore_commit_bytes: int = _threshold(8 << 20, least=1)

@@ -14,6 +14,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -178,6 +179,8 @@ class Scratch:
         self._pace = pace
         self._descriptor = -1
         self._synced_bytes = self._reads = 0
+        self._reading_thread = ThreadPoolExecutor(1, "scratch")
+        self._ahead: dict[Place, Future[bytes]] = {}
 
     def append(self, block: bytes) -> Place:
         self._pace.pause()
@@ -198,8 +201,16 @@ class Scratch:
             self._synced_bytes = self.size_bytes
         return place
 
+    def read_ahead(self, place: Place) -> None:
+        """Let the disk work on a block while the caller uses the processor. The block is kept until it is read."""
+        if place not in self._ahead:
+            self._ahead[place] = self._reading_thread.submit(self._load, place)
+
     def read(self, place: Place) -> bytes:
         self._pace.pause()
+        return self._ahead.pop(place).result() if place in self._ahead else self._load(place)
+
+    def _load(self, place: Place) -> bytes:
         began = time.perf_counter()
         block = os.pread(self._descriptor, place.size, place.offset)
         self._pace.used_disk(began)
@@ -211,6 +222,8 @@ class Scratch:
         return block
 
     def close(self) -> None:
+        self._reading_thread.shutdown(cancel_futures=True)
+        self._ahead.clear()
         descriptor, self._descriptor, self.size_bytes = self._descriptor, -1, 0
         if descriptor >= 0:
             os.close(descriptor)

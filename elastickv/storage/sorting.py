@@ -79,7 +79,8 @@ class Sorter:
             if size >= block_bytes:
                 places.append(scratch.append(marshal.dumps(block)))
                 block, size = [], 0
-        places.append(scratch.append(marshal.dumps(block)))
+        if block:
+            places.append(scratch.append(marshal.dumps(block)))
         self._runs.append(places)
 
     def sorted(self) -> Iterator[Pair]:
@@ -88,12 +89,22 @@ class Sorter:
             return self._take_held()
         self._write_run()
         runs, self._runs = self._runs, []
-        records = [chain.from_iterable(self._blocks(deque(run))) for run in runs]
+        upcoming: list[tuple[bytes, Place]] = []
+        records = [chain.from_iterable(self._blocks(deque(run), upcoming)) for run in runs]
         return self._with_values(heapq.merge(*records, key=_KEY))
 
-    def _blocks(self, places: deque[Place]) -> Iterator[list[_Record]]:
+    def _blocks(self, places: deque[Place], upcoming: list[tuple[bytes, Place]]) -> Iterator[list[_Record]]:
+        """Yield the blocks of a run. `upcoming` is a heap with the next block of each run, by the key after which the
+        merge needs that block."""
         while places:
-            yield marshal.loads(self._scratch.read(places.popleft()))
+            block: list[_Record] = marshal.loads(self._scratch.read(places.popleft()))
+            if places:
+                heapq.heappush(upcoming, (block[-1][0], places[0]))
+            if upcoming:
+                self._scratch.read_ahead(upcoming[0][1])
+            yield block
+            if places:
+                heapq.heappop(upcoming)
 
     def _with_values(self, records: Iterable[_Record]) -> Iterator[Pair]:
         for key, value in records:

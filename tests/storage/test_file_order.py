@@ -13,13 +13,14 @@ from lmdb.verify import verify
 from elastickv.errors import KvError
 from elastickv.long_work import Kind, Work
 from elastickv.raft.types import ConfState, Member
-from elastickv.storage.bulk_io import BulkReader
+from elastickv.storage.bulk_io import BulkReader, Pace, Scratch
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_arriving import ArrivingFile
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_file import check_compact_file
 from elastickv.storage.lmdb_whole_state import WholeState
+from elastickv.storage.sorting import Sorter
 from tests.kit.clusters.damage import KINDS, StateFile
 from tests.kit.soak import in_soak
 from tests.kit.thresholds import thresholds
@@ -193,3 +194,20 @@ def test_a_file_of_lmdb_1_is_copied_by_lmdb_and_scanned(tmp_path: Path) -> None:
         engine.compact()
         engine.refresh()
         assert dict(engine.scan(b"", b"")) == records
+
+
+@pytest.mark.parametrize("is_shuffled", [False, True])
+def test_the_merge_reads_the_blocks_ahead_that_it_needs_next(tmp_path, monkeypatch, is_shuffled):
+    pairs = [(b"%05d" % number, bytes(100)) for number in range(5000)]
+    added = Random(1).sample(pairs, len(pairs)) if is_shuffled else pairs
+    readers, pread = [], os.pread
+    monkeypatch.setattr(os, "pread", lambda *place: readers.append(threading.current_thread()) or pread(*place))
+    with thresholds(**SMALL), closing(Scratch(tmp_path, Pace(GO))) as scratch:
+        sorter = Sorter(scratch, 500_000)
+        for pair in added:
+            sorter.add([pair])
+        assert list(sorter.sorted()) == pairs
+    runs = 20
+    assert len(readers) > 20 * runs
+    assert readers.count(threading.current_thread()) <= runs
+    assert not readers[-1].is_alive()

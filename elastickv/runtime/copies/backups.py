@@ -22,9 +22,8 @@ from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pairs
 from elastickv.storage.log_archive import encode_entries
+from elastickv.thresholds import THRESHOLDS
 
-PART_BYTES: Final = 3 << 20
-"""Each message costs several turns of the event loop. By default, clients of gRPC accept 4 MB."""
 _LOG_PART_BYTES: Final = 128 << 10
 
 
@@ -43,8 +42,8 @@ async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> Async
         try:
             while part := await preparing:
                 preparing = prepare_part()  # while this part is sent
-                for at in range(0, len(part), PART_BYTES):
-                    yield part[at : at + PART_BYTES]
+                for at in range(0, len(part), THRESHOLDS.backup_part_bytes):
+                    yield part[at : at + THRESHOLDS.backup_part_bytes]
         finally:
             await cancel(preparing)
 
@@ -81,7 +80,7 @@ def _parts(header: Header, state: PastState) -> Iterator[bytes]:
     for step in state.steps():
         keys += len(step)
         data = encode_pairs(step)
-        if steps and size + len(data) > PART_BYTES:
+        if steps and size + len(data) > THRESHOLDS.backup_part_bytes:
             yield beginning + take_steps()
             beginning, size = b"", 0
         steps.append(data)
