@@ -133,7 +133,13 @@ class Group:
         self.flushing = Flusher(replica, self.executor, self.reserve, self.truncation, threads)
         self._old_records = OldRecords(replica, self.flushing, self.reserve)
         self.snapshots = Snapshots(
-            replica, self.flushing, self.reserve, transport, self.process_ready, self._snapshot_installed
+            replica,
+            self.flushing,
+            self.reserve,
+            self.truncation,
+            transport,
+            self.process_ready,
+            self._snapshot_installed,
         )
         self.lags = Lags(replica)
         self.transfers = Transfers(replica, self.schedule_processing)

@@ -29,7 +29,7 @@ MOST_ENTRIES = 2_000_000
 """The limits for what is kept for absent members and archives, because a node reads the whole log when it starts."""
 ARCHIVE_SHARE = 0.1
 """The log keeps entries for an archive while it has at most this share of its disk."""
-STATE_SHARE = 2
+_STATE_SHARE = 2
 """A member must also apply the entries, so a snapshot is cheaper than a log of more than half the size of the data."""
 _DISK_SHARE = 4
 """The entries for absent members may take a quarter of the spare disk space."""
@@ -73,10 +73,18 @@ class Truncation:
             MOST_ENTRIES if entries is None else min(entries, MOST_ENTRIES),
             min(
                 MOST_BYTES if size_bytes is None else min(size_bytes, MOST_BYTES),
-                replica.engine.used_bytes() // STATE_SHARE,
+                replica.engine.used_bytes() // _STATE_SHARE,
                 0 if space.scarce else max(space.spare_for_log + replica.log.used_bytes(), 0) // _DISK_SHARE,
             ),
         )
+
+    def is_too_long_after(self, index: int) -> bool:
+        """Whether the log after a snapshot exceeds an operator's limit, or costs more than a new snapshot."""
+        replica = self._replica
+        log, entries, size_bytes = replica.log, replica.settings.log_retain, replica.settings.log_retain_bytes
+        if size_bytes is None:
+            size_bytes = max(self.least.size_bytes, replica.engine.used_bytes() // _STATE_SHARE)
+        return (entries is not None and log.last_index() - index > entries) or log.bytes_after(index) > size_bytes
 
     def positions(self) -> dict[NodeId, int]:
         """Return the last entry that each member is known to have."""

@@ -29,7 +29,7 @@ from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reader, Reserve
-from elastickv.runtime.disk.truncation import STATE_SHARE
+from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
 from elastickv.storage.snapshot_file import install
@@ -100,6 +100,7 @@ class Snapshots:
         replica: Replica,
         flushing: Flusher,
         reserve: Reserve,
+        truncation: Truncation,
         transport: PeerTransport,
         process: Callable[[], None],
         installed: Callable[[Ready], None],
@@ -109,6 +110,7 @@ class Snapshots:
         self._replica = replica
         self._flushing = flushing
         self._reserve = reserve
+        self._truncation = truncation
         self._transport = transport
         self._process = process
         self._on_installed = installed
@@ -169,19 +171,9 @@ class Snapshots:
         is_harmful = taken.holds_pages and taken.idle_seconds > _STALL_SECONDS
         if is_harmful and reserve.has_grown_much(taken.state_bytes) and not self._should_set_aside(taken):
             return f"the member has taken nothing of it for {_STALL_SECONDS:g} s"
-        if taken.idle_seconds > _KEEP_SECONDS and self._keeps_too_many_entries(taken):
+        if taken.idle_seconds > _KEEP_SECONDS and self._truncation.is_too_long_after(taken.snapshot.meta.index):
             return f"the member has taken nothing of it for {_KEEP_SECONDS:g} s, and the log after it is too long"
         return ""
-
-    def _keeps_too_many_entries(self, taken: _Taken) -> bool:
-        """Whether the log after a snapshot exceeds an operator's limit, or costs more than a new snapshot."""
-        log, settings, index = self._replica.log, self._replica.settings, taken.snapshot.meta.index
-        if settings.log_retain is not None and log.last_index() - index > settings.log_retain:
-            return True
-        log_limit_bytes = settings.log_retain_bytes
-        if log_limit_bytes is None:
-            log_limit_bytes = max(settings.least_log_retain_bytes, taken.state_bytes // STATE_SHARE)
-        return log.bytes_after(index) > log_limit_bytes
 
     def _should_set_aside(self, taken: _Taken) -> bool:
         """Whether the rest of a snapshot should move to a scratch file: if the state has grown much, or if it grows at
