@@ -12,7 +12,8 @@ from random import Random
 
 import hiredis
 
-_CONNECTIONS = 50
+_INTERVAL_SECONDS = 0.25
+"""Between two writes of a client. There are so many clients that they keep their rate while the node is busy."""
 _CATCH_UP_SECONDS = 1.0
 """A client that is later than this omits writes, so that no burst follows a pause."""
 
@@ -26,9 +27,9 @@ class Writes:
     errors: list[str] = field(default_factory=list)
 
 
-def _client(address: str, write: Write, interval: float, writes: Writes, done: threading.Event) -> None:
+def _client(address: str, write: Write, writes: Writes, done: threading.Event) -> None:
     rng, (host, port) = Random(), address.split(":")
-    due = time.monotonic() + rng.random() * interval
+    due = time.monotonic() + rng.random() * _INTERVAL_SECONDS
     try:
         with socket.create_connection((host, int(port)), timeout=120) as connection, connection.makefile("rb") as file:
             while not done.wait(max(0.0, due - time.monotonic())):
@@ -40,7 +41,7 @@ def _client(address: str, write: Write, interval: float, writes: Writes, done: t
                     writes.errors.append(reply.decode().strip())
                 else:
                     raise ConnectionResetError("the node has closed the connection")
-                due = max(due + interval, time.monotonic() - _CATCH_UP_SECONDS)
+                due = max(due + _INTERVAL_SECONDS, time.monotonic() - _CATCH_UP_SECONDS)
     except OSError as error:
         writes.errors.append(str(error))
 
@@ -49,8 +50,8 @@ def _client(address: str, write: Write, interval: float, writes: Writes, done: t
 def writing(address: str, write: Write, per_second: float) -> Iterator[Writes]:
     writes, done = Writes(), threading.Event()
     threads = [
-        threading.Thread(target=_client, args=(address, write, _CONNECTIONS / per_second, writes, done))
-        for _ in range(_CONNECTIONS if per_second else 0)
+        threading.Thread(target=_client, args=(address, write, writes, done))
+        for _ in range(round(per_second * _INTERVAL_SECONDS))
     ]
     for thread in threads:
         thread.start()
