@@ -582,6 +582,7 @@ _WARNINGS: Final = {
                 "Every member must be running and complete the comparison. The logs of the members say why the "
                 "comparison fails."
             ),
+            Way("If `status` shows a comparison that makes progress, raise `--storageCompareInterval`."),
         ),
         more="See [the runbook](runbooks.md#elastickvcomparisonoverdue).",
     ),
