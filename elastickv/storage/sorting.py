@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import heapq
 import marshal
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable, Iterator
 from itertools import chain
 from math import isqrt
 from operator import itemgetter
-from typing import Final
+from typing import Final, TypeVar
 
 from elastickv.marks import reached
 from elastickv.storage.bulk_io import Place, Scratch
@@ -18,10 +19,12 @@ from elastickv.thresholds import THRESHOLDS
 Pair = tuple[bytes, bytes]
 _Record = tuple[bytes, bytes | tuple[int, ...]]
 """A key with its value, or with the `Place` of a large value."""
+_R = TypeVar("_R", bound=_Record)
 
 _PAIR_OVERHEAD_BYTES: Final = 130
 _PIECE_PAIRS: Final = 4096
 """Sorting more at once would keep the interpreter from the event loop for too long."""
+_LEAST_SHARE_PAIRS: Final = 8
 _MOST_BLOCKS_IN_RUN: Final = 512
 _LEAST_BLOCKS_IN_RUN: Final = 32
 _KEY: Final = itemgetter(0)
@@ -61,7 +64,7 @@ class Sorter:
     def _take_held(self) -> Iterator[Pair]:
         pieces, self._pieces, self._held_bytes = self._pieces, [[]], 0
         pieces[-1].sort(key=_KEY)
-        return heapq.merge(*pieces, key=_KEY)
+        return chain.from_iterable(_merged([iter([piece]) for piece in pieces if piece]))
 
     def _write_run(self) -> None:
         reached("records are sorted in a scratch file")
@@ -90,8 +93,9 @@ class Sorter:
         self._write_run()
         runs, self._runs = self._runs, []
         upcoming: list[tuple[bytes, Place]] = []
-        records = [chain.from_iterable(self._blocks(deque(run), upcoming)) for run in runs]
-        return self._with_values(heapq.merge(*records, key=_KEY))
+        return self._with_values(
+            chain.from_iterable(_merged([self._blocks(deque(run), upcoming) for run in runs if run]))
+        )
 
     def _blocks(self, places: deque[Place], upcoming: list[tuple[bytes, Place]]) -> Iterator[list[_Record]]:
         """Yield the blocks of a run. `upcoming` is a heap with the next block of each run, by the key after which the
@@ -109,3 +113,31 @@ class Sorter:
     def _with_values(self, records: Iterable[_Record]) -> Iterator[Pair]:
         for key, value in records:
             yield key, value if isinstance(value, bytes) else self._scratch.read(Place(*value))
+
+
+def _merged(sources: list[Iterator[list[_R]]]) -> Iterator[list[_R]]:
+    """Merge sources of sorted blocks, none of which is empty, and empty the blocks. `list.sort` merges a few thousand
+    records at a time, because it is several times as fast as `heapq.merge`."""
+    blocks = [next(source) for source in sources]
+    waiting = sorted([(block[0][0], number) for number, block in enumerate(blocks)])
+    share = max(_PIECE_PAIRS // max(len(sources), 1), _LEAST_SHARE_PAIRS)
+    while waiting:
+        numbers: list[int] = []
+        last_key = b""
+        while waiting and (not numbers or waiting[0][0] <= last_key):
+            number = heapq.heappop(waiting)[1]
+            key = blocks[number][min(share, len(blocks[number])) - 1][0]
+            last_key = min(last_key, key) if numbers else key
+            numbers.append(number)
+        records: list[_R] = []
+        for number in numbers:
+            block = blocks[number]
+            count = bisect_right(block, last_key, 0, min(share, len(block)), key=_KEY)
+            records += block[:count]
+            del block[:count]
+            if not block:
+                block = blocks[number] = next(sources[number], block)
+            if block:
+                heapq.heappush(waiting, (block[0][0], number))
+        records.sort(key=_KEY)
+        yield records
