@@ -12,10 +12,9 @@ from random import Random
 
 import hiredis
 
-_INTERVAL_SECONDS = 0.25
-"""Between two writes of a client. There are so many clients that they keep their rate while the node is busy."""
-_CATCH_UP_SECONDS = 1.0
-"""A client that is later than this omits writes, so that no burst follows a pause."""
+_CONNECTIONS = 50
+_CATCH_UP_SECONDS = 2.0
+"""A client that is late sends the writes that are due as a pipeline, but omits those that are older than this."""
 
 Write = Callable[[Random], tuple[bytes, bytes]]
 
@@ -27,21 +26,24 @@ class Writes:
     errors: list[str] = field(default_factory=list)
 
 
-def _client(address: str, write: Write, writes: Writes, done: threading.Event) -> None:
+def _client(address: str, write: Write, interval: float, writes: Writes, done: threading.Event) -> None:
     rng, (host, port) = Random(), address.split(":")
-    due = time.monotonic() + rng.random() * _INTERVAL_SECONDS
+    due = time.monotonic() + rng.random() * interval
     try:
         with socket.create_connection((host, int(port)), timeout=120) as connection, connection.makefile("rb") as file:
             while not done.wait(max(0.0, due - time.monotonic())):
                 began = time.monotonic()
-                connection.sendall(hiredis.pack_command((b"SET", *write(rng))))
-                if (reply := file.readline()) == b"+OK\r\n":
-                    writes.waits.append(time.monotonic() - began)
-                elif reply:
-                    writes.errors.append(reply.decode().strip())
-                else:
-                    raise ConnectionResetError("the node has closed the connection")
-                due = max(due + _INTERVAL_SECONDS, time.monotonic() - _CATCH_UP_SECONDS)
+                due = max(due, began - _CATCH_UP_SECONDS)
+                count = 1 + int(max(0.0, began - due) / interval)
+                connection.sendall(b"".join([hiredis.pack_command((b"SET", *write(rng))) for _ in range(count)]))
+                for _ in range(count):
+                    if (reply := file.readline()) == b"+OK\r\n":
+                        writes.waits.append(time.monotonic() - began)
+                    elif reply:
+                        writes.errors.append(reply.decode().strip())
+                    else:
+                        raise ConnectionResetError("the node has closed the connection")
+                due += count * interval
     except OSError as error:
         writes.errors.append(str(error))
 
@@ -50,8 +52,8 @@ def _client(address: str, write: Write, writes: Writes, done: threading.Event) -
 def writing(address: str, write: Write, per_second: float) -> Iterator[Writes]:
     writes, done = Writes(), threading.Event()
     threads = [
-        threading.Thread(target=_client, args=(address, write, writes, done))
-        for _ in range(round(per_second * _INTERVAL_SECONDS))
+        threading.Thread(target=_client, args=(address, write, _CONNECTIONS / per_second, writes, done))
+        for _ in range(_CONNECTIONS if per_second else 0)
     ]
     for thread in threads:
         thread.start()
