@@ -65,6 +65,8 @@ FORMATS: Final = {
     6: Format(
         "0.6.0",
         "The members compare their data range by range. "
+        "Packets of the relay have a deadline, after which the leader asks which writes are still wanted. "
+        "Search indexes have the spellings of synonyms, and shapes of more than 128 KB. "
         "Snapshots are sent in one pass, and their receivers check them.",
     ),
 }
@@ -125,6 +127,11 @@ class Since:
     """Segments of version 1 (`redis_api.search.segments.stored`). The leader replaces older segments."""
 
     COMPARED_RANGES: Final = 6
+    SYNONYM_SPELLINGS: Final = 6
+    LONG_SHAPES: Final = 6
+    """A search of an earlier release fails if it reads a shape of more than 128 KB."""
+    RELAY_DEADLINES: Final = 6
+    """Nodes need not wait for it: older leaders ignore a deadline, and older followers send none."""
     ONE_PASS_SNAPSHOTS: Final = 6
     """The file of a snapshot has no checksum, because the receiver checks its records."""
 

@@ -1,6 +1,7 @@
 """Calls that read or write data: the leader executes them, and other nodes forward them over the relay.
 
-The head of a forwarded request is the path of the method. The bodies are its request and its response.
+The head of a forwarded request is the path of the method. The bodies are its request and its response. A signal names a
+write whose client has given up.
 """
 
 from __future__ import annotations
@@ -46,6 +47,9 @@ class _Outcome:
     def __init__(self) -> None:
         self.future: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
 
+    def has_left(self) -> bool:
+        return False  # the request is withdrawn then
+
     def answered(self, head: bytes, parts: list[bytes]) -> None:
         self.future.set_result(b"".join(parts))
 
@@ -68,7 +72,7 @@ class LeaderCalls:
         self._forwarder = forwarder
         self._timeout = request_timeout
         self._services: dict[bytes, Callable[[IncomingRequest], None]] = {}
-        self._tasks: dict[asyncio.Task[None], Follower] = {}
+        self._tasks: dict[asyncio.Task[None], IncomingRequest] = {}
         self._scheduler = scheduler
         self._writes_may_go_on = asyncio.Event()
         scheduler.on_writes_wait = self._writes_may_go_on.set
@@ -128,6 +132,8 @@ class LeaderCalls:
                 timeout = await self._wait_for_turn(timeout)
             if store.turns.is_over:
                 await store.turns.take()
+            if write:
+                timeout = await self._before_write(timeout)
             try:
                 return await store.execute(partial(self._attempt, waits, body), timeout=timeout)
             except Cold as cold:
@@ -135,6 +141,21 @@ class LeaderCalls:
             deadline = loop.time() + timeout
             await waits.wait_for(store.view, wanted)
             timeout = deadline - loop.time()
+
+    async def _before_write(self, timeout: float) -> float:
+        """Return the rest of the timeout, or raise KvError(NO_QUORUM) if there is none.
+
+        gRPC counts a deadline from the moment at which it reads the call. So after a pause of this process, a write
+        first waits for the cancellation that its client may have sent meanwhile."""
+        if seconds := min(self._store.outages.draining_seconds(), timeout / 2):
+            loop = asyncio.get_running_loop()
+            deadline = loop.time() + timeout
+            await asyncio.sleep(seconds)
+            timeout = deadline - loop.time()
+            self._store.outages.last_at()
+        if timeout <= 0:
+            raise KvError(Fault.NO_QUORUM, "the deadline has passed before the write began; nothing was changed")
+        return timeout
 
     def _attempt(self, waits: DiskWaits, body: Callable[[View], T], view: View) -> T:
         try:
@@ -159,7 +180,7 @@ class LeaderCalls:
 
     def _start(self, incoming: IncomingRequest, work: Coroutine[None, None, None]) -> None:
         task = asyncio.create_task(work)
-        self._tasks[task] = incoming.follower
+        self._tasks[task] = incoming
         task.add_done_callback(self._tasks.pop)
 
     def add_long_read(self, method: Method, read: LongRead) -> Call:
@@ -189,12 +210,16 @@ class LeaderCalls:
     async def _forward(self, method: Method, message: Message, leader: Leader, timeout: float) -> Any:
         outcome = _Outcome()
         request = Request(outcome)
-        request.write = method.write
+        if method.write:
+            timeout = await self._before_write(timeout)
+            request.write, request.expires_at = True, self._store.outages.checked_at + timeout
         self._relay.submit(request, GRPC, method.path.encode(), message.SerializeToString())
         try:
             await asyncio.wait([outcome.future], timeout=timeout)
         finally:
             sent = self._relay.withdraw(request)
+            if sent and method.write:
+                self._relay.signal(request, GRPC, self._relay.name_of(request))
         if outcome.future.done():
             return method.response.FromString(outcome.future.result())
         if not sent:
@@ -206,12 +231,15 @@ class LeaderCalls:
         self._services[incoming.head](incoming)
 
     def signal(self, head: bytes) -> None:
-        """Do nothing, because followers send no signals for gRPC calls."""
+        """Drop a write that still waits for its turn or for the disk."""
+        for task, incoming in self._tasks.items():
+            if incoming.name == head:
+                task.cancel()
 
     def closed(self, follower: Follower) -> None:
         """Drop the calls that wait, with their reads from the disk."""
-        for task, sender in self._tasks.items():
-            if sender is follower:
+        for task, incoming in self._tasks.items():
+            if incoming.follower is follower:
                 task.cancel()
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 from elastickv.kv.hooks import Hooks
+from elastickv.kv.outages import Outages
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.turns import Turns
 from elastickv.kv.view import View
@@ -73,6 +74,7 @@ class Store(Protocol):
     budget: Budget
     """Limits the memory that the clients of all APIs make this node hold."""
     long_work: LongWork
+    outages: Outages
     turns: Turns
     """Limits the time that the clients of all APIs take in one turn of the event loop."""
 

@@ -24,7 +24,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18\x65lastickv/pb/relay.proto\x12\x12\x65lastickv.relay.v1\"\x19\n\x07Opening\x12\x0e\n\x06origin\x18\x01 \x01(\x0c\"&\n\x07Welcome\x12\x0c\n\x04term\x18\x01 \x01(\x04\x12\r\n\x05index\x18\x02 \x01(\x04\"b\n\x06\x46rames\x12\r\n\x05kinds\x18\x01 \x03(\r\x12\x0b\n\x03ids\x18\x02 \x03(\x04\x12\r\n\x05heads\x18\x03 \x03(\x0c\x12\x0e\n\x06\x62odies\x18\x04 \x03(\x0c\x12\r\n\x05index\x18\x05 \x01(\x04\x12\x0e\n\x06\x62\x65hind\x18\x06 \x01(\x08\x62\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x18\x65lastickv/pb/relay.proto\x12\x12\x65lastickv.relay.v1\"\x19\n\x07Opening\x12\x0e\n\x06origin\x18\x01 \x01(\x0c\"&\n\x07Welcome\x12\x0c\n\x04term\x18\x01 \x01(\x04\x12\r\n\x05index\x18\x02 \x01(\x04\"w\n\x06\x46rames\x12\r\n\x05kinds\x18\x01 \x03(\r\x12\x0b\n\x03ids\x18\x02 \x03(\x04\x12\r\n\x05heads\x18\x03 \x03(\x0c\x12\x0e\n\x06\x62odies\x18\x04 \x03(\x0c\x12\r\n\x05index\x18\x05 \x01(\x04\x12\x0e\n\x06\x62\x65hind\x18\x06 \x01(\x08\x12\x13\n\x0b\x64\x65\x61\x64line_ms\x18\x07 \x01(\x04\x62\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -36,5 +36,5 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_WELCOME']._serialized_start=75
   _globals['_WELCOME']._serialized_end=113
   _globals['_FRAMES']._serialized_start=115
-  _globals['_FRAMES']._serialized_end=213
+  _globals['_FRAMES']._serialized_end=234
 # @@protoc_insertion_point(module_scope)

@@ -21,17 +21,19 @@ class Welcome(_message.Message):
     def __init__(self, term: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Frames(_message.Message):
-    __slots__ = ("kinds", "ids", "heads", "bodies", "index", "behind")
+    __slots__ = ("kinds", "ids", "heads", "bodies", "index", "behind", "deadline_ms")
     KINDS_FIELD_NUMBER: _ClassVar[int]
     IDS_FIELD_NUMBER: _ClassVar[int]
     HEADS_FIELD_NUMBER: _ClassVar[int]
     BODIES_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
+    DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
     kinds: _containers.RepeatedScalarFieldContainer[int]
     ids: _containers.RepeatedScalarFieldContainer[int]
     heads: _containers.RepeatedScalarFieldContainer[bytes]
     bodies: _containers.RepeatedScalarFieldContainer[bytes]
     index: int
     behind: bool
-    def __init__(self, kinds: _Optional[_Iterable[int]] = ..., ids: _Optional[_Iterable[int]] = ..., heads: _Optional[_Iterable[bytes]] = ..., bodies: _Optional[_Iterable[bytes]] = ..., index: _Optional[int] = ..., behind: _Optional[bool] = ...) -> None: ...
+    deadline_ms: int
+    def __init__(self, kinds: _Optional[_Iterable[int]] = ..., ids: _Optional[_Iterable[int]] = ..., heads: _Optional[_Iterable[bytes]] = ..., bodies: _Optional[_Iterable[bytes]] = ..., index: _Optional[int] = ..., behind: _Optional[bool] = ..., deadline_ms: _Optional[int] = ...) -> None: ...

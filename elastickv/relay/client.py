@@ -12,12 +12,15 @@ A request fails when it waits, or is in doubt, for the request timeout, and at o
 A request that was sent has no timeout as long as the link is not silent: the leader limits the time for a commit, and a
 script or a blocking command may take long. A blocking command that was sent waits longer for a leader
 (`Request.patience`).
+
+Each packet has a deadline. If it arrives later, the leader asks which writes are still wanted (`frames.LATE`).
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Final, Protocol
@@ -26,6 +29,7 @@ from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.forwarding import FIRST_PAUSE, MAX_PAUSE
+from elastickv.kv.outages import LATE_SECONDS
 from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
@@ -63,7 +67,11 @@ UNKNOWN: Final = {
 
 
 class Caller(Protocol):
-    """Gets one of these calls for each `RelayClient.submit`, in a later turn of the event loop."""
+    """Gets one call of `answered`, `again` or `failed` for each `RelayClient.submit`, in a later turn of the event
+    loop."""
+
+    def has_left(self) -> bool:
+        """Whether the client has given up, so that its write must not begin any more."""
 
     def answered(self, head: bytes, parts: list[bytes]) -> None: ...
 
@@ -87,6 +95,10 @@ class Request:
         """Returns for how many more seconds a patient request wants to wait."""
         self.waits_until = 0.0
         """After the loss of its stream, the request does not fail for lack of a leader before this loop time."""
+        self.expires_at = math.inf
+        """When the client gives up, if it has said so. Like `submitted_at`, this is a time of the monotonic clock."""
+        self.submitted_at = 0.0
+        """When the client of this write was last known to wait."""
         self.id = 0
         """The ID with which the request was last sent."""
         self.pending = False
@@ -128,6 +140,7 @@ class RelayClient:
         self.unknown = dict.fromkeys(UNKNOWN, 0)
         self._store = store
         self._view = store.view
+        self._outages = store.outages
         self._dial = dial
         self._origin = origin
         self._timeout = request_timeout
@@ -142,6 +155,8 @@ class RelayClient:
         self._opening: asyncio.Task[None] | None = None
         self._answered_to = 0
         """The receipts of all entries up to this index have come over `_link`."""
+        self._due_at = math.inf
+        """When the most urgent write of the next packet must have reached the leader."""
         self._last_id = 0
         self._last_lost = 0
         """The last request ID when a stream was last lost. Requests with greater IDs were sent over `_link`."""
@@ -180,7 +195,9 @@ class RelayClient:
     # requests
 
     def submit(self, request: Request, api: int, head: bytes, body: bytes) -> None:
+        """Before a write, the caller must have consulted `Store.outages`."""
         request.pending = True
+        request.submitted_at = self._outages.checked_at
         link = self._link
         if link is None or not self._leader_known:
             request.deadline = request.deadline or self._loop.time() + self._timeout
@@ -190,9 +207,20 @@ class RelayClient:
         self._last_id += 1
         request.id = self._last_id
         self._sent[request.id] = request
+        if request.write:
+            self._due_at = min(self._due_at, request.submitted_at + LATE_SECONDS, request.expires_at)
         link.send(api + (frames.WRITE if request.write else frames.READ), request.id, head, body)
         if self._timer is None:
             self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
+
+    def _deadline_ms(self) -> int:
+        clock = self._outages.clock
+        seconds, self._due_at = min(self._due_at - clock.monotonic(), LATE_SECONDS), math.inf
+        return max(1, clock.wall_ms() + int(1000 * seconds))
+
+    def name_of(self, request: Request) -> bytes:
+        """Return the `IncomingRequest.name` of a request that was sent."""
+        return frames.request_name(self._origin, request.id)
 
     def signal(self, request: Request, api: int, head: bytes) -> None:
         """Send a message that the leader handles after the request. Without a stream nothing is sent, because the
@@ -284,6 +312,8 @@ class RelayClient:
                 continue
             parts = [body] if link is None else link.whole_body(request_id, body)
             if request is None:
+                if link is not None and kind == frames.LATE:
+                    self._list_wanted(link)
                 continue
             head = arrived.heads[position]
             if kind == frames.ANSWER:
@@ -304,6 +334,17 @@ class RelayClient:
                 if error.fault is Fault.OUTCOME_UNKNOWN and request.write:
                     self.unknown["no_memory" if error.code is Code.DROPPED else "no_majority"] += 1
                 self._fail(request, error)
+
+    def _list_wanted(self, link: Link) -> None:
+        writes = [request for request in self._sent.values() if request.write]
+        for request in writes:
+            self._note_delay(request)
+        wanted = [b"%d" % request.id for request in writes if not request.caller.has_left()]
+        link.send(frames.WANTED, 0, b" ".join([b"%d" % self._last_id, *wanted]), b"")
+
+    def _note_delay(self, request: Request) -> None:
+        if request.write and not request.patient:
+            self._outages.note_delay(request.submitted_at)
 
     # the fate of requests
 
@@ -425,6 +466,7 @@ class RelayClient:
             else:
                 self.repeated += request.losses > 0
                 request.pending = False
+                self._note_delay(request)
                 request.caller.again()
                 if not request.pending:
                     request.end()
@@ -466,7 +508,7 @@ class RelayClient:
 
     async def _open(self, leader: Leader) -> None:
         stream = await self._dial(leader.id, leader.address)
-        link = Link(stream, int)
+        link = Link(stream, int, self._deadline_ms)
         try:
             await stream.write(pb.Opening(origin=self._origin).SerializeToString())
             packet = await stream.read()

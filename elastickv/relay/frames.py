@@ -23,6 +23,10 @@ WRITE: Final = 2
 SIGNAL: Final = 3
 """A message about earlier requests. It gets no reply."""
 
+WANTED: Final = 10
+"""The answer to LATE, for all APIs. The head has the ID of the last request, and then those of the writes whose clients
+still wait, with spaces between them. The leader refuses all other writes up to the last ID that it has not begun."""
+
 # From the leader.
 ANSWER: Final = 4
 INTERIM: Final = 5
@@ -31,6 +35,8 @@ EXECUTED: Final = 6
 """A receipt without the reply, which is too large for the log."""
 FAILURE: Final = 7
 """The head is the name of a `Fault`, and from format 4 on a space and a `Code`. The body is the message."""
+LATE: Final = 11
+"""A packet has arrived after its deadline. The leader executes no further request until it gets WANTED."""
 
 # From both.
 PING: Final = 8
@@ -60,6 +66,7 @@ class Frames:
         self.bodies: list[bytes] = []
         self.index = 0
         self.behind = False
+        self.deadline_ms = 0
 
     def add(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
         self.kinds.append(kind)
@@ -71,6 +78,8 @@ class Frames:
         message = pb.Frames(kinds=self.kinds, ids=self.ids, heads=self.heads, bodies=self.bodies, index=self.index)
         if self.behind:
             message.behind = True
+        if self.deadline_ms:
+            message.deadline_ms = self.deadline_ms
         return message.SerializeToString()
 
 
@@ -83,7 +92,12 @@ def decode(data: bytes) -> Frames:
     frames.bodies = message.bodies[:]
     frames.index = message.index
     frames.behind = message.behind
+    frames.deadline_ms = message.deadline_ms
     return frames
+
+
+def request_name(origin: bytes, request_id: int) -> bytes:
+    return b"%d %b" % (request_id, origin)
 
 
 def dropped(fault: Fault) -> KvError:
@@ -114,11 +128,12 @@ class Link:
 
     Large frames are cut into pieces, which take turns and are only sent while the network keeps up."""
 
-    def __init__(self, stream: PacketStream, index: Callable[[], int]) -> None:
-        """`index` returns `Frames.index` for a packet."""
+    def __init__(self, stream: PacketStream, index: Callable[[], int], deadline_ms: Callable[[], int] = int) -> None:
+        """`index` and `deadline_ms` return these fields of `Frames` for a packet."""
         self.stream = stream
         self.closed = False
         self._index = index
+        self._deadline_ms = deadline_ms
         self._call_soon = asyncio.get_running_loop().call_soon
         self._next = Frames()
         self._scheduled = False
@@ -170,6 +185,7 @@ class Link:
                 self._large[request_id] = rest
         if frames.kinds:
             frames.index = self._index()
+            frames.deadline_ms = self._deadline_ms()
             frames.behind = bool(self._large)
             self.stream.send(frames.encode())
         if self.stream.is_writable:

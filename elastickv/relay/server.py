@@ -19,6 +19,7 @@ from typing import Final, Protocol
 from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
+from elastickv.kv.outages import LATE_SECONDS, client_has_left
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.view import View
 from elastickv.marks import reached
@@ -67,6 +68,12 @@ class Follower:
         self.replies: list[_Reply] = []
         """The large replies, which count against the memory budget. Some may have been sent already."""
         self.parked: deque[IncomingRequest] = deque()
+        self._held: list[IncomingRequest] | None = None
+        """The requests since a late packet, until the follower has said which writes are still wanted."""
+        self._asked_at = self._patience_seconds = 0.0
+        self._last_listed = 0
+        self._wanted: set[int] = set()
+        """The writes up to the ID `_last_listed` that may be executed."""
 
     @property
     def late(self) -> bool:
@@ -104,11 +111,17 @@ class Follower:
         self.server.work_unless_scheduled()
 
     def received(self, packet: bytes) -> None:
-        arrived, link, queue = frames.decode(packet), self.link, self.server.queue
+        arrived, link = frames.decode(packet), self.link
+        if self._held is None and 0 < arrived.deadline_ms < self.server.clock.wall_ms():
+            reached("the leader holds the requests of a late packet")
+            self._held = []
+            self._ask(LATE_SECONDS)
         for position, kind in enumerate(arrived.kinds):
             request_id, body = arrived.ids[position], arrived.bodies[position]
             if kind == frames.PING:
                 link.send(kind, 0, b"", b"")
+            elif kind == frames.WANTED:
+                self._release(arrived.heads[position])
             elif self.dropped and request_id in self.dropped:
                 if kind != frames.PIECE:
                     self.dropped.remove(request_id)
@@ -118,8 +131,37 @@ class Follower:
                 self.server.store.budget.note(len(body))
             else:
                 body = body or b"".join(link.whole_body(request_id, body))
-                queue.append(IncomingRequest(self, kind, request_id, arrived.heads[position], body))
+                self._take(IncomingRequest(self, kind, request_id, arrived.heads[position], body))
         self.server.work_unless_scheduled()
+
+    def _take(self, incoming: IncomingRequest) -> None:
+        if self._held is not None:
+            self._held.append(incoming)
+        elif (
+            incoming.id > self._last_listed
+            or incoming.id in self._wanted
+            or incoming.kind & frames.KIND_BITS != frames.WRITE
+        ):
+            self.server.queue.append(incoming)
+        else:
+            reached("the leader refuses a write whose client has left")
+            incoming.fail(client_has_left())
+
+    def _ask(self, patience_seconds: float) -> None:
+        self._asked_at, self._patience_seconds = self.server.clock.monotonic(), patience_seconds
+        self.link.send(frames.LATE, 0, b"", b"")
+
+    def _release(self, listed: bytes) -> None:
+        """Continue with the held requests, unless the follower's answer is late, too. The patience grows, so that a
+        link which is always slow still works."""
+        if self.server.clock.monotonic() - self._asked_at > self._patience_seconds:
+            self._ask(2 * self._patience_seconds)
+            return
+        ids = [int(word) for word in listed.split()]
+        self._last_listed, self._wanted = ids[0], set(ids[1:])
+        held, self._held = self._held or [], None
+        for incoming in held:
+            self._take(incoming)
 
     def close(self) -> None:
         if not self.link.closed:
@@ -140,6 +182,11 @@ class IncomingRequest:
         self._begun = False
         """Whether a part of the request may have taken effect. Then the follower must learn the outcome
         from the log."""
+
+    @property
+    def name(self) -> bytes:
+        """With this, a signal can name the request."""
+        return frames.request_name(self.follower.origin, self.id)
 
     def answer(self, head: bytes, parts: list[bytes]) -> None:
         """Reply to the request that was just executed. Calls `Store.settle`."""
@@ -296,7 +343,7 @@ class RelayServer:
         """The services by the number of their API. Each API registers its own service."""
         self.followers: dict[str, Follower] = {}
         self.queue: deque[IncomingRequest] = deque()
-        self._clock = clock
+        self.clock = clock
         self._loop = asyncio.get_running_loop()
         self._scheduled = False
         self._stopped = False
@@ -374,7 +421,7 @@ class RelayServer:
             self._scheduled = True
             turns.wait(self._work)
             return
-        now = self._clock.stopwatch_ns()
+        now = self.clock.stopwatch_ns()
         turn_end = now + THRESHOLDS.slice_ns
         clock_due = 0
         while queue:
@@ -383,11 +430,11 @@ class RelayServer:
                 break
             if now > clock_due:
                 clock_due = now + CLOCK_NS
-                self.view.now_ms = self._clock.wall_ms()
+                self.view.now_ms = self.clock.wall_ms()
             incoming = queue.popleft()
             if not (incoming.follower.link.closed or incoming.follower.park(incoming)):
                 self._execute(incoming)
-            now = self._clock.stopwatch_ns()
+            now = self.clock.stopwatch_ns()
         turns.worked_until(now)
 
     def _execute(self, incoming: IncomingRequest) -> None:

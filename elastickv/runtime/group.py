@@ -27,6 +27,7 @@ from elastickv.kv.batch import Batch
 from elastickv.kv.executor import Executor
 from elastickv.kv.fetching import Fetcher
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.outages import Outages
 from elastickv.kv.replicator import Lease, ReadRound
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.long_work import Kind as WorkKind
@@ -166,6 +167,7 @@ class Group:
         self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.leaderless = Leaderless(replica, transport)
+        self.outages = Outages(clock)
         self.round_trips = RoundTrips()
         self.stopped = False
         self.leader_changes = 0
@@ -195,6 +197,7 @@ class Group:
         self.process_ready()  # a copy of a member must know the configuration before it connects to anything
         await self.transport.start(self)
         self.membership.set_peers()
+        self.outages.watch(replica.last_contact, replica.settings.heartbeat_interval)
         self._ticked_at = replica.clock.monotonic()
         self._tick_handle = replica.loop.call_later(replica.settings.tick_interval, self._guarded, self._tick)
         if replica.peers.voters == {replica.settings.node_id}:
@@ -274,6 +277,7 @@ class Group:
         now = replica.clock.monotonic()
         interval = replica.settings.tick_interval
         self._tick_handle = replica.loop.call_later(interval, self._guarded, self._tick)
+        self.outages.look(now)
         missed = int((now - self._ticked_at) / interval)
         if missed > 1:
             # The event loop was blocked, and messages that arrived meanwhile have not been read yet. So a follower does

@@ -358,6 +358,15 @@ class Replica:
         heard_at = self.peers.last_message_at.get(node_id, -inf)
         return self.clock.monotonic() - heard_at <= self.settings.election_timeout
 
+    def last_contact(self) -> float:
+        """Return when this node last heard from its leader, or as the leader from a majority of the voters."""
+        heard_at, own_id = self.peers.last_message_at, self.settings.node_id
+        if self.node.leader != own_id:
+            return heard_at.get(self.node.leader, -inf)
+        now = self.clock.monotonic()
+        times = sorted([now if voter == own_id else heard_at.get(voter, -inf) for voter in self.peers.voters])
+        return times[(len(times) - 1) // 2] if times else -inf
+
     def applied_mark(self) -> Applied:
         return Applied(
             self.machine.index, self.machine.term, self.conf_state, self.conf_index, writer=self.data_dir.instance

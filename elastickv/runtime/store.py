@@ -49,6 +49,7 @@ class GroupStore:
         self._group = group
         self._replica = group.replica
         self.long_work = group.replica.long_work
+        self.outages = group.outages
         self._executor = group.executor
         self._view = group.replica.view
         self.hooks = group.executor.hooks

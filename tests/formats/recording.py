@@ -119,7 +119,7 @@ class _Receipts(NamedTuple):
 
 
 def _fields(packet: frames.Frames) -> object:
-    return packet.kinds, packet.ids, packet.heads, packet.bodies, packet.index
+    return packet.kinds, packet.ids, packet.heads, packet.bodies, packet.index, packet.deadline_ms
 
 
 def _read_frames(data: bytes) -> object:
@@ -145,6 +145,14 @@ def _relay_records(layer: Layer) -> Iterator[tuple[str, Encoded]]:
     yield "relay frames", Encoded(packet.encode(), _read_frames, _fields(packet))
 
 
+def _late_packet_records() -> Iterator[tuple[str, Encoded]]:
+    packet = frames.Frames()
+    packet.deadline_ms = 1_700_000_000_000
+    packet.add(frames.LATE, 0, b"", b"")
+    packet.add(frames.WANTED, 0, b"9 7 8", b"")
+    yield "relay frames with a deadline", Encoded(packet.encode(), _read_frames, _fields(packet))
+
+
 def _failure_records(version: int) -> Iterator[tuple[str, Encoded]]:
     def read(head: bytes) -> tuple[Fault, Code]:
         error = frames.read_failure(head, b"why")
@@ -152,6 +160,8 @@ def _failure_records(version: int) -> Iterator[tuple[str, Encoded]]:
 
     head = frames.failure_head(frames.dropped(Fault.OVERLOAD), version)
     yield "head of a failure in the relay", Encoded(head, read, (Fault.OVERLOAD, Code.DROPPED))
+    if version >= Since.RELAY_DEADLINES:
+        yield from _late_packet_records()
 
 
 def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:

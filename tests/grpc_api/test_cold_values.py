@@ -137,6 +137,20 @@ async def test_the_reads_of_a_caller_that_has_left_are_dropped(relayed):
             await eventually(lambda: not disk.fetcher.waiting, timeout=1)
 
 
+async def test_the_leader_drops_a_waiting_write_that_its_follower_has_given_up():
+    store, _ = filled_store()
+    before = dict(store.engine.data)
+    async with slow_disk(store) as disk, entrance(store, relayed=True) as (node, _):
+        disk.evict()
+        with disk.held():
+            call = asyncio.create_task(node.call("RawKV/RawPut", key=KEYS[0]))
+            await disk.until_reading()
+            call.cancel()
+            await eventually(lambda: not disk.fetcher.waiting, timeout=1)
+        await node.call("RawKV/RawGet", key=KEYS[0])
+    assert store.engine.data == before
+
+
 async def test_a_write_that_the_disk_delays_too_long_is_refused_without_an_effect():
     store, _ = filled_store()
     before = dict(store.engine.data)

@@ -5,6 +5,7 @@ import sys
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.outages import Presence
 from elastickv.redis_api.client.relay_service import RelayService, RemoteClient
 from elastickv.relay import frames
 from elastickv.relay.client import RelayClient
@@ -163,6 +164,16 @@ def a_silent_stream_is_not_noticed(monkeypatch):
 def pieces_are_joined_in_the_wrong_order(monkeypatch):
     original = Link.whole_body
     monkeypatch.setattr(Link, "whole_body", lambda link, *rest: original(link, *rest)[::-1])
+
+
+@inject(0, "impatient_set", faults=("pause_follower",))
+def commands_of_clients_that_have_left_are_forwarded(monkeypatch):
+    monkeypatch.setattr(Presence, "has_left", lambda presence: False)
+
+
+@inject(0, "impatient_put", faults=("mute_follower",))
+def packets_have_no_deadline(monkeypatch):
+    monkeypatch.setattr(RelayClient, "_deadline_ms", lambda client: 0)
 
 
 # -- the test ---------------------------------------------------------------------------------------------------------

@@ -10,7 +10,8 @@ import pytest
 
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
-from tests.kit.sim.forwarding.faults import LEADER_FAULTS
+from tests.kit.sim.forwarding.faults import FURTHER_FAULTS, LEADER_FAULTS
+from tests.kit.sim.forwarding.impatience import ImpatientClient
 from tests.kit.sim.forwarding.requests import FEEDERS, KINDS
 from tests.kit.sim.runner import run_seed
 
@@ -28,7 +29,8 @@ def test_the_seeds_pass_and_reach_every_kind_of_request_fault_and_outcome():
         assert isinstance(outcome, Result), str(outcome)
         counts.update(outcome.counts)
     assert all(counts[f"request: {kind}"] > 10 for kind in (*KINDS, *FEEDERS.values())), counts
-    assert all(counts[f"fault: {kind}"] for kind in LEADER_FAULTS), counts
+    assert all(counts[f"fault: {kind}"] for kind in LEADER_FAULTS + FURTHER_FAULTS), counts
+    assert counts["writes that were given up"] > 10, counts
     assert all(counts[f"unknown: {reason}"] for reason in ("no_majority", "large_reply")), counts
     assert min(counts["broken streams"], counts["answered from the log"], counts["sent again"]) > 10, counts
 
@@ -99,3 +101,31 @@ def test_blocked_clients_stay_blocked_with_the_rest_of_their_timeout(loss):
     cluster = ForwardingCluster(0, kinds=(), disturb=disturb, **QUIET)
     cluster.run()
     assert cluster.troubles == []
+
+
+@pytest.mark.parametrize("kind", ["impatient_set", "impatient_put"])
+@pytest.mark.parametrize(
+    ("fault", "at_leader", "seconds"),
+    [
+        ("pause", True, 4.0),
+        ("pause", False, 0.8),
+        ("isolate", True, 4.0),
+        ("isolate", False, 0.8),
+        ("isolate", False, 4.0),
+        ("mute", False, 0.8),
+        ("mute", False, 4.0),
+    ],
+)
+def test_a_write_that_was_given_up_does_not_overwrite_the_next_one(kind, fault, at_leader, seconds):
+    async def disturb(cluster):
+        await cluster.wait_for_replies(10, 5.0)
+        leader = await cluster.serving()
+        node = leader if at_leader else next(node for node in cluster.nodes.values() if node is not leader)
+        getattr(cluster.faults, fault)(node, seconds)
+        client = ImpatientClient(cluster, uses_dynamodb=kind == "impatient_put")
+        await client.write_twice(node, timeout=0.3, window_seconds=0)
+        cluster.fault_schedule.over = True
+        await asyncio.sleep(seconds + 2)
+
+    cluster = ForwardingCluster(0, kinds=(kind,), disturb=disturb, **QUIET | {"think_seconds": 0.5})
+    assert cluster.run().counts["writes that were given up"]

@@ -40,6 +40,7 @@ from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestR
 from elastickv.dynamodb_api.http.relaying import RelayedRequest
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
+from elastickv.kv.outages import Presence, client_has_left
 from elastickv.kv.ports import Ticket
 from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
@@ -86,6 +87,7 @@ class Connection(asyncio.Protocol):
         self._long = 0
         """The number of requests that wait for `LongRequests`. Later requests wait there, too, to keep their order."""
         self._transport: asyncio.Transport | None = None
+        self._presence = Presence(context.store.outages)
         self._congested = False
         """The client does not read its responses fast enough."""
         self.held = HeldInput()
@@ -105,6 +107,7 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)  # uvloop's class does not inherit from asyncio.Transport
+        self._presence.transport = transport
         if peer := transport.get_extra_info("peername"):
             self._client = f"{peer[0]}:{peer[1]}"
         raw_socket = transport.get_extra_info("socket")
@@ -125,7 +128,7 @@ class Connection(asyncio.Protocol):
         self._buffered_bytes = 0
         self._reader.close()
         self.held.clear()
-        self._transport = None
+        self._transport = self._presence.transport = None
         for caller in self._long_callers():
             self._context.long_requests.abandon(caller)
         self._outbox.clear()
@@ -289,6 +292,7 @@ class Connection(asyncio.Protocol):
             if self._discarded > MAX_DISCARDED:
                 self.abort()
             return
+        self._presence.note_input(len(data))
         self.last_active = self._context.loop.time()
         if self._congested or self.held.size:
             self.receiving_since = 0.0
@@ -395,6 +399,8 @@ class Connection(asyncio.Protocol):
         if parsed is None and (context.store.serving or exchange.outcome not in REFUSED_KEYS):
             return
         if parsed is not None and context.store.serving:
+            if self.refuses_outlived(exchange):
+                return
             view = context.view
             if not executed:
                 view.now_ms = context.clock.wall_ms()
@@ -407,6 +413,15 @@ class Connection(asyncio.Protocol):
             context.local_reads.join(partial(self._read_here, exchange, parsed, context.router.verify))
         else:
             self._forward(exchange)
+
+    def has_left(self) -> bool:
+        return self._presence.has_left()
+
+    def refuses_outlived(self, exchange: Exchange) -> bool:
+        if exchange.route is None or not exchange.route.write or not self._presence.has_left():
+            return False
+        set_error(exchange, client_has_left())
+        return True
 
     def _read_here(
         self, exchange: Exchange, parsed: dict[str, Any] | None, verify: Verify | None, confirmed: bool
@@ -507,7 +522,9 @@ class Connection(asyncio.Protocol):
         exchange.response = b""
         exchange.outcome = "ok"
         context = self._context
-        if context.relay.usable:
+        if self.refuses_outlived(exchange):
+            context.loop.call_soon(self.forwarded, exchange)  # the caller may be walking through the outbox
+        elif context.relay.usable:
             RelayedRequest(context.relay, self, exchange).submit()
         else:
             context.start(self._forward_in_format_1(exchange))
@@ -519,7 +536,7 @@ class Connection(asyncio.Protocol):
     def _execute(self, exchange: Exchange) -> None:
         context = self._context
         parsed = context.router.find(exchange)
-        if parsed is not None:
+        if parsed is not None and not self.refuses_outlived(exchange):
             context.view.now_ms = context.clock.wall_ms()
             if self._run(exchange, parsed):
                 self._settle([exchange])

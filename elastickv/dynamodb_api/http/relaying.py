@@ -29,6 +29,12 @@ from elastickv.relay.server import Follower, IncomingRequest
 class Client(Protocol):
     """The connection of a client."""
 
+    def has_left(self) -> bool:
+        """Whether the client has left during an outage of this node (`kv.outages`)."""
+
+    def refuses_outlived(self, exchange: Exchange) -> bool:
+        """If the request is a write and the client `has_left`, set an error as its response, and return True."""
+
     def execute_here(self, exchange: Exchange) -> None:
         """Execute the request on this node, which has become the leader."""
 
@@ -56,6 +62,9 @@ class RelayedRequest:
         head = b"\n".join((http.target, http.encoding, http.url, http.client.encode(), http.signer, http.head))
         self._relay.submit(self._request, DYNAMODB, head, http.encoded_body)
 
+    def has_left(self) -> bool:
+        return self._client.has_left()
+
     def answered(self, head: bytes, parts: list[bytes]) -> None:
         exchange, self._request = self._exchange, None
         body = parts[0] if len(parts) == 1 else b"".join(parts)
@@ -70,6 +79,9 @@ class RelayedRequest:
         if self._relay.is_leader:
             self._request = None
             self._client.execute_here(self._exchange)
+        elif self._client.refuses_outlived(self._exchange):
+            self._request = None
+            self._client.forwarded(self._exchange)
         else:
             self.submit()
 

@@ -24,6 +24,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final, cast
 
+from elastickv.kv.outages import Presence, client_has_left
 from elastickv.network.closing import end_output
 from elastickv.process.budget import connection_bytes
 from elastickv.process.descriptors import are_scarce
@@ -39,9 +40,9 @@ from elastickv.redis_api.client.input import Input
 from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import admit
-from elastickv.redis_api.client.pending import Answered, Entry, bytes_of, first_commands
+from elastickv.redis_api.client.pending import Answered, Entry, Transaction, bytes_of, first_commands
 from elastickv.redis_api.client.sockets import address_of, set_blocked, set_socket_options
-from elastickv.redis_api.codecs.errors import MAX_CLIENTS
+from elastickv.redis_api.codecs.errors import MAX_CLIENTS, from_fault
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
@@ -84,6 +85,7 @@ class Connection(asyncio.Protocol):
         self._stats = hub.state.stats
         self._store = hub.state.store
         self.transport: asyncio.Transport | None = None
+        self._presence = Presence(self._store.outages)
         self.backlog: deque[Entry] = deque()
         """Commands that were not executed yet."""
         self.output = output = Output(hub.sender, self)
@@ -126,7 +128,7 @@ class Connection(asyncio.Protocol):
             self.input.closed = True
             return
         stats.connections_received += 1
-        self.input.transport = self.output.transport = transport
+        self.input.transport = self.output.transport = self._presence.transport = transport
         session = self.session
         session.address = address_of(transport.get_extra_info("peername"))
         session.local_address = address_of(transport.get_extra_info("sockname"))
@@ -190,7 +192,8 @@ class Connection(asyncio.Protocol):
         self._stats.bytes_in += size
         self.session.bytes_in += size
         parser = self.input.parser
-        fast = self._fast_path and self._store.serving and not self._state.some_wait
+        self._presence.note_input(size)
+        fast = self._fast_path and self._store.serving and not (self._state.some_wait or self._presence.has_left())
         if fast and size <= self._state.single_command_bytes:
             argv = parser.parse_single(data)
             if argv is not None:
@@ -274,11 +277,11 @@ class Connection(asyncio.Protocol):
             self.output.release_pushes()
         backlog = self.backlog
         turn_end = 0
+        if backlog:
+            self._drop_outlived_writes()
         while True:
             state = self.state
-            if (state is not State.EXECUTING and state is not State.FOLLOWING) or not (
-                backlog or self.input.parse_rest()
-            ):
+            if (state is not State.EXECUTING and state is not State.FOLLOWING) or not (backlog or self._parse_rest()):
                 break
             entry = backlog[0]
             # The first command is always taken: the relay counts a lost request only if it is repeated at once.
@@ -300,6 +303,31 @@ class Connection(asyncio.Protocol):
         idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
         self._fast_path = idle and self.session.plain and self.forwarder.leave()
         self.input.adjust_reading()
+
+    def _parse_rest(self) -> bool:
+        if not self.input.parse_rest():
+            return False
+        self._drop_outlived_writes()
+        return True
+
+    def has_left(self) -> bool:
+        return self._presence.has_left()
+
+    def _drop_outlived_writes(self) -> None:
+        """If the client has left during an outage, end the connection with an error in place of its first write."""
+        if not self._presence.has_left():
+            return
+        backlog, harmless = self.backlog, 0
+        for entry in backlog:
+            if isinstance(entry, Transaction) or (isinstance(entry, list) and not self._rules.only_reads(entry)):
+                break
+            harmless += 1
+        if harmless < len(backlog):
+            while len(backlog) > harmless:
+                backlog.pop()
+            error = from_fault(client_has_left())
+            self._stats.error(error.text)
+            backlog.append(Answered(encode(error), last=True))
 
     def _slice_ns(self) -> int:
         state = self._state

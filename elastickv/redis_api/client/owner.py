@@ -38,6 +38,9 @@ class Owner(Link, Waiter, Protocol):
     def advance(self) -> None:
         """Execute or forward the commands of the backlog, as far as that is possible now."""
 
+    def has_left(self) -> bool:
+        """Whether the client has left during an outage of this node (`kv.outages`)."""
+
     def outbox_changed(self) -> None:
         """Continue with what had to wait for the replies in the outbox."""
 

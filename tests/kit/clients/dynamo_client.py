@@ -54,13 +54,15 @@ def normal(value: Any) -> Any:
 CREDENTIALS = {"aws_access_key_id": "test", "aws_secret_access_key": "secret"}
 
 
-def client(url: str, service: str = "dynamodb", region: str = "us-east-1", **options: Any) -> Any:
+def client(
+    url: str, service: str = "dynamodb", region: str = "us-east-1", read_timeout: float = 20, **options: Any
+) -> Any:
     """A boto3 client without retries, so that tests see every failure."""
     return boto3.client(
         service,
         endpoint_url=url,
         region_name=region,
-        config=Config(retries={"max_attempts": 0}, connect_timeout=5, read_timeout=20),
+        config=Config(retries={"max_attempts": 0}, connect_timeout=5, read_timeout=read_timeout),
         **{**CREDENTIALS, **options},
     )
 

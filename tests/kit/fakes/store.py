@@ -13,6 +13,7 @@ from elastickv.formats import SUPPORTED
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
+from elastickv.kv.outages import Outages
 from elastickv.kv.ports import Leader, Ticket, Waiter
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.turns import Turns
@@ -82,6 +83,7 @@ class FakeStore:
         self.clock = clock or ManualClock()
         self.budget = Budget()
         self.long_work = LongWork()
+        self.outages = Outages(self.clock)
         self.turns = Turns(self.clock.stopwatch_ns, _in_next_turn)
         self.view = View(self.engine, HybridClock(self.clock))
         self.view.format_version = SUPPORTED.newest

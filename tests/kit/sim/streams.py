@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import struct
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
@@ -231,6 +232,53 @@ class Stream(asyncio.Transport):
         return len(self._out)
 
 
+class HalfClosingStream(Stream):
+    """A node's side of a connection that stays open when the client has closed it, as it does with a real kernel.
+    It is also its own socket."""
+
+    _has_end = _has_told_end = False
+    _received_at = 0.0
+
+    def take(self, data: bytes) -> None:
+        self._received_at = self._streams.world.now
+        super().take(data)
+
+    def lose(self) -> None:
+        self._has_end = True
+        self.loop.call_soon(self._deliver)
+
+    def resume_reading(self) -> None:
+        self._reading = True
+        self.loop.call_soon(self._deliver)
+
+    def _deliver(self) -> None:
+        super()._deliver()
+        if self._has_end and self._reading and not (self._has_told_end or self._closing):
+            self._has_told_end = True
+            if not self._protocol.eof_received():
+                self.close()
+
+    def can_write_eof(self) -> bool:
+        return True
+
+    def write_eof(self) -> None:
+        self.close()
+
+    def get_extra_info(self, name: str, default: Any = None) -> Any:
+        return self if name == "socket" else super().get_extra_info(name, default)
+
+    def fileno(self) -> int:
+        return 0
+
+    def setsockopt(self, level: int, option: int, value: int) -> None:
+        """Simulated connections have no options."""
+
+    def getsockopt(self, level: int, option: int, size: int) -> bytes:
+        """Return TCP_INFO, with the state ESTABLISHED or CLOSE_WAIT."""
+        silent_ms = int(1000 * (self._streams.world.now - self._received_at))
+        return struct.pack("=B51xI", 8 if self._has_end else 1, silent_ms)
+
+
 class Server:
     """The result of `create_server`."""
 
@@ -316,7 +364,9 @@ class Streams:
         self.listeners[ip, port] = loop, factory
         return Server(self, port)
 
-    def connect(self, caller: NodeLoop, protocol: asyncio.Protocol, port: int, ip: str = LOCAL) -> Stream | None:
+    def connect(
+        self, caller: NodeLoop, protocol: asyncio.Protocol, port: int, ip: str = LOCAL, far_class: type[Stream] = Stream
+    ) -> Stream | None:
         """Connect to a server. Returns None if nothing listens there."""
         found = self.listeners.get((ip, port))
         if found is None or found[0].is_closed():
@@ -325,7 +375,7 @@ class Streams:
         loop.call_soon(lambda: answering.connection_made(far))  # before a task that the factory starts
         with loop.inside():
             answering = factory()
-        near, far = Stream(self, caller, protocol, port), Stream(self, loop, answering, port)
+        near, far = Stream(self, caller, protocol, port), far_class(self, loop, answering, port)
         near.peer, far.peer = far, near
         near.between_nodes = far.between_nodes = caller.name != "clients"
         near.own_port = next(self._ports)

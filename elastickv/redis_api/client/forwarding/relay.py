@@ -260,6 +260,9 @@ class RelayForwarder(Forwarder):
 
     # relay.client.Caller
 
+    def has_left(self) -> bool:
+        return self.owner.has_left()
+
     def answered(self, head: bytes, parts: list[bytes]) -> None:
         done = int(head)
         commands = self._commands

@@ -12,7 +12,7 @@ from zlib import crc32
 
 from elastickv.redis_api.commands import COMMANDS
 from tests.kit.sim.cluster import Result
-from tests.kit.sim.forwarding.faults import LEADER_FAULTS
+from tests.kit.sim.forwarding.faults import FURTHER_FAULTS, LEADER_FAULTS
 from tests.kit.sim.forwarding.ledger import Ledger
 from tests.kit.sim.forwarding.requests import FEEDERS, KINDS, USED_COMMANDS, Caller
 from tests.kit.sim.node import SimNode
@@ -63,8 +63,11 @@ class ForwardingCluster(ShortRun):
         """`kinds` of requests, `disturb` and `changes` of the profile replace what the seed would choose. The clients
         work until `disturb` returns."""
         rng = Random(f"forwarding/{seed}")
-        super().__init__(seed, replace(draw(rng), **changes), rng)
+        profile = draw(rng)
         self.kinds = tuple(rng.sample(KINDS, KINDS_PER_RUN)) if kinds is None else kinds
+        if any(kind.startswith("impatient") for kind in self.kinds):
+            profile = replace(profile, faults=profile.faults + FURTHER_FAULTS)
+        super().__init__(seed, replace(profile, **changes), rng)
         self.connects_redis_servers = False
         self.ledger = Ledger()
         self._disturb = disturb or (lambda cluster: cluster.faults.cause_some())

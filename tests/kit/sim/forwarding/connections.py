@@ -1,4 +1,4 @@
-"""Connections of clients that never repeat a request and never give up."""
+"""Connections of clients that never repeat a request by themselves."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ import orjson
 from elastickv.drill.clients import certainly_had_no_effect
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.streams import HalfClosingStream, Stream
 from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
@@ -43,15 +44,22 @@ class Connection(asyncio.Protocol, ABC):
         self._wanted = 0
         self._done: asyncio.Future[None] | None = None
 
-    def open(self) -> bool:
+    def open(self, *, closes_halfway: bool = False) -> bool:
         """Connect if necessary. Return False if the node does not listen."""
         if self._transport is None:
             cluster = self._cluster
             self._life = self.node.life
             self._forget_input()
             port = self.node.redis_port + self.port_offset
-            self._transport = cluster.streams.connect(cluster.client_loop, self, port)
+            far_class = HalfClosingStream if closes_halfway else Stream
+            self._transport = cluster.streams.connect(cluster.client_loop, self, port, far_class=far_class)
         return self._transport is not None
+
+    def leave(self) -> None:
+        """Close the connection, and ignore what still arrives."""
+        if self._transport is not None:
+            self._transport.set_protocol(asyncio.Protocol())
+            self._transport.close()
 
     @abstractmethod
     def _forget_input(self) -> None: ...
@@ -95,7 +103,7 @@ class Connection(asyncio.Protocol, ABC):
 
     def _wake(self) -> None:
         done, self._done = self._done, None
-        if done is not None:
+        if done is not None and not done.cancelled():
             done.set_result(None)
 
     def connection_lost(self, error: Exception | None) -> None:

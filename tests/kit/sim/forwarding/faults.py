@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from tests.kit.sim.short_run import ShortRun
 
 LEADER_FAULTS = ("kill", "pause", "isolate", "transfer", "leave_behind", "pause_follower", "power_loss", "forget")
+FURTHER_FAULTS = ("isolate_follower", "mute_follower")
+"""The runs with impatient clients have these, too."""
 FAULTS_PER_RUN = 3
 BREAKS_PER_FAULT = 2
 """The average number of broken streams before each of the other faults."""
@@ -74,6 +76,16 @@ class Faults:
     def isolate(self, leader: SimNode, seconds: float) -> None:
         others = [id for id in self._cluster.nodes if id != leader.id]
         self._cut([link for id in others for link in ((leader.id, id), (id, leader.id))], seconds)
+
+    def isolate_follower(self, leader: SimNode, seconds: float) -> None:
+        self.isolate(self._follower(leader), seconds)
+
+    def mute_follower(self, leader: SimNode, seconds: float) -> None:
+        self.mute(self._follower(leader), seconds)
+
+    def mute(self, node: SimNode, seconds: float) -> None:
+        """The node still hears the others."""
+        self._cut([(node.id, id) for id in self._cluster.nodes if id != node.id], seconds)
 
     def transfer(self, leader: SimNode, seconds: float) -> None:
         leader.transfer(self._follower(leader).id)

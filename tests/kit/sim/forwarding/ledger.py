@@ -18,6 +18,9 @@ class Ledger:
         """The greatest length of `log` that a client has seen."""
         self.newest_event = (0, 0)
         """The greatest ID in the stream `events` that a client has seen."""
+        self.last_strings: dict[str, str | None] = {}
+        self.last_items: dict[str, str | None] = {}
+        """For each key of an `ImpatientClient`, the value that must stay; None while the client is still writing."""
 
     def token(self, kind: str) -> str:
         """Return a new name for a write. It begins with `kind`, which says where the write shows."""
@@ -38,6 +41,11 @@ class Ledger:
         if isinstance(reply, int):
             self.lengths[token] = reply
             self.saw_length(reply, length_before + 1)
+
+    def check_last_values(self, strings: dict[str, str], items: dict[str, str]) -> None:
+        for written, stored in ((self.last_strings, strings), (self.last_items, items)):
+            for key, value in written.items():
+                expect(value in (None, stored.get(key)), f"{key} has gone back from {value} to {stored.get(key)}")
 
     def check(self, effects: Counter[str], log: list[str], moved: dict[str, list[str]]) -> None:
         """`effects` says how often each token took effect, and `moved` which elements each BLMOVE has moved."""

@@ -19,6 +19,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.sim.forwarding import impatience
 from tests.kit.sim.forwarding.connections import DynamoConnection, RedisConnection, Trouble
 from tests.kit.sim.front_end import SHORTEST_SHARE
 from tests.kit.sim.node import SimNode
@@ -30,7 +31,9 @@ if TYPE_CHECKING:
 PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])"
 PUSH_AND_ECHO = "return {redis.call('RPUSH', KEYS[1], ARGV[1]), table.concat(ARGV, '', 2)}"
 TABLE = "counters"
-USED_COMMANDS = "blmove eval exec get hget hmget hset incr llen lrange mget multi rpush unwatch watch xadd xrange xread"
+USED_COMMANDS = (
+    "blmove eval exec get hget hmget hset incr llen lrange mget multi rpush set unwatch watch xadd xrange xread"
+)
 """The nodes of these runs have no others."""
 
 KINDS = (
@@ -48,6 +51,8 @@ KINDS = (
     "take_job",
     "read_event",
     "update_item",
+    "impatient_set",
+    "impatient_put",
 )
 FEEDERS = {"take_job": "add_job", "read_event": "add_event"}
 """The kinds that wait, each with the kind that ends the wait."""
@@ -172,6 +177,13 @@ class Caller:
         )
         expect(not normal(reply) or reply == {"Attributes": {"n": {"N": "1"}}}, f"the first ADD to {token} got {reply}")
 
+    async def impatient_set(self, *, uses_dynamodb: bool = False) -> None:
+        client = impatience.ImpatientClient(self._cluster, uses_dynamodb=uses_dynamodb)
+        await client.write_twice(self.redis.node, self._rng.choice([0.1, 0.3, 1.0]))
+
+    async def impatient_put(self) -> None:
+        await self.impatient_set(uses_dynamodb=True)
+
     # -- large requests and replies -----------------------------------------------------------------------------------
 
     async def large_reply(self) -> None:
@@ -241,11 +253,12 @@ class Caller:
         if "large_reply" in kinds or "large_read" in kinds:
             self.redis.open()
             replies += await self.redis.ask(f"HSET large value {self._large}")
-        if "update_item" in kinds:
+        tables = {"update_item": TABLE, "impatient_put": impatience.TABLE}
+        for table in [table for kind, table in tables.items() if kind in kinds]:
             self.dynamo.open()
             created = await self.dynamo.ask(
                 "CreateTable",
-                TableName=TABLE,
+                TableName=table,
                 KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
                 AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
                 BillingMode="PAY_PER_REQUEST",
@@ -264,7 +277,7 @@ class Caller:
         if ledger.tokens("item"):
             self.dynamo.open()
             table = await self.dynamo.ask("Scan", TableName=TABLE, ConsistentRead=True)
-        if not normal(replies[-1], table):
+        if not normal(replies[-1], table) or not await self._audit_last_values():
             return False
         counts, events, log, jobs, *taken = replies[-1]
         effects = Counter([*log, *jobs, *[job for some in taken for job in some], *[event[1][1] for event in events]])
@@ -272,6 +285,21 @@ class Caller:
         effects.update({token: len(some) for token, some in zip(moves, taken, strict=True)})
         effects.update({item["id"]["S"]: int(item["n"]["N"]) for item in table["Items"]})
         ledger.check(effects, log, dict(zip(moves, taken, strict=True)))
+        return True
+
+    async def _audit_last_values(self) -> bool:
+        ledger = self._ledger
+        strings: Any = []
+        table: Any = {"Items": []}
+        if ledger.last_strings:
+            (strings,) = await self.redis.ask(["MGET", *ledger.last_strings])
+        if ledger.last_items:
+            self.dynamo.open()
+            table = await self.dynamo.ask("Scan", TableName=impatience.TABLE, ConsistentRead=True)
+        if not normal(strings, table):
+            return False
+        items = {item["id"]["S"]: item["v"]["S"] for item in table["Items"]}
+        ledger.check_last_values(dict(zip(ledger.last_strings, strings, strict=True)), items)
         return True
 
 

@@ -1,0 +1,115 @@
+"""Keeps a write from outliving its client.
+
+For example, a client sends `SET v 1` to a paused node, gives up, and writes `SET v 2` at another node. When the first
+node continues, the old command is still in its socket. So after an *outage*, in which a node was paused or cut off, the
+node begins a write only if its client is still connected. At other times, a client may send a write and close at once.
+
+Decision: docs/decisions/0030-forwarding.md#writes-whose-client-has-left
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable
+from typing import Final
+
+from elastickv.clock import Clock
+from elastickv.errors import Fault, KvError
+from elastickv.marks import reached
+from elastickv.network.tcp_state import peer_state
+
+LATE_SECONDS: Final = 0.4
+"""A longer delay is an outage. A hand-over of the leadership takes less, and so do the turns of a busy node."""
+_DRAIN_SECONDS = 0.25
+"""After a pause, what the clients have sent meanwhile arrives and is read within this time."""
+_BACKED_UP_BYTES: Final = 32 << 10
+"""A read of this size may have emptied a full socket, behind which more input has waited at the client's machine."""
+
+
+def client_has_left() -> KvError:
+    return KvError(
+        Fault.NO_QUORUM, "this node was paused or cut off, and the client has left meanwhile; nothing was changed"
+    )
+
+
+class Outages:
+    """Notices the outages of this node. Must be used on the event loop."""
+
+    def __init__(self, clock: Clock) -> None:
+        self.clock = clock
+        self.checked_at = clock.monotonic()
+        """The time of the last call of `last_at`."""
+        self.resumed_at = -math.inf
+        """When the last pause of this process ended."""
+        self._monotonic = clock.monotonic
+        self._last_at = -math.inf
+        self._look_at = math.inf
+        self._looked_at = self._contact_at = self._limit_seconds = 0.0
+        self._last_contact: Callable[[], float] = clock.monotonic
+
+    def watch(self, last_contact: Callable[[], float], heartbeat_seconds: float) -> None:
+        """Begin to notice outages. `last_contact` returns when this node last heard from the leader, or as the leader
+        from a majority. From now on, `look` must be called at least once in `heartbeat_seconds`."""
+        self._last_contact, self._limit_seconds = last_contact, LATE_SECONDS + heartbeat_seconds
+        now = self._looked_at = self._contact_at = self._monotonic()
+        self.look(now)
+
+    def look(self, now: float) -> None:
+        self._contact_at = max(self._contact_at, self._last_contact())
+        if now > self._looked_at + self._limit_seconds:
+            self.resumed_at = self._last_at = now
+        elif now > self._contact_at + self._limit_seconds:
+            self._last_at = now
+        self._looked_at, self._look_at = now, min(now, self._contact_at) + self._limit_seconds
+
+    def last_at(self) -> float:
+        """Return the latest moment of an outage, which is the present one while an outage lasts. This reads the clock,
+        because the input of clients may come before any timer when a paused process continues."""
+        now = self.checked_at = self._monotonic()
+        if now > self._look_at:
+            self.look(now)
+        return self._last_at
+
+    def note_delay(self, since: float) -> None:
+        """Note that the way to the leader has held up a write from this time until now."""
+        now = self._monotonic()
+        if now - since > LATE_SECONDS:
+            self._last_at = now
+
+    def draining_seconds(self) -> float:
+        """Return for how much longer input may be from the time of a pause."""
+        self.last_at()
+        return max(0.0, self.resumed_at + _DRAIN_SECONDS - self.checked_at)
+
+
+class Presence:
+    """Finds out whether the client of a connection has left during an outage."""
+
+    def __init__(self, outages: Outages) -> None:
+        self.transport: asyncio.BaseTransport | None = None
+        self._outages = outages
+        self._heard_at = -math.inf
+        """When the client was last known to send. The kernel is asked only if an outage is newer."""
+        self._is_backed_up = False
+
+    def note_input(self, size_bytes: int) -> None:
+        """Call this for each read of the socket."""
+        if size_bytes >= _BACKED_UP_BYTES and self._outages.draining_seconds():
+            self._is_backed_up = True
+
+    def has_left(self) -> bool:
+        """Return whether the client has closed the connection, and has sent nothing since the last outage."""
+        outages = self._outages
+        outage_at = outages.last_at()
+        if self._heard_at >= outage_at:
+            return False
+        peer = peer_state(self.transport)
+        heard_at = outages.checked_at - peer.silent_seconds
+        self._is_backed_up = self._is_backed_up and heard_at < outages.resumed_at + _DRAIN_SECONDS
+        if heard_at > outage_at and not self._is_backed_up:
+            self._heard_at = heard_at
+            return False
+        if peer.has_closed:
+            reached("a client has left during an outage")
+        return peer.has_closed
