@@ -220,7 +220,8 @@ deployment: $(MOLECULE_READY) ## run the Molecule scenario default, and check th
 
 .PHONY: local-clusters
 local-clusters: encryption ## also test `make cluster` with containers and with processes, and a rolling upgrade from the last release
-	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats tests/test_old_names.py
+	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py \
+		tests/ansible/test_rolling_changes.py tests/formats tests/test_old_names.py
 
 .PHONY: encryption
 encryption: $(MOLECULE_READY) ## encrypt a cluster with the playbooks, reboot it, and search its raw disk for the data

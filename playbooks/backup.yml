@@ -7,7 +7,9 @@
 - name: Set up backups
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_exclusive: true
   pre_tasks:

@@ -6,5 +6,8 @@
 - name: Collect logs and settings
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   roles:
     - role: elastickv.cluster.elastickv_bundle

@@ -8,7 +8,9 @@
 - name: Remove the cluster
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_exclusive: true
   roles:
@@ -21,6 +23,9 @@
   hosts: "{{ 'elastickv_endpoint' if groups['elastickv_endpoint'] | default([]) else 'elastickv:!all' }}"
   become: true
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   tasks:
     - name: Remove the endpoint
       ansible.builtin.import_role:
@@ -32,6 +37,9 @@
   hosts: "{{ 'elastickv_monitoring' if groups['elastickv_monitoring'] | default([]) else 'elastickv:!all' }}"
   become: true
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   tasks:
     - name: Remove the targets of Prometheus
       ansible.builtin.import_role:

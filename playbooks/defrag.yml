@@ -8,7 +8,9 @@
 - name: Return the space of deleted data
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_exclusive: true
   roles:

@@ -9,7 +9,9 @@
 - name: Test the cluster while nodes are stopped
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   pre_tasks:
     - name: Check the secrets
       ansible.builtin.import_role:

@@ -9,7 +9,11 @@
 - name: Maintain the machines
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
+  # After a failure, a handler of the operator would run outside of its machine's turn.
+  force_handlers: false
   vars:
     _elastickv_exclusive: true
   roles:

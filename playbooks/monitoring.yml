@@ -7,6 +7,9 @@
 - name: Check the inventory
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   tasks:
     - name: Check the secrets
       ansible.builtin.import_role:
@@ -26,6 +29,9 @@
   hosts: elastickv_monitoring
   become: true
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   pre_tasks:
     - name: Check the secrets
       ansible.builtin.import_role:

@@ -3,7 +3,9 @@
 - name: Check what the clients noticed
   hosts: "{{ 'elastickv' if elastickv_proof | default(false) | bool else 'elastickv:!all' }}"
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   tags: [always]
   tasks:
     - name: Check the results of the clients
@@ -16,6 +18,9 @@
 - name: Release the lock for playbooks
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   tags: [always]
   tasks:
     - name: Release the locks on the machine

@@ -6,7 +6,9 @@
 - name: Start clients that notice every interruption
   hosts: "{{ 'elastickv' if elastickv_proof | default(false) | bool else 'elastickv:!all' }}"
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   tags: [always]
   tasks:
     - name: Start the clients

@@ -9,7 +9,9 @@
 - name: Change passwords and access keys
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_exclusive: true
     __elastickv_backups: "{{ elastickv_backup_repository | default('') | length > 0 }}"

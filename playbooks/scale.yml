@@ -13,7 +13,9 @@
 - name: Remove members
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_exclusive: true
   tasks:
@@ -52,6 +54,9 @@
   hosts: >-
     {{ 'elastickv' if (hostvars | default({})).values() | map(attribute='_elastickv_only_removed', default=false) is any else 'elastickv:!all' }}
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   roles:
     - role: elastickv.cluster.elastickv_report
       vars:

@@ -6,7 +6,9 @@
 - name: Create the cluster, or update it to match the inventory
   hosts: "{{ _elastickv_site_hosts | default('elastickv') }}"
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_gathered: "{{ elastickv_preflight_hosts | bool and ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
     _elastickv_exclusive: true

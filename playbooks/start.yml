@@ -7,7 +7,9 @@
 - name: Start nodes
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_exclusive: true
     __elastickv_voter_ids: "{{ _elastickv_voters | map(attribute='id') | list }}"

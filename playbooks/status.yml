@@ -5,5 +5,8 @@
 - name: Show the status of the cluster
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   roles:
     - role: elastickv.cluster.elastickv_report

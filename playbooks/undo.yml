@@ -8,7 +8,9 @@
 - name: Undo a mistake
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   pre_tasks:
     - name: Check the secrets
       ansible.builtin.import_role:

@@ -5,7 +5,9 @@
 - name: Verify that the cluster works
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   tasks:
     - name: Check the secrets
       ansible.builtin.import_role:
@@ -34,6 +36,9 @@
   hosts: "{{ 'elastickv_endpoint' if groups['elastickv_endpoint'] | default([]) else 'elastickv:!all' }}"
   become: true
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   tasks:
     - name: Verify the endpoint
       ansible.builtin.import_role:

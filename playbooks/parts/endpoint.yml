@@ -5,6 +5,9 @@
     {{ 'elastickv_endpoint' if groups['elastickv_endpoint'] | default([]) and not _elastickv_endpoint_later | default(false) else 'elastickv:!all' }}
   become: true
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   roles:
     - role: elastickv.cluster.elastickv_endpoint
       tags: [endpoint]

@@ -1,8 +1,11 @@
 ---
-# Without this play, a playbook would succeed and do nothing.
+# Without this play, a playbook would succeed and do nothing. Every playbook begins with it, so it also checks Ansible's settings.
 - name: Check the inventory
-  hosts: "{{ groups | elastickv.cluster.elastickv_without_group }}"
+  hosts: "{{ groups | elastickv.cluster.elastickv_without_group | elastickv.cluster._elastickv_with_safe_settings }}"
   gather_facts: false
+  strategy: ansible.builtin.linear
+  any_errors_fatal: false
+  timeout: 0
   tags: [always]
   tasks:
     - name: Check that the inventory has the group elastickv
@@ -16,7 +19,9 @@
 - name: Check the name of the cluster
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   tags: [always]
   tasks:
     - name: Check that all nodes have the same valid cluster name

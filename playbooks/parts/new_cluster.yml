@@ -6,7 +6,9 @@
 - name: Begin a new cluster on one host
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   vars:
     _elastickv_gathered: "{{ elastickv_preflight_hosts | bool and ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
     _elastickv_exclusive: true
@@ -40,7 +42,9 @@
 - name: Report the result
   hosts: elastickv
   gather_facts: false
+  strategy: ansible.builtin.linear
   any_errors_fatal: true
+  timeout: 0
   tasks:
     - name: Report the result
       ansible.builtin.import_role:

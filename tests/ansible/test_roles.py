@@ -1,14 +1,13 @@
 """Checks conventions of the roles: complete argument specs, no ignored errors, and current READMEs."""
 
-import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import jinja2
 import pytest
 import yaml
+from jinja2.nativetypes import NativeTemplate
 
 from tests.ansible import role_docs
 from tests.ansible.plugins import PROJECT, filters
@@ -64,9 +63,9 @@ def test_defaults_and_specs_agree(role: Path) -> None:
         assert option.get("type"), name
         if "default" in option and option["default"] != defaults[name]:
             # The default may read the old name of the variable.
-            without_old_names = jinja2.Template(json.dumps(defaults[name])).render()
+            without_old_names = NativeTemplate(str(defaults[name])).render()
             assert "| default(" in str(defaults[name]), name
-            assert without_old_names.strip('"') == json.dumps(option["default"]), name
+            assert without_old_names == option["default"], name
 
 
 @pytest.mark.parametrize("role", ROLES, ids=names(ROLES))

@@ -40,9 +40,9 @@ elastickv_rejoin_host: ""
 elastickv_proof: false
 elastickv_unlock: false
 elastickv_node_log_driver: local
-elastickv_node_log_options:
-  max-size: "{{ elastickv_node_log_max_size | default('10m') }}"
-  max-file: "{{ elastickv_node_log_max_file | default(5) | string }}"
+# With hash_behaviour = merge, Ansible would add a mapping to the options of the inventory. It does not add an expression.
+elastickv_node_log_options: >-
+  {{ {'max-size': elastickv_node_log_max_size | default('10m'), 'max-file': elastickv_node_log_max_file | default(5) | string} }}
 
 # The inputs of the entry points. Only roles and playbooks set them.
 _elastickv_gathered: false

@@ -1,4 +1,9 @@
 ---
+# The playbooks choose their strategy, but an operator's own play may have another one.
+- name: Check that the hosts wait for each other
+  elastickv.cluster.elastickv_strategy:
+  run_once: true
+
 # Ansible has already checked the settings with the argument specs.
 - name: Store the nodes, and warn about variables with old names
   ansible.builtin.set_fact:
