@@ -36,7 +36,6 @@ from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.search.upkeep.chores import IndexUpkeep
-from elastickv.redis_api.search.upkeep.dropping import IndexDropping
 from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
 from elastickv.relay.frames import REDIS
@@ -76,7 +75,6 @@ class RedisServer:
         relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)
         self.index_upkeep = IndexUpkeep(self.state)
-        self.index_dropping = IndexDropping(self.state)
         self.state.scheduler.on_writes_wait = self.on_overload
         self.on_users: Callable[[], None] = lambda: None
         """Called after each change of users or their passwords."""

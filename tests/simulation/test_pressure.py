@@ -22,6 +22,7 @@ MARKS = {
     "a block is closed because of its age",
     "a deadline changes beside its row",
     "a step deletes documents of an index that is dropped",
+    "a command cannot wait for the end of its background work",
     "writes wait for a flush, because there is little disk space",
     "only removals may use the rest of the reserve",
     "a write of gRPC waits for the purge or the log",

@@ -33,9 +33,8 @@ SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[numbe
 OF_PRESSURE = {
     "an index must give memory back",
     "an empty index shares the scan of another one",
-    "a step deletes documents of an index that is dropped",
 }
-"""These need maxmemory, many indexes or a large one. test_pressure.py checks that its seeds reach them."""
+"""These need maxmemory or many indexes. test_pressure.py checks that its seeds reach them."""
 COUNTED = {
     "refused before finalize",
     *[f"FT.{name} with results" for name in ("HYBRID", "PROFILE", "SPELLCHECK", "TAGVALS")],
@@ -167,7 +166,7 @@ def a_key_that_is_written_after_the_expiry_stays_in_its_index(monkeypatch):
     monkeypatch.setattr(
         indexes,
         "index_key",
-        lambda database, index, *rest: original(database, replace(index, has_expired=False), *rest),
+        lambda database, index, *rest: original(database, replace(index, is_dropped=False), *rest),
     )
 
 

@@ -27,7 +27,7 @@ from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.login import would_refuse
 from elastickv.redis_api.execution.requester import Requester
-from elastickv.redis_api.execution.session import AwaitsDisk, Block, Unfinished
+from elastickv.redis_api.execution.session import AwaitsDisk, AwaitsWork, Block, Unfinished
 from elastickv.redis_api.execution.transaction import PartialReplies
 from elastickv.thresholds import THRESHOLDS
 
@@ -151,11 +151,12 @@ class GeneralLoop(Requester):
 
     def send(self, ticket: Ticket | None) -> None:
         session, turn = self.session, self._turn
-        if isinstance(session.blocked, Block):
-            session.blocked.confirm_with(ticket)
+        waiting = session.blocked
+        if isinstance(waiting, (Block, AwaitsWork)):
+            waiting.confirm_with(ticket)
         if session.closing:
             self._backlog.clear()
-        if self._requests:
+        if self._requests or isinstance(waiting, AwaitsWork):  # earlier reads must not be repeated after its writes
             turn.wrote = session.wrote
             self._commits.add(turn, ticket, self._requests, self._before)
             self._turn, self._requests = PendingReplies([]), []

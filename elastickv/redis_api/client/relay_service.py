@@ -47,6 +47,7 @@ from elastickv.redis_api.execution.session import (
     VALKEY_CLIENT,
     AsyncReply,
     AwaitsDisk,
+    AwaitsWork,
     Block,
     Session,
     Unfinished,
@@ -306,28 +307,32 @@ class RemoteClient(Requester):
 
     # concluding
 
-    def _frame(self) -> tuple[int, list[bytes]]:
-        """The kind and the body of what the follower is told now."""
+    def _frame(self) -> tuple[int, int, list[bytes]]:
+        """The kind, the number of replies and the body of what the follower is told now."""
         waiting = self.session.blocked
         if waiting is None and not self._continues:
-            return ANSWER, self._parts
+            return ANSWER, self._count, self._parts
+        if isinstance(waiting, AwaitsWork):  # without this reply in the log, the follower would repeat the command
+            return INTERIM, self._count + 1, [*self._parts, encode(waiting.interrupted)]
         if not self._count and isinstance(waiting, Block) and waiting.argv != waiting.original:
             self._instead = self._instead or waiting.encoded[:] or [encode_command(waiting.argv)]
-            return INTERIM, self._instead
-        return INTERIM, self._parts[:]
+            return INTERIM, 0, self._instead
+        return INTERIM, self._count, self._parts[:]
 
     def record(self) -> None:
-        kind, parts = self._frame()
+        kind, count, parts = self._frame()
         if parts and self.incoming is not None:
             effect = bool(self.state.outgoing)
-            self._recorded = self.incoming.record(b"%d" % self._count, parts, effect=effect, kind=kind)
+            self._recorded = self.incoming.record(b"%d" % count, parts, effect=effect, kind=kind)
 
     def send(self, ticket: Ticket | None) -> None:
-        kind, parts = self._frame()
+        kind, count, parts = self._frame()
         if parts and self.incoming is not None and not self._recorded:
-            self.incoming.send_after(ticket, b"%d" % self._count, parts, kind)
+            self.incoming.send_after(ticket, b"%d" % count, parts, kind)
         self._recorded, self._instead = False, None
         if kind == INTERIM:
+            if isinstance(self.session.blocked, AwaitsWork):
+                self.session.blocked.confirm_with(ticket)
             return
         self.incoming, self._parts, self._count, self._unblock = None, [], 0, b""
         self._size = self._interim_size = 0
@@ -361,7 +366,7 @@ class RemoteClient(Requester):
         assert self.follower is not None
         self.follower.close()
 
-    def execute_again(self, argv: Words) -> None:
+    def continue_after_disk(self, argv: Words) -> None:
         self.backlog.append(argv)
         self.continue_waiting(0.0)
 

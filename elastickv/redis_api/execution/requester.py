@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import abstractmethod
+from collections.abc import Awaitable
 from functools import partial
 from typing import Final
 
@@ -14,7 +15,7 @@ from elastickv.redis_api.execution.blocking import BlockedClient, Blocking, Clie
 from elastickv.redis_api.execution.dispatch import failure, finish
 from elastickv.redis_api.execution.footprint import FETCHED_KEY_BYTES
 from elastickv.redis_api.execution.jobs import Suspended
-from elastickv.redis_api.execution.session import AsyncReply, AwaitsDisk, Block, RetryCommand, Session, Unfinished
+from elastickv.redis_api.execution.session import AsyncReply, AwaitsDisk, AwaitsWork, Block, Session, Unfinished
 from elastickv.thresholds import THRESHOLDS
 
 READ_CANCELLED: Final = "the read was cancelled, because the client has closed its side of the connection"
@@ -34,13 +35,9 @@ class Requester(Client):
     def repeat(self, argv: list[bytes]) -> None:
         """Have the next leader execute the request that has waited. It has had no effect."""
 
-    def execute_again(self, argv: list[bytes]) -> None:
-        """Execute the request that has waited from its beginning, on this node if it still is the leader."""
-        self.repeat(argv)
-
+    @abstractmethod
     def continue_after_disk(self, argv: list[bytes]) -> None:
-        """Like `execute_again`, for a request that has not begun. So the session keeps everything, also its watches."""
-        self.execute_again(argv)
+        """Execute a request that has not begun. So the session keeps everything, also its watches."""
 
     def block(self, block: Block) -> None:
         self.blocking.add(self, block)
@@ -52,9 +49,9 @@ class Requester(Client):
         if isinstance(unfinished, Suspended):
             unfinished.job.on_end = partial(self._resume, unfinished)
         elif isinstance(unfinished, AsyncReply):
-            self.task = asyncio.get_running_loop().create_task(self._await(unfinished))
-        elif isinstance(unfinished, RetryCommand):
-            self.task = asyncio.get_running_loop().create_task(self._prepare(unfinished))
+            self.task = asyncio.get_running_loop().create_task(self._await(unfinished, unfinished.coroutine))
+        elif isinstance(unfinished, AwaitsWork):
+            self.task = asyncio.get_running_loop().create_task(self._await(unfinished, unfinished.outcome()))
         elif isinstance(unfinished, AwaitsDisk):
             self._fetch(unfinished)
         else:
@@ -88,25 +85,15 @@ class Requester(Client):
         if waiting.fetch is not None:
             self.state.view.cold.cancel(waiting.fetch)
 
-    async def _await(self, later: AsyncReply) -> None:
+    async def _await(self, later: Unfinished, reply: Awaitable[object]) -> None:
         try:
-            outcome = await later.coroutine
+            outcome = await reply
         except Exception as error:
             outcome = error
         except asyncio.CancelledError:
             finish(self.session, later.route, later.original, later.spent_ns, in_steps=True)
             raise
         self._resume(later, outcome)
-
-    async def _prepare(self, again: RetryCommand) -> None:
-        try:
-            await again.prepare()
-        except Exception as error:
-            self._resume(again, error)
-            return
-        if self.session.blocked is again:
-            self.session.blocked = self.task = None
-            self.execute_again(again.original)
 
     def _resume(self, unfinished: Unfinished, outcome: object) -> None:
         session, state, argv = self.session, self.state, unfinished.original
@@ -123,7 +110,7 @@ class Requester(Client):
             if isinstance(outcome, Block):
                 self._block_after_job(unfinished, outcome)
                 return
-            if isinstance(outcome, RetryCommand):
+            if isinstance(outcome, AwaitsWork):
                 outcome.route, outcome.original, outcome.spent_ns = unfinished.route, argv, unfinished.spent_ns
                 self.wait(outcome)
                 return

@@ -5,7 +5,8 @@ There is no I/O in this module: `client.connection` owns the socket, and `dispat
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+import asyncio
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from typing import Any, Final, Protocol
 
 from elastickv._moved import add_former_names
@@ -20,7 +21,7 @@ from elastickv.process.first_id import first_id
 from elastickv.redis_api.acl.permissions import Denial, denial
 from elastickv.redis_api.acl.permits import Permits
 from elastickv.redis_api.acl.rules import User
-from elastickv.redis_api.codecs.errors import from_fault
+from elastickv.redis_api.codecs.errors import RedisError, from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.codecs.resp import encode_in_steps
 from elastickv.redis_api.execution import footprint
@@ -204,13 +205,46 @@ class AsyncReply(Unfinished):
         self.coroutine = coroutine
 
 
-class RetryCommand(Unfinished):
-    """The command has changed nothing, and is executed again after background work. Not while `session.in_exec`."""
+class AwaitsWork(Unfinished):
+    """The command has written, and its reply waits for the background work that its writes have begun.
 
-    __slots__ = ("prepare",)
+    Once they are in the log, the command is never executed again, because its names may mean other objects by then. So
+    if the wait is interrupted, as by a change of the leader, the reply is the error `interrupted`.
+    Not while `session.in_exec`.
+    """
 
-    def __init__(self, prepare: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        self.prepare = prepare
+    __slots__ = ("_fault", "_is_decided", "_work", "interrupted")
+
+    def __init__(self, work: Callable[[], Awaitable[object]], interrupted: RedisError) -> None:
+        """`work` is called after the commit, and returns the reply."""
+        self.interrupted = interrupted
+        self._work = work
+        self._is_decided = asyncio.Event()
+        self._fault: Exception | None = None
+
+    def confirm_with(self, ticket: Ticket | None) -> None:
+        if ticket is None:
+            self._is_decided.set()
+        else:
+            ticket.wait(self)
+
+    def release(self, ticket: Ticket) -> None:
+        self._is_decided.set()
+
+    def fail(self, ticket: Ticket, fault: Exception) -> None:
+        self._fault = fault
+        self._is_decided.set()
+
+    async def outcome(self) -> object:
+        """Return the reply, or the fault of the command's own writes."""
+        await self._is_decided.wait()
+        if self._fault is not None:
+            return self._fault
+        try:
+            return await self._work()
+        except KvError:
+            reached("a command cannot wait for the end of its background work")
+            return self.interrupted
 
 
 class AwaitsDisk(Unfinished):

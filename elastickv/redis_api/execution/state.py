@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final, Protocol
@@ -190,8 +190,8 @@ class ServerState:
         self.memory = MemoryLimit(store, databases, self.update_growth_refusal)
         self.shared = SharedSettings(store)
         self.indexes = Indexes(databases)
-        self.shrink_index: Callable[[bytes], Coroutine[Any, Any, None]]
-        """Deletes most documents of the index with this prefix. Set by `search.upkeep.dropping`."""
+        self.until_documents_are_deleted: Callable[[bytes], Awaitable[None]]
+        """Waits for the dropped index with this prefix. Raises KvError. Set by `search.upkeep.dropping`."""
         self.search_cache = Cache()
         self.query_defaults = QueryDefaults()
         self.cursors = Cursors(facts.id, clock, store.budget)

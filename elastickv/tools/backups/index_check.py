@@ -17,9 +17,9 @@ from elastickv.tools.migration.errors import key_text
 
 
 def check_indexes(view: View) -> int:
-    """Check all indexes, and return how many have not expired. Raises Corruption.
+    """Check all indexes, and return how many are not dropped. Raises Corruption.
 
-    A node needs the records of an expired index only to delete its keys.
+    A node needs the records of a dropped index only to delete its keys.
     """
     listings = read_catalog(view).listings
     for listing in listings:

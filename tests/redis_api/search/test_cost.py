@@ -5,12 +5,11 @@ import json
 
 import pytest
 
-from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.redis_api.search.rows import backfill, writing
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
-from tests.kit.event_loop import pass_time, until_idle
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
 
 
@@ -27,11 +26,6 @@ def next_row(client):
 def advance(client, seconds):
     client.store.clock.advance(seconds)
     client.store.view.now_ms = client.store.clock.wall_ms()
-
-
-async def until_some_are_deleted(client):
-    while client.state.databases.numbered[0].size > 45:  # noqa: ASYNC110  # a timer would miss the moment
-        await asyncio.sleep(0)
 
 
 def stored(client):
@@ -147,7 +141,7 @@ def test_a_row_of_format_4_has_its_deadline_and_keeps_it_until_it_changes(client
     assert (next_row(client), client.keys("shoe")) == (6, "b")
 
 
-# ---- FT.CREATE and FT.DROPINDEX
+# ---- FT.CREATE
 
 
 async def test_new_indexes_share_one_scan_of_the_other_keys(client, monkeypatch):
@@ -160,72 +154,6 @@ async def test_new_indexes_share_one_scan_of_the_other_keys(client, monkeypatch)
     await client.upkeep()
     assert [client.keys(index=f"i{n}") for n in range(10)] == [""] * 3 + ["t3:k"] + [""] * 6
     assert len(steps) < 250, "one scan has 100 steps"
-
-
-@pytest.fixture
-def large_index(client):
-    THRESHOLDS.slice_ns = 0
-    client.state.indexes.max_atomic_drop = 10
-    client.do("FT.CREATE index PREFIX 1 d: SCHEMA n NUMERIC", *(f"HSET d:{n} n {n}" for n in range(50)), "SET other 1")
-
-
-@pytest.mark.usefixtures("large_index")
-async def test_other_clients_are_served_while_dd_deletes_the_documents(node, client):
-    other = SearchClient(node)
-    assert client.send("FT.DROPINDEX index DD") == b""
-    await until_some_are_deleted(client)
-    assert (other.send("GET other"), other.send("HSET d:late n 1")) == (b"$1\r\n1\r\n", b":1\r\n")
-    assert await client.later() == b"+OK\r\n"
-    assert (other.do("KEYS *"), other.do("FT._LIST")) == ([b"other"], [])
-
-
-@pytest.mark.usefixtures("large_index")
-async def test_an_interrupted_dd_says_so_and_leaves_a_valid_index(client):
-    client.send("FT.DROPINDEX index DD")
-    await until_some_are_deleted(client)
-    client.store.fault = KvError(Fault.OUTCOME_UNKNOWN)
-    assert b"may have deleted documents; repeat it" in await client.later()
-    assert sorted(client.keys().encode().split()) == sorted(client.do("KEYS d:*")) != []
-
-
-@pytest.mark.usefixtures("large_index")
-async def test_dd_also_deletes_in_steps_after_its_job_was_suspended(client):
-    def suspend_first(call):
-        call.view.will_read(1 << 30)
-        call.state.jobs.current.suspend()
-        return drop(call)
-
-    route = client.router.find([b"ft.dropindex"])
-    drop, route.handler = route.handler, suspend_first
-    client.send("FT.DROPINDEX index DD")
-    await until_some_are_deleted(client)
-    assert await client.later() == b"+OK\r\n"
-    assert (client.do("KEYS *"), client.do("FT._LIST")) == ([b"other"], [])
-
-
-@pytest.mark.usefixtures("large_index")
-async def test_dd_keeps_the_index_if_its_client_is_gone_at_the_end_of_the_steps(node, client):
-    async def shrink_and_disconnect(prefix):
-        await shrink(prefix)
-        client.connection.connection_lost(None)
-        disconnected.set()
-
-    disconnected = asyncio.Event()
-    shrink, client.state.shrink_index = client.state.shrink_index, shrink_and_disconnect
-    client.send("FT.DROPINDEX index DD")
-    await disconnected.wait()
-    await until_idle()
-    assert (client.wire.take(), SearchClient(node).do("FT._LIST")) == (b"", [b"index"])
-
-
-@pytest.mark.usefixtures("large_index")
-async def test_dd_in_a_transaction_deletes_all_documents_at_once(client):
-    sizes = set()
-    client.send("MULTI", "FT.DROPINDEX index DD", "EXEC")
-    for _ in range(1000):
-        sizes.add(sum(key[:1] == b"R" for key in client.store.engine.data))
-        await asyncio.sleep(0)
-    assert sizes - {51} == {1}
 
 
 # ---- long searches

@@ -9,7 +9,8 @@ from elastickv.formats import Since
 from elastickv.redis_api.acl.rules import READ, WRITE
 from elastickv.redis_api.codecs.errors import RedisError, require_format
 from elastickv.redis_api.codecs.replies import OK
-from elastickv.redis_api.execution.session import Call, RetryCommand
+from elastickv.redis_api.execution.session import AwaitsWork, Call
+from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.commands.access import UNKNOWN_INDEX, check_permissions, command, find_index
 from elastickv.redis_api.search.rows.backfill import backfilled_share, begin_backfill
@@ -34,6 +35,10 @@ _EXISTS: Final = RedisError(b"Index already exists")
 """Libraries compare this whole text."""
 _ALIAS_EXISTS: Final = RedisError(b"Alias already exists")
 _NO_ALIAS: Final = RedisError(b"Alias does not exist")
+_STILL_DELETING: Final = RedisError(
+    b"ERR FT.DROPINDEX has dropped the index, but was interrupted; the rest of its documents are deleted in the "
+    b"background, so do not repeat the command"
+)
 
 
 def _check_new_name(call: Call, name: bytes) -> None:
@@ -120,12 +125,18 @@ def ft_dropindex(call: Call) -> Reply:
     if deletes:
         _check_filled(call, index)
         documents = read_head(call.view, index.prefix).documents
-        if documents > call.state.indexes.max_atomic_drop and not call.session.in_exec:
-            return RetryCommand(partial(call.state.shrink_index, index.prefix))
+        is_large = documents > call.state.indexes.max_atomic_drop
+        if is_large and not call.session.in_exec and call.state.indexes.drop_in_steps(index):
+            return AwaitsWork(partial(_ok_after_deletion, call.state, index.prefix), _STILL_DELETING)
         call.view.check_size(documents * _LEAST_DELETION_BYTES)
     call.state.indexes.drop([index.listing])
     if deletes:
         delete_documents(call.db, index)
+    return OK
+
+
+async def _ok_after_deletion(state: ServerState, prefix: bytes) -> Reply:
+    await state.until_documents_are_deleted(prefix)
     return OK
 
 

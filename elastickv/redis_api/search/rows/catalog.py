@@ -26,7 +26,7 @@ class CatalogEntry(NamedTuple):
 
     generation: int
     name: bytes
-    """Empty if the index has expired."""
+    """Empty if the index `is_dropped`."""
     incarnation: int
     digest: int
     """The digest of the stored definition."""
@@ -39,8 +39,8 @@ class Index:
     prefix: bytes
     """The keys of all records of the index begin with this."""
     definition: Definition
-    has_expired: bool = False
-    """The documents of this TEMPORARY index are being deleted. A key that is written meanwhile leaves the index."""
+    is_dropped: bool = False
+    """The index has no name, and its documents are being deleted. A key that is written meanwhile leaves the index."""
 
 
 class Catalog:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import read_u64, redis_prefix, u64
 from elastickv.kv.view import BATCH_SIZE_DIVISOR
@@ -24,6 +25,7 @@ from elastickv.redis_api.search.rows.prefixes import Prefixes
 from elastickv.redis_api.search.rows.tallies import Tallies
 from elastickv.redis_api.search.rows.writing import index_edit, index_key, key_record
 from elastickv.redis_api.search.schema.definition import Definition
+from elastickv.redis_api.search.schema.syntax import as_temporary
 from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.indexing import Indexing
@@ -169,6 +171,18 @@ class Indexes(Indexing):
 
     def replace(self, listing: CatalogEntry, changed: CatalogEntry) -> None:
         self._change([changed if other == listing else other for other in read_catalog(self._view).listings])
+
+    def drop_in_steps(self, index: Index) -> bool:
+        """Take the names of an index, and leave its documents to `upkeep.dropping`. Return False if that is impossible.
+
+        The index becomes TEMPORARY, because a leader of release 0.5.0 continues the deletion only for such an index."""
+        definition = as_temporary(index.definition)
+        if definition is None or self._view.format_version < Since.EXTENDED_SEARCH:
+            return False
+        listing = index.listing
+        digest = write_definition(self._view, listing.incarnation, definition)
+        self.replace(listing, listing._replace(name=b"", aliases=(), digest=digest))
+        return True
 
     def drop(self, listings: list[CatalogEntry]) -> None:
         for listing in listings:

@@ -76,7 +76,8 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
     Returns whether a block was opened or closed."""
     view = db.view
     body = beside = b""
-    content = None if index.has_expired else open_content(db, index.definition, physical)
+    is_excluded = index.is_dropped and not _stays_in_dropped_index(view, index, physical)
+    content = None if is_excluded else open_content(db, index.definition, physical)
     if content is not None:
         key = key_of(physical, content.record.raw)
         # A step of background work only removes fields, and cannot wait for a thread.
@@ -108,6 +109,11 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
     return has_work
 
 
+def _stays_in_dropped_index(view: View, index: Index, physical: bytes) -> bool:
+    """Only the write of a client saves a document from its deletion, and not the expiry of a field."""
+    return view.step_limits is not None and view.get(key_record(index, physical)) is not None
+
+
 def _is_indexed(view: View, index: Index, physical: bytes) -> bool:
     """Whether the document has a row with all fields. During a backfill, it may lack those of FT.ALTER."""
     return view.get(key_record(index, physical)) is not None and read_manifest(view, index.prefix).backfill_from is None
@@ -120,8 +126,8 @@ def _may_keep_deadline_beside(view: View, raw: bytes) -> bool:
 def index_edit(db: Database, index: Index, physical: bytes, edited: object) -> bool:
     """Follow an edit without reading the document, if that is possible. `edited` is that of `Database.note_edit`."""
     view = db.view
-    if index.has_expired:
-        reached("an edit saves a key from its expired index")
+    if index.is_dropped:
+        reached("an edit saves a key from its dropped index")
         return False
     if edited is not ONLY_DEADLINE and index.definition.depends_on(edited):
         return False

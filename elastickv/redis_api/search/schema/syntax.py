@@ -63,7 +63,7 @@ _OPTION_NAMES: Final = frozenset(
 
 def parse_definition(words: list[bytes]) -> Definition:
     """`words` follow the name of the index. Raises RedisError."""
-    if len(words) + sum(map(len, words)) > MAX_BYTES:
+    if _is_too_large(words):
         raise RedisError(b"ERR the definition of an index may have %d bytes at most" % MAX_BYTES)
     definition, arguments = Definition(words), Arguments(words)
     outside_schema: dict[bytes, bytes] = {}
@@ -101,6 +101,18 @@ def with_fields(definition: Definition, words: list[bytes]) -> Definition:
         Definition([], on_json=definition.on_json), Arguments(words)
     )  # `WEIGHT 2` must not change the last field
     return parse_definition(definition.arguments + words)
+
+
+def as_temporary(definition: Definition) -> Definition | None:
+    """Return the definition with the option TEMPORARY; None if it would exceed the size limit."""
+    if definition.max_idle_seconds:
+        return definition
+    words = [b"TEMPORARY", b"1", *definition.arguments]
+    return None if _is_too_large(words) else parse_definition(words)
+
+
+def _is_too_large(words: list[bytes]) -> bool:
+    return len(words) + sum(map(len, words)) > MAX_BYTES
 
 
 def language_named(word: bytes) -> bytes:

@@ -54,7 +54,7 @@ class Rewriting:
 
     async def step(self, index: Index, manifest: Manifest) -> bool:
         state, outdated, known = self._state, self._outdated(manifest), self._next_docs.pop(index.prefix, {})
-        if not outdated:
+        if not outdated or index.is_dropped:  # a new row would count as a write, which saves the key
             return False
         self._next_docs[index.prefix] = next_docs = {
             entry.incarnation: known.get(entry.incarnation, 0) for entry in outdated

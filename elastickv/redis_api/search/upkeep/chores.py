@@ -18,6 +18,7 @@ from elastickv.redis_api.search.rows.layout import Manifest, read_manifest, segm
 from elastickv.redis_api.search.rows.tallies import Tally, size_records
 from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
 from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
+from elastickv.redis_api.search.upkeep.dropping import IndexDropping
 from elastickv.redis_api.search.upkeep.temporary import TemporaryIndexes
 from elastickv.redis_api.search.upkeep.visits import Visits, Work
 from elastickv.thresholds import THRESHOLDS
@@ -51,6 +52,7 @@ class IndexUpkeep:
         self._add_chore(compaction.merging, compaction.count_unmerged, "segments")
         self._segment_version = segment_version(state.view)
         self._temporary = TemporaryIndexes(state)
+        self._dropping = IndexDropping(state)
         state.indexes.on_work = self._wake
         state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
 
@@ -87,6 +89,7 @@ class IndexUpkeep:
 
     def _wake(self, prefix: bytes) -> None:
         self._temporary.notice(prefix)
+        self._dropping.notice(prefix)
         for task in self._tasks:
             task.add(prefix)
 

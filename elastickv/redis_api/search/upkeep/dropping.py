@@ -1,7 +1,8 @@
-"""Deletes the documents of a large index in steps, for FT.DROPINDEX with DD, so that other clients need not wait.
+"""Deletes the documents of dropped indexes in steps, so that other clients need not wait.
 
-The command itself deletes the last documents and the index. So an interrupted command leaves a valid index with fewer
-documents, and can be repeated.
+A large FT.DROPINDEX with DD and the expiry of a TEMPORARY index only take the names of the index. So nothing can reach
+the index any more, and each leader continues the deletion, whatever becomes of the client. A key that is written
+meanwhile leaves the index (`rows.writing`), and so stays.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from functools import partial
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import REDIS, prefix_end
@@ -17,12 +18,11 @@ from elastickv.kv.scheduler import WHEN_WOKEN, Chore
 from elastickv.kv.steps import Step
 from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.documents import delete_keys, document_keys, physical_of
-from elastickv.redis_api.search.rows.layout import KEY, read_head
+from elastickv.redis_api.search.rows.layout import KEY, read_manifest
 from elastickv.redis_api.search.rows.writing import key_record
 from elastickv.redis_api.values.database import Database
 from elastickv.thresholds import THRESHOLDS
@@ -30,74 +30,86 @@ from elastickv.thresholds import THRESHOLDS
 _PAUSED_SECONDS: Final = 0.1
 
 
+class _Progress(NamedTuple):
+    positions: dict[bytes, bytes]
+    """Where the next step continues in each dropped index, by its prefix. The first index has the next turn."""
+    awaited_and_gone: list[bytes]
+    events: list[Event]
+
+
 class IndexDropping:
     def __init__(self, state: ServerState) -> None:
         self._state = state
-        self._waiting: dict[bytes, list[asyncio.Future[None]]] = {}
+        self._waiting: dict[bytes, asyncio.Future[KvError | None]] = {}
         """The commands that wait, by the prefixes of their indexes."""
-        self._last_deleted: dict[bytes, bytes] = {}
-        """Where the next step continues in each of these indexes, so that it skips deleted records."""
+        self._positions: dict[bytes, bytes] = {}
         self._chore = state.scheduler.add(Chore("dropping", self._step, self._documents, "documents", fed_by=(REDIS,)))
-        state.shrink_index = self.shrink
+        state.until_documents_are_deleted = self._wait_for
 
-    async def shrink(self, prefix: bytes) -> None:
-        """Return when one request can delete the rest. The deletion goes on even if the caller is cancelled."""
-        done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.setdefault(prefix, []).append(done)
+    def notice(self, prefix: bytes) -> None:
+        """Call this for each index after a change of the catalog."""
+        index = self._state.indexes.by_prefix.get(prefix)
+        if index is not None and index.is_dropped:
+            self._chore.wake()
+
+    async def _wait_for(self, prefix: bytes) -> None:
+        self._waiting[prefix] = end = asyncio.get_running_loop().create_future()
         self._chore.wake()
-        await done
+        try:
+            if (error := await end) is not None:
+                raise error
+        finally:
+            del self._waiting[prefix]
+
+    def _end_waits(self, prefixes: list[bytes], error: KvError | None) -> None:
+        for prefix in prefixes:
+            if (end := self._waiting.get(prefix)) is not None and not end.done():
+                end.set_result(error)
+
+    def _dropped(self) -> dict[bytes, Database]:
+        """Return the databases by the prefixes of their dropped indexes. Without a database, an index is left to a
+        leader with a larger --redisDatabases."""
+        dropped = [index for index in self._state.indexes.all if index.is_dropped]
+        databases = self._state.databases.numbered
+        return {index.prefix: db for index in dropped for db in databases if db.generation == index.listing.generation}
 
     def _documents(self) -> int:
         tallies = self._state.indexes.tallies.by_prefix
-        return sum(tallies[prefix].head.documents for prefix in self._waiting if prefix in tallies)
+        return sum(tallies[prefix].head.documents for prefix in self._dropped() if prefix in tallies)
 
     async def _step(self) -> float:
         state = self._state
-        if not self._waiting:
+        if not (self._waiting or self._dropped()):
             return WHEN_WOKEN
         if state.pause.active:
             return _PAUSED_SECONDS
-        prefix = next(iter(self._waiting))
         try:
-            deleted, events = await state.scheduler.execute(lambda view: self._delete_some(view, prefix))
+            progress = await state.scheduler.execute(self._delete_some)
         except Exception as error:
-            self._end(prefix, _reply_to(error))
+            self._end_waits(list(self._waiting), error if isinstance(error, KvError) else KvError(Fault.INTERNAL))
             raise
-        state.pubsub.publish_all(events)
-        self._chore.report_removed(deleted or 0)
-        if deleted is None:
-            self._end(prefix, None)
-        else:
-            self._waiting[prefix] = self._waiting.pop(prefix)  # the indexes take turns
+        self._positions = progress.positions  # only after the commit, so that a step that fails skips no document
+        state.pubsub.publish_all(progress.events)
+        self._end_waits(progress.awaited_and_gone, None)
         return 0
 
-    def _delete_some(self, view: View, prefix: bytes) -> tuple[int | None, list[Event]]:
-        """Return the number of deleted documents, or None if the command can do the rest, and their notifications."""
-        state = self._state
-        index = state.indexes.by_prefix.get(prefix)
-        if index is None:
-            return None, []
-        head = Step(view).try_read(partial(read_head, view, prefix))
-        if head is None:
-            return 0, []
-        if head.documents <= state.indexes.max_atomic_drop // 2:
-            return None, []
-        db = next((db for db in state.databases.numbered if db.generation == index.listing.generation), None)
-        if db is None:
-            return None, []
-        reached("a step deletes documents of an index that is dropped")
-        deleted, self._last_deleted[prefix] = delete_for_a_slice(state, db, index, self._last_deleted.get(prefix, b""))
-        return deleted, state.take_outgoing()
-
-    def _end(self, prefix: bytes, error: Exception | None) -> None:
-        self._last_deleted.pop(prefix, None)
-        for done in self._waiting.pop(prefix):
-            if done.cancelled():
-                continue
-            if error is None:
-                done.set_result(None)
+    def _delete_some(self, view: View) -> _Progress:
+        state, dropped = self._state, self._dropped()
+        positions = {prefix: self._positions.get(prefix, b"") for prefix in [*self._positions, *dropped]}
+        positions = {prefix: after for prefix, after in positions.items() if prefix in dropped}
+        prefix = next(iter(positions), None)
+        if prefix is not None and Step(view).try_read(partial(read_manifest, view, prefix)) is not None:
+            reached("a step deletes documents of an index that is dropped")
+            index = state.indexes.by_prefix[prefix]
+            deleted, after = delete_for_a_slice(state, dropped[prefix], index, positions.pop(prefix))
+            self._chore.report_removed(deleted)
+            if after:
+                positions[prefix] = after
             else:
-                done.set_exception(error)
+                state.indexes.drop([index.listing])
+        if gone := [awaited for awaited in self._waiting if awaited not in positions]:
+            view.depend_on_all()  # a FLUSHDB may have removed the index, and is not committed yet
+        return _Progress(positions, gone, state.take_outgoing())
 
 
 def delete_for_a_slice(state: ServerState, db: Database, index: Index, after: bytes) -> tuple[int, bytes]:
@@ -116,13 +128,3 @@ def delete_for_a_slice(state: ServerState, db: Database, index: Index, after: by
         if state.stopwatch_ns() >= end_ns or view.forming.size_bytes > view.most_bytes // BATCH_SIZE_DIVISOR:
             return deleted, after
     return deleted, after if step.is_cut_short or deleted == THRESHOLDS.cleared_records else b""
-
-
-def _reply_to(error: Exception) -> Exception:
-    """The usual errors say that nothing was done. After NOT_LEADER, the next leader gets the command."""
-    if isinstance(error, KvError) and error.fault is Fault.NOT_LEADER:
-        return error
-    cause = error.fault.name if isinstance(error, KvError) else Fault.INTERNAL.name
-    return RedisError(
-        b"ERR FT.DROPINDEX was interrupted (%b) and may have deleted documents; repeat it" % cause.encode()
-    )

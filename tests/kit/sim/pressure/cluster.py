@@ -174,11 +174,29 @@ class PressureCluster(ShortRun):
         for key in keys[::10]:  # some are in a segment by now
             await self.insist(operator, "HSET", key, "n", 0)
         await operator.ask(*(["HSET", key, "n", 1] for key in keys))
-        writer = self.spawn(Client(self).ask(*(["SET", f"beside{number}", 1] for number in range(10))))
-        await self.insist(operator, "FT.DROPINDEX", "i0", "DD", harmless=b"Unknown index" if self.has_faults else b"\0")
-        await writer
-        left = await self.insist(operator, "KEYS", "t0:*")
-        expect(not left, f"FT.DROPINDEX with DD has left {len(left)} documents")
+        writer = self.spawn(self._write_after_drop(keys[:3]))
+        [reply] = await operator.ask(["FT.DROPINDEX", "i0", "DD"])
+        is_done = not isinstance(reply, ErrorLine)
+        expect(is_done or self.has_faults, f"FT.DROPINDEX fails: {reply}")
+        if not is_done:
+            await self.insist(operator, "FT.DROPINDEX", "i0", "DD", harmless=b" index")
+        staying = await writer
+        while (left := set(await self.insist(operator, "KEYS", "t0:*"))) != staying:
+            expect(staying <= left, f"FT.DROPINDEX with DD has deleted {sorted(staying - left)}")
+            expect(not is_done, f"FT.DROPINDEX with DD has left {len(left - staying)} documents")
+            await asyncio.sleep(0.05)
+
+    async def _write_after_drop(self, keys):
+        """Write documents again as soon as the index is dropped, and maybe change the leader."""
+        client = Client(self)
+        await client.ask(*(["SET", f"beside{number}", 1] for number in range(10)))
+        while b"i0" in await self.insist(client, "FT._LIST"):  # noqa: ASYNC110  # no event reports this
+            await asyncio.sleep(0.001)
+        if self.has_faults and self.seed % 2:
+            self.faults.transfer(await self.serving(), 0.5)
+        for key in keys:
+            await self.insist(client, "HSET", key, "n", 1)
+        return {key.encode() for key in keys}
 
     def _unfinished_work(self):
         leader = self.leader()
