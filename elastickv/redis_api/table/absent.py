@@ -30,6 +30,7 @@ _NAMES: Final = {
     b"the commands of RediSearch 1 are not supported; use HSET, DEL, HGETALL, FT.DROPINDEX and FT.SYNUPDATE": (
         b"ft.add ft.addhash ft.del ft.drop ft.get ft.mget ft.synadd"
     ),
+    b"the filters of valkey-bloom cannot be loaded, because the hash functions differ; add the items again": b"bf.load",
     b"moving slots is not supported; every node serves all slots": b"trimslots",
 }
 _REASONS: Final = {name: reason for reason, names in _NAMES.items() for name in names.split()}

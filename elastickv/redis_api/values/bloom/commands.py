@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import double, integer, positive
-from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.rdb import BadFormat
 from elastickv.redis_api.codecs.replies import OK, Simple
@@ -28,9 +28,34 @@ _writing = partial(_command, flags=_GROWS | Flag.AT_ONCE, key_access=("RW ACCESS
 _OF_RESERVE: Final = Syntax("EXPANSION expansion", "NONSCALING")
 _OF_INSERT: Final = Syntax("CAPACITY capacity", "ERROR error", "EXPANSION expansion", "NOCREATE", "NONSCALING", "ITEMS")
 _NOT_FOUND: Final = RedisError(b"ERR not found")
+_REFUSED_OPTIONS: Final = {
+    b"TIGHTENING": b"the error rates of the sub-filters cannot be chosen, and ERROR holds for the whole filter",
+    b"SEED": b"the hash function has no seed that could be chosen",
+    b"VALIDATESCALETO": b"a filter grows up to 256 sub-filters and 4 GiB",
+}
+_REFUSED_INFORMATION: Final = {
+    b"ERROR": b"BF.DEBUG shows the error rate of each sub-filter",
+    b"TIGHTENING": b"BF.DEBUG shows the error rate of each sub-filter",
+    b"MAXSCALEDCAPACITY": b"a filter grows up to 256 sub-filters and 4 GiB",
+}
+"""Both are what only valkey-bloom has, with advice."""
+_NO_ITEMS: Final = RedisError(
+    wrong_arity("bf.insert").text + b": BF.INSERT without items is not supported; BF.RESERVE creates an empty filter"
+)
 _STEPS_PER_PAGE: Final = 8
 _STEPS_PER_SUBFILTER: Final = 256
 """For calculating the size of a new sub-filter."""
+
+
+def _refusal(word: bytes, command: bytes, advice: dict[bytes, bytes], otherwise: RedisError) -> RedisError:
+    name = word[:32].upper()
+    if name not in advice:
+        return otherwise
+    return RedisError(b"ERR %b in %b is not supported; %b" % (name, command, advice[name]))
+
+
+def _refuse_in_insert(word: bytes) -> RedisError:
+    return _refusal(word, b"BF.INSERT", _REFUSED_OPTIONS, SYNTAX)
 
 
 def _parameters(given: dict[bytes, bytes]) -> tuple[float, int, int]:
@@ -151,14 +176,14 @@ def bf_madd(call: Call) -> Reply:
     example: BF.INSERT bloom NOCREATE ITEMS c{i}
     large: BF.INSERT new CAPACITY {n} ERROR 0.001 ITEMS [m{j}]
 """)
-@_writing("bf.insert", arity=-4)
+@_writing("bf.insert", arity=-2)
 def bf_insert(call: Call) -> Reply:
-    options = Options(_OF_INSERT, call.argv, 2)
+    options = Options(_OF_INSERT, call.argv, 2, _refuse_in_insert)
     while options.next() not in (b"ITEMS", b""):
         call.view.step(1)
     given, items = options.given, call.argv[options.at :]
     if not items:
-        raise wrong_arity("bf.insert")
+        raise _NO_ITEMS
     parameters = _parameters(given)
     record = call.db.typed(call.argv[1], _BLOOM)
     if record is None and b"NOCREATE" in given:
@@ -236,7 +261,7 @@ def bf_info(call: Call) -> Reply:
         return dict(fields.values())
     field = fields.get(call.argv[2].upper())
     if field is None:
-        raise RedisError(b"ERR Invalid information value")
+        raise _refusal(call.argv[2], b"BF.INFO", _REFUSED_INFORMATION, RedisError(b"ERR Invalid information value"))
     title, value = field
     return {title: value} if call.protocol == 3 else [value]
 
