@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.schema.definition import NUMERIC, STOP_WORDS, TAG, VECTOR, Definition, Field
+from elastickv.redis_api.search.schema.letters import folded
 from elastickv.redis_api.search.schema.syntax import parse_definition
 from elastickv.tools.migration.errors import key_text
 
@@ -78,7 +79,8 @@ class SearchIndex:
 
     def synonym_commands(self, copy: SearchIndex | None = None) -> list[tuple[bytes, ...]]:
         """Return the commands that add the synonyms which `copy` lacks."""
-        missing = sorted(self.synonyms if copy is None else self.synonyms - copy.synonyms)
+        known = set() if copy is None else {(group, folded(term)) for group, term in copy.synonyms}
+        missing = sorted((group, term) for group, term in self.synonyms if (group, folded(term)) not in known)
         return [
             (b"FT.SYNUPDATE", self.name, group, *[term for _, term in pairs])
             for group, pairs in groupby(missing, lambda pair: pair[0])

@@ -37,6 +37,7 @@ def values(client, query, options):
         ("runnur", "Runner"),
         ('"the runner"', "The Runner"),
         ("runner -(runs missing) ~t*", "Runner"),
+        ("(runner missing)|runs", "runs RUNNING"),
         ("@title:run @tag:{run}", ""),
     ],
 )

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 import shapely
 
+from elastickv.formats import Since
 from elastickv.redis_api.search.analysis import shapes
 from elastickv.redis_api.search.rows.content import open_content
 from elastickv.thresholds import THRESHOLDS
@@ -60,6 +61,57 @@ def test_edges_on_the_sphere_are_great_circles(middle):
         factors = np.linalg.solve(np.transpose([*map(vector, corners)]), np.transpose([*map(vector, points[:100])]))
         inside = (factors > 0).all(axis=0).nonzero()[0]
         assert related(client, "WITHIN", shapely.Polygon(corners).wkt) == " ".join(map(str, inside))
+
+
+@pytest.mark.parametrize("direction", [-np.inf, np.inf])
+async def test_no_answer_depends_on_the_cpu_that_has_computed_the_boxes(sealing, monkeypatch, direction):
+    """The last bit of np.arctan differs between CPUs."""
+    rng, arctan = Random(1), np.arctan
+    corners = [(round(rng.uniform(-170, 170), 2), round(rng.uniform(-70, 70), 2)) for _ in range(8)]
+    rectangles = [shapely.box(x, y, x + 1, y + 1).wkt for x, y in corners]
+    sealing.do("FT.CREATE index SCHEMA g GEOSHAPE")
+    with monkeypatch.context() as other_cpu:
+        other_cpu.setattr(np, "arctan", lambda values: np.nextafter(arctan(values), direction))
+        for number, wkt in enumerate(rectangles):
+            sealing.run("HSET", number, "g", wkt)
+    await sealing.upkeep()
+    for number, wkt in enumerate(rectangles):
+        assert {related(sealing, relation, wkt) for relation in ("WITHIN", "CONTAINS", "INTERSECTS")} == {str(number)}
+
+
+def test_the_margin_of_the_boxes_changes_no_answer_for_tiny_shapes():
+    client, inner, outer = SearchClient.alone(), shapely.box(2e-8, 2e-8, 3e-8, 3e-8), shapely.box(0, 0, 9e-8, 9e-8)
+    client.do("FT.CREATE index SCHEMA g GEOSHAPE", f"HSET inner g '{inner.wkt}'", "HSET beside g 'POINT(1e-7 0)'")
+    assert [related(client, relation, outer.wkt) for relation in ("WITHIN", "CONTAINS", "DISJOINT")] == [
+        "inner",
+        "",
+        "beside",
+    ]
+
+
+def circle(middle, radius):
+    """A polygon with the most points, and all the digits that Shapely writes."""
+    angles = np.linspace(0, 2 * np.pi, shapes.MAX_POINTS - 1, endpoint=False)
+    polygon = shapely.Polygon(middle + radius * np.transpose([np.cos(angles), np.sin(angles)]))
+    return shapely.to_wkt(polygon, rounding_precision=16, trim=False)
+
+
+@pytest.mark.parametrize(("system", "middle", "radius"), [("SPHERICAL", -50, 1), ("FLAT", -5e14, 1e14)])
+def test_a_shape_with_few_enough_points_is_indexed_however_many_digits_they_have(system, middle, radius):
+    client, wkt, THRESHOLDS.shape_points = SearchClient.alone(), circle(middle, radius), 10**9
+    client.do(f"FT.CREATE index SCHEMA g GEOSHAPE {system}")
+    client.run("HSET", "k", "g", wkt)
+    assert len(wkt) > 128 << 10
+    assert related(client, "CONTAINS", f"POINT({middle} {middle})") == related(client, "WITHIN", wkt) == "k"
+
+
+def test_a_shape_that_release_0_5_0_cannot_read_is_indexed_only_after_finalize():
+    client, THRESHOLDS.shape_points = SearchClient.alone(), 10**9
+    client.store.view.format_version = Since.LONG_SHAPES - 1
+    client.do("FT.CREATE index SCHEMA g GEOSHAPE", "HSET point g 'POINT(50 50)'")
+    client.run("HSET", "k", "g", circle(50, 1))
+    assert b"128 KB needs format version 6" in client.info("Index Errors")[b"last indexing error"]
+    assert related(client, "WITHIN", circle(50, 1)) == "point"
 
 
 def test_a_polygon_with_a_hole_may_cross_the_180th_meridian():

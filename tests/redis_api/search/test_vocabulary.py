@@ -137,11 +137,3 @@ def test_spellcheck_accepts_a_code_whose_words_a_document_has():
     client.do("FT.CREATE index SCHEMA t TEXT", "HSET a t XJ-900")
     assert client.do("FT.SPELLCHECK index XJ-900") == []
     assert client.do("FT.SPELLCHECK index XJ-901") == [[b"TERM", b"901", [[b"1", b"900"]]]]
-
-
-def test_synonyms_without_a_word_do_not_enlarge_a_query():
-    """No limit of a query would count them."""
-    client = SearchClient.alone()
-    client.do("FT.CREATE index SCHEMA t TEXT")
-    plan = client.do("FT.EXPLAIN index smile")
-    assert client.do("FT.SYNUPDATE index g smile :-) ;-)", "FT.EXPLAIN index smile") == plan

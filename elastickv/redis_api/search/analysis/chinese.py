@@ -14,6 +14,9 @@ _PUNCTUATION: Final = (
 )
 _RUN: Final = re.compile(f"([{_HAN}]{{1,256}})|[^{_HAN}{_PUNCTUATION}]+")
 """A run of Han characters is limited, because jieba cannot pause."""
+LONGEST_WORD: Final = 16
+"""The number of characters in the longest word of the dictionary."""
+_LAST_CHARACTERS: Final = re.compile(f"[{_HAN}]{{1,{LONGEST_WORD}}}\\Z")
 
 
 def split_chinese(text: bytes) -> Iterator[list[bytes]]:
@@ -22,3 +25,9 @@ def split_chinese(text: bytes) -> Iterator[list[bytes]]:
         # jieba's model for unknown words is off, because it would split a name differently in a query and a sentence.
         words = rjieba.cut(run[0], False) if run[1] else [run[0]]
         yield [word.encode(errors="surrogateescape") for word in words]
+
+
+def unfinished_words(text: bytes) -> list[bytes]:
+    """Return the ends of a text that may be the beginning of a longer word, the longest first."""
+    found = _LAST_CHARACTERS.search(text[-4 * LONGEST_WORD :].decode(errors="surrogateescape"))
+    return [] if found is None else [found[0][start:].encode() for start in range(len(found[0]))]

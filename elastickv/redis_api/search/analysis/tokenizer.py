@@ -19,6 +19,7 @@ WORD: Final = rb"(?>(?:[^%b\\]++|\\[^\0])+)" % re.escape(_SEPARATORS)
 """The pattern of a word with its escapes. Python before 3.11.5 has faults with `(?:…)++`, unlike `(?>(?:…)+)`."""
 
 _TO_SPACES: Final = bytes.maketrans(_SEPARATORS, b" " * len(_SEPARATORS))
+_NEEDS_ESCAPE: Final = re.compile(rb"[%b\\]" % re.escape(_SEPARATORS))
 _find_words: Final = re.compile(WORD).findall
 _match_words: Final = re.compile(WORD).finditer
 _CHINESE_COST: Final = 16
@@ -30,6 +31,11 @@ _ZERO_IN_TAGS: Final = b"\xc0\x80"
 def unescaped(word: bytes) -> bytes:
     """Remove the escapes from a word. The word must match WORD, so it has no zero byte."""
     return word.replace(b"\\\\", b"\0").replace(b"\\", b"").replace(b"\0", b"\\")
+
+
+def escaped(word: bytes) -> bytes:
+    """Return the text that has this word as its only word."""
+    return _NEEDS_ESCAPE.sub(rb"\\\g<0>", word)
 
 
 def words_of(text: bytes) -> list[bytes]:

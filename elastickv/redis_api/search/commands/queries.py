@@ -153,10 +153,11 @@ def _with_excerpts(
 
     if searcher.context.definition.on_json and request.returned is None and b"NOCONTENT" not in request.flags:
         raise RedisError(b"ERR HIGHLIGHT and SUMMARIZE on JSON need RETURN with the names of the fields")
-    highlighter = Highlighter(searcher.context, searcher.query.root, excerpts, call.will_reply)
+    highlighter = Highlighter(searcher, excerpts, call.will_reply)
 
     def values_of(searcher: Searcher, hit: Hit, request: _Request) -> dict[bytes, bytes]:
         content, sources = searcher.content(hit), request.returned or {}
+        highlighter.begin(hit)
         values = call.view.paced(_values(searcher, hit, request).items())
         return {
             name: value if (source := sources.get(name, name)) == KEY else highlighter.apply(content, source, value)

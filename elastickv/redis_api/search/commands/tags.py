@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
@@ -33,12 +35,13 @@ def ft_tagvals(call: Call) -> Reply:
     if field is None or field.type != TAG:
         raise RedisError(b"No such field" if field is None else b"Not a tag field")
     context = run_query(call, index, b"*", default_options(call)).context
-    from elastickv.redis_api.search.execution.vocabulary import live_terms
+    from elastickv.redis_api.search.execution.vocabulary import distinct_tags
 
-    tags: set[bytes] = set()
     size = 0
-    for terms in live_terms(context, field) if field.is_searchable else ():
-        new_tags = set(map(shown_tag, terms)) - tags
-        tags |= new_tags
-        call.will_reply(size := size + VALUE_BYTES * len(new_tags) + sum(map(len, new_tags)))
-    return Members(paced_sorted(call.view, list(tags)))
+
+    def note_tags(tags: Collection[bytes]) -> None:
+        nonlocal size
+        call.will_reply(size := size + VALUE_BYTES * len(tags) + sum(map(len, tags)))
+
+    tags = distinct_tags(context, field, note_tags) if field.is_searchable else []
+    return Members(paced_sorted(call.view, [shown_tag(tag) for tag in call.view.paced(tags)]))

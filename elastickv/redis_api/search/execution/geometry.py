@@ -16,6 +16,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.shapes import parse_shape
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.query.nodes import Spatial
+from elastickv.redis_api.search.schema.definition import SPHERICAL
 from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.thresholds import THRESHOLDS
@@ -28,6 +29,8 @@ _PREDICATES: Final = {
 }
 """Their first argument is the shape of the query, which is prepared. The result for DISJOINT is negated."""
 _STEPS_PER_SHAPE: Final = 64
+_SPHERICAL_MARGIN: Final = 1e-6
+"""Degrees, about 10 cm. A stored box may come from another CPU, whose points of an arc differ in their last bits."""
 
 
 class ShapeMatcher:
@@ -36,6 +39,7 @@ class ShapeMatcher:
         self._node = node
         self._predicate = _PREDICATES[node.relation]
         self._shape = parse_shape(context.view, node.wkt, node.field.coordinate_system)
+        self._margin = _SPHERICAL_MARGIN if node.field.coordinate_system == SPHERICAL else 0.0
         shapely.prepare(self._shape)
         self._points = int(shapely.get_num_coordinates(self._shape))
         context.work(_STEPS_PER_SHAPE + self._points)
@@ -53,13 +57,13 @@ class ShapeMatcher:
         return np.asarray(doc_ids[~holds if self._node.relation == b"DISJOINT" else holds])
 
     def _boxes_allow(self, boxes: Array) -> Array:
-        low, high = np.reshape(self._shape.bounds, (2, 2))
+        (low, high), margin = np.reshape(self._shape.bounds, (2, 2)), self._margin
         if self._node.relation == b"WITHIN":
-            by_axis = (boxes[:, :2] >= low) & (boxes[:, 2:] <= high)
+            by_axis = (boxes[:, :2] >= low - margin) & (boxes[:, 2:] <= high + margin)
         elif self._node.relation == b"CONTAINS":
-            by_axis = (boxes[:, :2] <= low) & (boxes[:, 2:] >= high)
+            by_axis = (boxes[:, :2] <= low + margin) & (boxes[:, 2:] >= high - margin)
         else:
-            by_axis = (boxes[:, :2] <= high) & (boxes[:, 2:] >= low)
+            by_axis = (boxes[:, :2] <= high + margin) & (boxes[:, 2:] >= low - margin)
         return np.asarray(by_axis.all(axis=1))
 
     def _examine(self, segment: Segment, doc_ids: Array, boxes: Array) -> Array:
@@ -67,10 +71,10 @@ class ShapeMatcher:
         holds = np.zeros(len(boxes), bool)
         holds[is_point] = self._predicate(self._shape, shapely.points(boxes[is_point, :2]))
         self._context.work(2 * len(boxes))
-        doubtful = []
+        doubtful, widened = [], boxes + self._margin * np.array([-1, -1, 1, 1])
         for at in (~is_point).nonzero()[0].tolist():
             self._context.work(16 + self._points // 64)
-            holds[at] = shapely.contains_properly(self._shape, shapely.box(*boxes[at]))
+            holds[at] = shapely.contains_properly(self._shape, shapely.box(*widened[at]))
             if not holds[at]:
                 doubtful.append(at)
         if doubtful:

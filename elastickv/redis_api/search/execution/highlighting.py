@@ -5,27 +5,62 @@ from __future__ import annotations
 import heapq
 from array import array
 from bisect import bisect_left
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from itertools import compress, islice
+from typing import Final
 
 import orjson
 
 from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.analysis.tokenizer import unescaped, word_spans
 from elastickv.redis_api.search.execution.context import SearchContext
+from elastickv.redis_api.search.execution.searcher import Hit, Searcher
 from elastickv.redis_api.search.execution.terms import TermLookup, selector
 from elastickv.redis_api.search.query.excerpts import Excerpts, Highlight, Summary
-from elastickv.redis_api.search.query.nodes import Node, Pattern, PatternKind, StopPhrase, Word, nodes_in
+from elastickv.redis_api.search.query.nodes import (
+    And,
+    Node,
+    Optional,
+    Or,
+    Pattern,
+    PatternKind,
+    StopPhrase,
+    Word,
+    children_of,
+    nodes_in,
+)
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.schema.definition import Field
 from elastickv.redis_api.search.schema.letters import folded, lowered
 from elastickv.thresholds import THRESHOLDS
 
+_MAX_KEPT_WORD_SETS: Final = 64
+
+
+def _searched_nodes(node: Node, failed: Collection[Node]) -> Iterator[Node]:
+    """Yield the nodes that are neither negated, nor in an alternative that has failed."""
+    if node not in failed:
+        yield node
+        for child in children_of(node) if isinstance(node, And | Or | Optional) else ():
+            yield from _searched_nodes(child, failed)
+
+
+def _doubtful_alternatives(root: Node) -> list[Node]:
+    """Return the alternatives and optional parts that a match may fail although it has some of their words."""
+    return [
+        child
+        for node in nodes_in(root, negated=False)
+        if isinstance(node, Or | Optional)
+        for child in children_of(node)
+        if isinstance(child, And | StopPhrase)
+        and any(isinstance(part, Word | StopPhrase) for part in nodes_in(child, negated=False))
+    ]
+
 
 class _WantedWords:
-    """The words that a query searches in one field."""
+    """The words that some nodes of a query search in one field."""
 
-    def __init__(self, context: SearchContext, root: Node, field: Field) -> None:
+    def __init__(self, context: SearchContext, nodes: Iterator[Node], field: Field) -> None:
         self._context = context
         self._field = field
         self._exact: set[bytes] = set()
@@ -33,7 +68,7 @@ class _WantedWords:
         self._sounds: set[bytes] = set()
         self._stop_words: set[bytes] = set()
         self._patterns: set[Pattern] = set()
-        for node in nodes_in(root, negated=False):
+        for node in nodes:
             context.work(4)
             if isinstance(node, Word) and field in node.fields:
                 self._add(node.pattern.form, folded(node.pattern.text), node.pattern.distance)
@@ -142,15 +177,22 @@ def _in_one_line(text: bytes) -> bytes:
 
 
 class Highlighter:
-    def __init__(
-        self, context: SearchContext, root: Node, excerpts: Excerpts, will_reply: Callable[[int], None]
-    ) -> None:
-        self._context = context
-        self._root = root
+    def __init__(self, searcher: Searcher, excerpts: Excerpts, will_reply: Callable[[int], None]) -> None:
+        self._searcher = searcher
+        self._context = searcher.context
         self._excerpts = excerpts
         self._will_reply = will_reply
         self._marker_bytes = 0
-        self._wanted: dict[Field, _WantedWords] = {}
+        self._doubtful = _doubtful_alternatives(searcher.query.root)
+        self._failed: frozenset[Node] = frozenset()
+        """The alternatives that the present hit does not match."""
+        self._wanted: dict[tuple[Field, frozenset[Node]], _WantedWords] = {}
+
+    def begin(self, hit: Hit) -> None:
+        """Call this for each hit, before `apply` gets its values."""
+        self._failed = frozenset(node for node in self._doubtful if not self._searcher.satisfies(hit, node))
+        if len(self._wanted) > _MAX_KEPT_WORD_SETS + len(self._context.definition.text_fields):
+            self._wanted.clear()
 
     def apply(self, content: Content, source: bytes, value: bytes) -> bytes:
         """Return the value of a field or a JSON path as the options want it."""
@@ -173,9 +215,10 @@ class Highlighter:
         return value
 
     def _in_text(self, field: Field, value: bytes, language: bytes) -> bytes:
-        if field not in self._wanted:
-            self._wanted[field] = _WantedWords(self._context, self._root, field)
-        text = _Text(value, language, self._wanted[field], self._context.work)
+        if (key := (field, self._failed)) not in self._wanted:
+            nodes = _searched_nodes(self._searcher.query.root, self._failed)
+            self._wanted[key] = _WantedWords(self._context, nodes, field)
+        text = _Text(value, language, self._wanted[key], self._context.work)
         highlight, summary = self._excerpts.highlights.get(field), self._excerpts.summaries.get(field)
         markers = (highlight.opening + highlight.closing if highlight else b"") + (
             summary.separator if summary else b""

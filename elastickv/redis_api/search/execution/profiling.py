@@ -12,7 +12,7 @@ from elastickv.redis_api.search.execution.context import Matches, SearchContext
 from elastickv.redis_api.search.execution.matching import Matcher
 from elastickv.redis_api.search.execution.ordering import DocAddress
 from elastickv.redis_api.search.execution.searcher import Hit, Searcher
-from elastickv.redis_api.search.execution.vocabulary import doc_freqs
+from elastickv.redis_api.search.execution.vocabulary import doc_freqs, spellings
 from elastickv.redis_api.search.query.nodes import (
     And,
     Circle,
@@ -157,10 +157,11 @@ class ProfilingSearcher(Searcher):
         return {b"Type": b"UNION", b"Query type": term, **figures, CHILDREN: self._expansions(node, is_limited)}
 
     def _expansions(self, node: Word, is_limited: bool) -> object:
-        counts = doc_freqs(self.context, node.fields, node.pattern)
+        counts, first_documents = doc_freqs(self.context, node.fields, node.pattern)
         if is_limited or len(counts) > MAX_LISTED_TERMS:
             return b"The number of iterators in the union is %d" % len(counts)
-        return [{b"Type": b"TEXT", b"Term": _shortened(term), b"Size": count} for term, count in sorted(counts.items())]
+        words = sorted(spellings(self.context, node.fields, first_documents).items())
+        return [{b"Type": b"TEXT", b"Term": _shortened(spelled), b"Size": counts[term]} for term, spelled in words]
 
 
 def _shortened(text: bytes) -> bytes:

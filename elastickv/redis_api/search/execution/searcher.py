@@ -17,11 +17,12 @@ from elastickv.redis_api.search.execution.expiry import hide_expired
 from elastickv.redis_api.search.execution.matching import Matcher
 from elastickv.redis_api.search.execution.ordering import DocAddress
 from elastickv.redis_api.search.execution.scorers import SCORERS
-from elastickv.redis_api.search.query.nodes import Query, VectorQuery
+from elastickv.redis_api.search.query.nodes import Node, Query, VectorQuery
 from elastickv.redis_api.search.rows.content import Content
 from elastickv.redis_api.search.rows.layout import Manifest
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import HNSW
+from elastickv.redis_api.search.segments.arrays import Array
 from elastickv.redis_api.search.segments.opening import open_segments
 from elastickv.redis_api.search.segments.segment import Segment
 from elastickv.thresholds import THRESHOLDS
@@ -51,6 +52,9 @@ class Searcher:
         if self._expired and (context.view.writable or self._expired_may_match()):
             context.view.confirm_expiry()
         self._matches = self._find_matches()
+        self._listed: dict[Segment, Array] = {}
+        """The documents of the hits that are being yielded."""
+        self._listed_matches: dict[tuple[Node, Segment], Array] = {}
         self._nearest: list[DocAddress] | None = None
         if query.nearest is not None:
             self._nearest = self._find_nearest(query.nearest)
@@ -144,7 +148,8 @@ class Searcher:
         rest = iter(addresses)
         while batch := list(islice(rest, THRESHOLDS.listed_matches)):
             hits: dict[DocAddress, Hit] = {}
-            for segment, doc_ids in self._as_matches(batch):
+            self._listed, self._listed_matches = dict(self._as_matches(batch)), {}
+            for segment, doc_ids in self._listed.items():
                 listed = doc_ids.tolist()
                 scores = self._scorer.scores(segment, doc_ids).tolist() if with_scores else [0.0] * len(listed)
                 for doc_id, key, score in zip(listed, segment.keys(listed), scores, strict=True):
@@ -153,6 +158,14 @@ class Searcher:
             for address in batch:
                 self.context.work(2)
                 yield hits[address]
+
+    def satisfies(self, hit: Hit, node: Node) -> bool:
+        """Whether the hit that was yielded last matches a part of the query."""
+        segment, doc_id = hit.address
+        if (node, segment) not in self._listed_matches:
+            self._listed_matches[node, segment] = self._matcher.matches(node, segment, self._listed[segment])
+        self.context.work(2)
+        return doc_id in self._listed_matches[node, segment]
 
     def content(self, hit: Hit) -> Content:
         content = self.context.content(hit.key)

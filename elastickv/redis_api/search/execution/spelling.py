@@ -7,7 +7,7 @@ from itertools import islice
 
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.terms import TermLookup, selector
-from elastickv.redis_api.search.execution.vocabulary import doc_freqs
+from elastickv.redis_api.search.execution.vocabulary import doc_freqs, spellings
 from elastickv.redis_api.search.query.nodes import Pattern, PatternKind, Word
 from elastickv.redis_api.search.rows.dictionaries import Dictionary
 from elastickv.redis_api.search.schema.letters import folded, lowered
@@ -25,9 +25,11 @@ def suggestions_for(
     if any(_similar_terms(context, excluded, Pattern(PatternKind.FUZZY, text, 0))):
         return None
     pattern = Pattern(PatternKind.FUZZY, text, distance)
-    counts = doc_freqs(context, word.fields, pattern)
+    found = doc_freqs(context, word.fields, pattern)
+    spelled = spellings(context, word.fields, found.first_documents)
+    counts = {spelled[term]: count for term, count in context.view.paced(found.counts.items())}
     for term in _similar_terms(context, included, pattern):
-        if folded(lowered(term)) not in counts:
+        if folded(lowered(term)) not in found.counts:
             counts[term] = 0
     return paced_sorted(context.view, list(context.view.paced(counts.items())), lambda pair: (-pair[1], pair[0]))
 

@@ -23,6 +23,7 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.analysis.tokenizer import (
     WORD,
+    escaped,
     split_word,
     unescaped,
     words_in_language,
@@ -61,6 +62,9 @@ _WITH_NUMBER: Final = re.compile(
 )
 """`-20`, `1.5`, `covid-19` or `2024-01-15`."""
 _MAX_NUMBER_BYTES: Final = 256
+_UNSETTLED_WORDS: Final = 32
+"""The characters that follow a Chinese prefix may change how so many of its last words are split."""
+_find_spaced_parts: Final = re.compile(rb"(?:[^\s\\]|\\.)+", re.DOTALL).findall
 _PLAIN_WORD: Final = re.compile(rb"(?!ismissing\s*\(|w')(?:\$|%b)?%b(?!\*|\s*+=>)" % (_NUMBER_SIGN.pattern, WORD))
 _FUZZY: Final = re.compile(rb"(%%{1,3})\s*(\$)?(%b)\s*\1" % WORD)
 _WILDCARD: Final = re.compile(rb"w'((?>(?:[^'\\]++|\\.)*))'", re.DOTALL)
@@ -84,6 +88,14 @@ def parse_query(
 ) -> Query:
     """`work` counts the steps of parsing. Raises RedisError."""
     return _Parser(Scanner(text, definition, options, work), synonyms).query()
+
+
+def _text_of_last(words: list[bytes], text: bytes) -> bytes:
+    """Return the end of the text that has these, its last words."""
+    start = len(text)
+    for word in reversed(words):
+        start = text.rindex(word, 0, start)
+    return text[start:]
 
 
 class _Parser:
@@ -324,14 +336,44 @@ class _Parser:
         for pieces in split_word(text, CHINESE):
             self._scanner.work(2 * len(pieces))
             words += pieces[: MAX_TERMS + 1 - len(words)]
-        forms = [self._word_form()] * (len(words) - 1) + [form]
-        parts: list[Node | None] = [
-            self._expanded(word_form, word, 0)
-            for word_form, word in zip(forms, words, strict=False)
-            if word_form is PatternKind.PREFIX or word not in self._stop_words
+        if form is not PatternKind.PREFIX:
+            synonyms = self._synonyms_of(text) if len(words) > 1 else []
+            return self._joined(Or, [self._joined(And, [*self._whole_words(words)]), *synonyms])
+        if not words:
+            return None
+        settled, unsettled = words[:-_UNSETTLED_WORDS], words[-_UNSETTLED_WORDS:]
+        usual = self._joined(And, [*self._whole_words(unsettled[:-1]), self._word(form, words[-1])])
+        others = self._other_readings(escaped(_text_of_last(unsettled, text)), words[-1])
+        return self._joined(And, [*self._whole_words(settled), self._joined(Or, [usual, *others])])
+
+    def _whole_words(self, words: list[bytes]) -> list[Node]:
+        return [self._expanded(self._word_form(), word, 0) for word in words if word not in self._stop_words]
+
+    def _other_readings(self, text: bytes, last_word: bytes) -> list[Node]:
+        """Return the readings of a Chinese prefix in which another end of the text is the unfinished word.
+
+        The dictionary knows only whole words. So it splits 巧克, the beginning of 巧克力, and it joins 研究生, the
+        beginning of the two words 研究 and 生命."""
+        if self._language != CHINESE or text.isascii():
+            return []
+        from elastickv.redis_api.search.analysis.chinese import unfinished_words
+
+        return [
+            self._up_to_prefix(self._words_of(text.removesuffix(end)), end, is_implied=True)
+            for end in unfinished_words(text)
+            if end != last_word
         ]
-        synonyms = self._synonyms_of(text) if len(words) > 1 and form is not PatternKind.PREFIX else []
-        return self._joined(Or, [self._joined(And, parts), *synonyms])
+
+    def _up_to_prefix(self, before: list[bytes], last: bytes, *, is_implied: bool = False) -> Node:
+        """Return successive words, of which the last is a prefix."""
+        pattern = self._scanner.pattern
+        children: list[Node] = [
+            Word(self._fields, pattern(PatternKind.EXACT, word), is_implied)
+            for word in before
+            if word not in self._stop_words
+        ]
+        prefix = self._word(PatternKind.PREFIX, last)
+        return And([*children, prefix], 0, True) if children else prefix
 
     def _expanded(self, form: PatternKind, text: bytes, distance: int) -> Node:
         """Return a word, or its union with its synonyms and the words that sound like it."""
@@ -345,23 +387,32 @@ class _Parser:
 
     def _synonyms_of(self, text: bytes) -> list[Node]:
         synonyms = self._synonyms(text) if SYNONYM_EXPANDER in self._expanders else ()
-        phrases = []
-        for synonym in synonyms:
-            self._scanner.work(4)
-            if synonym not in self._stop_words and (words := self._words_of(synonym)):
-                phrases.append(self._successive(words))
-        return phrases
+        return [
+            self._successive(words)
+            for synonym in synonyms
+            if synonym not in self._stop_words
+            for words in self._readings_of(synonym)
+        ]
+
+    def _readings_of(self, synonym: bytes) -> list[list[bytes]]:
+        """Return the successive words that a document may have for a synonym, depending on what it escapes.
+
+        Without its punctuation, `wi-fi` is still a phrase, but `c++` would be just another word."""
+        self._scanner.work(8)
+        parts = map(unescaped, _find_spaced_parts(synonym))
+        with_punctuation = [word for part in parts for words in split_word(part, self._language) for word in words]
+        without = self._words_of(synonym)
+        readings = [without if len(without) > 1 else [], with_punctuation, [unescaped(synonym)]]
+        return [words for at, words in enumerate(readings) if any(words) and words not in readings[:at]]
 
     def _with_number(self, text: bytes, is_prefix: bool) -> Node:
         """Documents have the words of such a text one after the other, or as one word if they escape its signs."""
-        whole, (*words, last) = lowered(unescaped(text)), self._words_of(text)
+        whole, words = lowered(unescaped(text)), self._words_of(text)
         if not is_prefix:
-            escaped = Word(self._fields, self._scanner.pattern(PatternKind.EXACT, whole, 0), is_implied=True)
-            return Or([self._successive([*words, last]), escaped])
-        before: list[Node] = [self._word(PatternKind.EXACT, word) for word in words if word not in self._stop_words]
-        return Or(
-            [And([*before, self._word(PatternKind.PREFIX, last)], 0, True), self._word(PatternKind.PREFIX, whole)]
-        )
+            one_word = Word(self._fields, self._scanner.pattern(PatternKind.EXACT, whole, 0), is_implied=True)
+            return Or([self._successive(words), one_word, *self._synonyms_of(whole)])
+        others = self._other_readings(text, words[-1])
+        return Or([self._up_to_prefix(words[:-1], words[-1]), self._word(PatternKind.PREFIX, whole), *others])
 
     def _phrase(self, text: bytes) -> Node:
         if not text:

@@ -28,7 +28,7 @@ from elastickv.redis_api.search.query.nodes import (
     children_of,
 )
 from elastickv.redis_api.search.schema.definition import Definition, Field
-from elastickv.redis_api.search.schema.letters import folded
+from elastickv.redis_api.search.schema.letters import folded, spelled_like
 
 _PATTERNS: Final = {
     PatternKind.EXACT: b"%b",
@@ -124,7 +124,8 @@ class Plan:
         scope, pattern = self._scope(node.fields), node.pattern
         if pattern.form is not PatternKind.STEM:
             return iter([scope + pattern_text(pattern) + tail])
-        [stem] = stems_of(self._language, [word := folded(pattern.text)])
+        word = pattern.text
+        stem = spelled_like(stems_of(self._language, [folded(word)])[0], word)
         terms = [word, b"+%b(expanded)" % stem] + ([] if stem == word else [b"%b(expanded)" % stem])
         return _block(scope + b"UNION", (scope + term for term in terms), tail)
 

@@ -10,6 +10,7 @@
     E <index:8> a             empty; exists once the index has had a `t` record
     E <index:8> s <term>      the IDs of the synonym groups that have the term (`synonyms`)
     E <index:8> g <ID>        the terms of a synonym group
+    E <index:8> w <term>      the spelling of a synonym, if the case-folded term does not tell it
     E <segment:8> c <n:4>     a chunk of a segment (`segments.stored`)
     E <segment:8> d           the bitmap of its deleted documents
 
@@ -42,6 +43,7 @@ DEADLINE: Final = b"t"
 HAS_DEADLINES: Final = b"a"
 SYNONYM: Final = b"s"
 SYNONYM_GROUP: Final = b"g"
+SYNONYM_SPELLING: Final = b"w"
 CHUNK: Final = b"c"
 DELETED: Final = b"d"
 

@@ -1,6 +1,7 @@
 """The synonym groups of an index. A query expands its words, so a new synonym needs no backfill.
 
-Each record (`layout`) is a list that is joined by zero bytes.
+The lists in the records (`layout`) are joined by zero bytes, and have case-folded terms. The functions return the terms
+in lower case, as they were first added.
 """
 
 from __future__ import annotations
@@ -8,13 +9,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.search.analysis.tokenizer import escaped
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.layout import SYNONYM, SYNONYM_GROUP
+from elastickv.redis_api.search.rows.layout import SYNONYM, SYNONYM_GROUP, SYNONYM_SPELLING
 from elastickv.redis_api.search.schema.arguments import shown
-from elastickv.redis_api.search.schema.letters import folded, lowered
+from elastickv.redis_api.search.schema.letters import folded, lowered, may_be_folded, with_final_sigmas
 
 MAX_TERM_BYTES: Final = 256
 MAX_GROUP_TERMS: Final = 256
@@ -35,33 +38,44 @@ def add_synonyms(view: View, index: Index, group: bytes, terms: list[bytes]) -> 
         if not 0 < len(word) <= MAX_TERM_BYTES or b"\0" in word:
             raise RedisError(b"ERR a synonym or its group's ID needs 1 to %d bytes, and no zero byte" % MAX_TERM_BYTES)
     known = _read_list(view, index.prefix + SYNONYM_GROUP + group)
-    new_terms = [term for term in map(folded, map(lowered, terms)) if term not in known]
-    groups_by_term = {term: _read_list(view, index.prefix + SYNONYM + term) for term in new_terms}
+    spellings: dict[bytes, bytes] = {}
+    for spelling in map(lowered, terms):
+        spellings.setdefault(folded(spelling), spelling)
+    groups_by_term = {term: _read_list(view, index.prefix + SYNONYM + term) for term in spellings if term not in known}
     if len(known) + len(groups_by_term) > MAX_GROUP_TERMS:
         raise too_many
     for term, groups in groups_by_term.items():
         if len(groups) == MAX_GROUPS_OF_TERM:
-            raise RedisError(b"ERR the term %b may be in %d synonym groups at most" % (shown(term), MAX_GROUPS_OF_TERM))
+            raise RedisError(
+                b"ERR the term %b may be in %d synonym groups at most" % (shown(spellings[term]), MAX_GROUPS_OF_TERM)
+            )
     for term, groups in groups_by_term.items():
         view.put(index.prefix + SYNONYM + term, b"\0".join([*groups, group]))
+        if not groups and spellings[term] != with_final_sigmas(term) and view.format_version >= Since.SYNONYM_SPELLINGS:
+            view.put(index.prefix + SYNONYM_SPELLING + term, spellings[term])
     if groups_by_term:
         view.put(index.prefix + SYNONYM_GROUP + group, b"\0".join([*known, *groups_by_term]))
 
 
+def _spelling(view: View, index: Index, term: bytes) -> bytes:
+    if not may_be_folded(term):
+        return term
+    return view.get(index.prefix + SYNONYM_SPELLING + term) or with_final_sigmas(term)
+
+
 def synonyms_of(view: View, index: Index, word: bytes) -> list[bytes]:
-    """Return the other terms in the groups of a word, which is in lower case."""
+    """Return the other terms in the groups of a word, which is in lower case. Terms may have escapes."""
     term = folded(word)
-    groups = view.get(index.prefix + SYNONYM + term) if len(term) <= MAX_TERM_BYTES else None
-    if groups is None:
+    if len(term) > MAX_TERM_BYTES:
         return []
-    members = [
-        other for group in groups.split(b"\0") for other in _read_list(view, index.prefix + SYNONYM_GROUP + group)
-    ]
-    return [other for other in dict.fromkeys(members) if other != term]
+    own_terms = dict.fromkeys([term, escaped(term)])
+    groups = [group for own in own_terms for group in _read_list(view, index.prefix + SYNONYM + own)]
+    members = [other for group in groups for other in _read_list(view, index.prefix + SYNONYM_GROUP + group)]
+    return [_spelling(view, index, other) for other in dict.fromkeys(members) if other not in own_terms]
 
 
 def all_synonyms(view: View, index: Index) -> Iterator[tuple[bytes, list[bytes]]]:
     """Yield each term with the IDs of its groups."""
     prefix = index.prefix + SYNONYM
     for key, record in view.scan(prefix, prefix_end(prefix)):
-        yield key[len(prefix) :], record.split(b"\0")
+        yield _spelling(view, index, key[len(prefix) :]), record.split(b"\0")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 _FOLDED: Final = {
@@ -17,6 +18,9 @@ _FOLDED: Final = {
     )
 }
 """Small letters that share their capital with another small letter. Segments store the result, so never edit this."""
+_find_folded_letter: Final = re.compile(b"|".join(dict.fromkeys(_FOLDED.values()))).search
+_CONTINUATION_BYTES: Final = frozenset(bytes([byte]) for byte in range(0x80, 0xC0))
+_SIGMA: Final = "\N{GREEK SMALL LETTER SIGMA}".encode()
 
 
 def lowered(text: bytes) -> bytes:
@@ -31,3 +35,23 @@ def folded(lower_case: bytes) -> bytes:
         for variant, letter in _FOLDED.items():
             lower_case = lower_case.replace(variant, letter)
     return lower_case
+
+
+def may_be_folded(term: bytes) -> bool:
+    """Whether `folded` gives this term also for another text. Then the term may be a spelling that nobody has used."""
+    return _find_folded_letter(term) is not None
+
+
+def with_final_sigmas(term: bytes) -> bytes:
+    """Return the most likely spelling of a `folded` term."""
+    return lowered(term.replace(_SIGMA, "\N{GREEK CAPITAL LETTER SIGMA}".encode()))
+
+
+def spelled_like(stem: bytes, word: bytes) -> bytes:
+    """Give the stem of `folded(word)` the letters of the word, as far as both begin alike."""
+    if stem == folded(word):
+        return word
+    for end in range(len(word), 0, -1):
+        if stem.startswith(beginning := folded(word[:end])) and word[end : end + 1] not in _CONTINUATION_BYTES:
+            return word[:end] + stem[len(beginning) :]
+    return stem

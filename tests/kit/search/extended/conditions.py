@@ -2,6 +2,7 @@
 
 import math
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from tests.kit.search.conditions import Refusal
 from tests.kit.search.extended.documents import CHINESE_WORDS, TEXT_FIELDS, Document, Options, split, wkt_of
@@ -22,7 +23,7 @@ class Context:
     verbatim: bool = False
     scores_tags: bool = True
     terms: list = field(default_factory=list)
-    """The fields and the predicate of each searched term. A negated term or a tag has no fields."""
+    """For each searched term: its fields, its predicate, and the documents in which it is highlighted."""
 
     def scores(self, root):
         found = root.find(self)
@@ -34,9 +35,16 @@ class Context:
         def count(document, names):
             return sum(fits(word, document.language) for name in names for word in document.words[name])
 
-        self.terms.append((fields, fits))
+        self.terms.append((fields, fits, set(self.documents)))
         scores = self.bm25({document: count(document, counted_fields) for document in self.documents})
         return {document: score for document, score in scores.items() if count(document, fields)}
+
+    def together(self, find):
+        """Call `find`, whose terms are highlighted only in the documents that it returns."""
+        first, found = len(self.terms), find()
+        for _, _, documents in self.terms[first:]:
+            documents.intersection_update(found)
+        return found
 
     def exact(self, fields, text):
         return self.term(fields, lambda word, _: word == text)
@@ -75,13 +83,25 @@ class Prefix(_Text):
     form = "{}*"
 
     def find(self, context):
-        return context.term(self.fields, lambda word, _: word.startswith(self.value))
+        """In Chinese, each end of the text may be the unfinished word. The characters of CHINESE_WORDS are no words."""
+        begins = [0]
+        if context.language == "chinese":
+            begins += [len(word) for word in CHINESE_WORDS if self.value.startswith(word) and self.value != word]
+        return _union([context.together(partial(self._reading, context, at)) for at in begins])
+
+    def _reading(self, context, at):
+        before, last = self.value[:at], self.value[at:]
+        parts = [context.term(self.fields, lambda word, _: word.startswith(last))]
+        return _intersection([*parts, Word(before, self.fields).find(context)] if before else parts)
 
 
 class Phrase(_Text):
     form = '"{}"'
 
     def find(self, context):
+        return context.together(partial(self._find, context))
+
+    def _find(self, context):
         words = split(self.value, context.language)
         return {
             document: score
@@ -92,7 +112,8 @@ class Phrase(_Text):
 
 class Word(_Text):
     def find(self, context):
-        return _intersection([_union(list(self._forms(context, word))) for word in split(self.value, context.language)])
+        words = split(self.value, context.language)
+        return context.together(lambda: _intersection([_union(list(self._forms(context, word))) for word in words]))
 
     def _forms(self, context, text):
         yield context.exact(self.fields, text)
@@ -103,7 +124,9 @@ class Word(_Text):
         if root != text:
             yield context.exact(self.fields, root)
         for synonym in {term for group in context.synonyms.values() if text in group for term in group} - {text}:
-            yield Phrase(synonym, self.fields).find(context)
+            yield (
+                context.exact(self.fields, synonym) if "+" in synonym else Phrase(synonym, self.fields).find(context)
+            )
         if context.options.is_phonetic and "name" in self.fields and not text.startswith(CHINESE_WORDS):
             sound = _SOUNDS_LIKE.get(text, text)
             yield context.term(["name"], lambda word, _: _SOUNDS_LIKE.get(word, word) == sound, ["name"])
@@ -117,7 +140,7 @@ class Tag:
         return f"@tags:{{{self.value}}}"
 
     def find(self, context):
-        context.terms.append(((), None))
+        context.terms.append(((), None, set()))
         scores = context.bm25({document: self.value.lower() in document.tags for document in context.documents})
         return scores if context.scores_tags else dict.fromkeys(scores, 0)
 
@@ -173,7 +196,7 @@ class Not:
 
     def find(self, context):
         excluded = self.child.find(inner := replace(context, terms=[]))
-        context.terms += [((), fits) for _, fits in inner.terms]
+        context.terms += [((), fits, set()) for _, fits, _ in inner.terms]
         return {document: 0 for document in context.documents if document not in excluded}
 
 
@@ -187,7 +210,8 @@ class Joined:
         return self.operator.join(f"({child.text(parameters)})" for child in self.children)
 
     def find(self, context):
-        return (_union if self.operator == "|" else _intersection)([child.find(context) for child in self.children])
+        join = _union if self.operator == "|" else _intersection
+        return context.together(lambda: join([child.find(context) for child in self.children]))
 
 
 @dataclass

@@ -96,7 +96,10 @@ class Search(Read):
     def _marked(self, context, document, name):
         def mark(found):
             word = found[0].lower()
-            is_searched = any(name in fields and fits(word, document.language) for fields, fits in context.terms)
+            is_searched = any(
+                name in fields and document in documents and fits(word, document.language)
+                for fields, fits, documents in context.terms
+            )
             return f"<{found[0]}>" if is_searched and name in self.highlighted and word not in STOP_WORDS else found[0]
 
         return re.sub(word_pattern(document.language), mark, document.values[name])

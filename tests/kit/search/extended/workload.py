@@ -22,7 +22,7 @@ from tests.kit.search.workload import Workload
 
 WORDS = ("run", "runs", "running", "haus", "häuser", "philip", "filip", "meyer", "maier", "sofa", "bed", "theory")
 SPELLINGS = ("run", "rum", "hause", "mayer", "sofa", "soda")
-TAGS = ("red", "Red", "blue", "green", "état")
+TAGS = ("red", "Red", "blue", "green", "état", "ΟΔΟΣ", "fish")
 DICTIONARIES = (b"brands", b"brands", b"names")
 _MEMBERS = ("text", "name", "tags", "state", "rank", "language", "v", "area")
 
@@ -72,7 +72,7 @@ class ExtendedQueries:
         choices = [
             *[conditions.Word(_word(rng), fields)] * 5,
             conditions.Phrase(rng.choice([_word(rng), "sofa bed"]), fields),
-            conditions.Prefix(rng.choice(["ru", "the", "be", "苹果"]), fields),
+            conditions.Prefix(rng.choice(["ru", "the", "be", "苹果", "苹", "喜欢苹"]), fields),
             conditions.Tag(rng.choice(TAGS)),
             *[conditions.Shape(rng.choice(list(conditions.RELATIONS)), _box(rng))] * 2,
             conditions.MinusBeforeWords(*map(conditions.Word, rng.sample(WORDS, 2))),
@@ -144,7 +144,7 @@ class ExtendedWorkload(Workload):
     def write(self):
         rng, chance = self._rng, self._rng.random()
         if chance < 0.08:
-            terms = rng.sample([*WORDS, "Sofa", "sofa bed", CHINESE_WORDS[0]], 2)
+            terms = rng.sample([*WORDS, "Sofa", "sofa bed", "run++", CHINESE_WORDS[0]], 2)
             return words("FT.SYNUPDATE", rng.choice(self._searched), rng.randrange(3), *terms)
         if chance < 0.2:
             return words(
