@@ -33,19 +33,28 @@ async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> Async
     async with reading_all(replica, reserve, state, Kind.BACKUP):
         header = _header(replica)  # before any await, so that the header has the index of the state
         await on_disk(replica, header.index)
-        parts = _parts(header, state)
-
-        def prepare_part() -> asyncio.Task[bytes]:
-            return replica.loop.create_task(on_thread(state.stop, next, parts, b""), name="part of a backup")
-
-        preparing = prepare_part()
+        ready: asyncio.Queue[bytes | Exception] = asyncio.Queue(1)
+        preparing = replica.loop.create_task(_prepare(header, state, ready), name="parts of a backup")
         try:
-            while part := await preparing:
-                preparing = prepare_part()  # while this part is sent
+            while part := await ready.get():
+                if isinstance(part, Exception):
+                    raise part
                 for at in range(0, len(part), THRESHOLDS.backup_part_bytes):
                     yield part[at : at + THRESHOLDS.backup_part_bytes]
         finally:
             await cancel(preparing)
+
+
+async def _prepare(header: Header, state: PastState, ready: asyncio.Queue[bytes | Exception]) -> None:
+    """Encode parts while earlier ones are sent. An empty part or an error is the last."""
+    parts = _parts(header, state)
+    try:
+        while part := await on_thread(state.stop, next, parts, b""):
+            await ready.put(part)
+    except Exception as error:
+        await ready.put(error)
+    else:
+        await ready.put(b"")
 
 
 def _header(replica: Replica) -> Header:
