@@ -8,8 +8,10 @@ import errno
 import fcntl
 import os
 import struct
+from contextlib import suppress
 
 MISSING, PLAIN, LOCKED, ENCRYPTED = "missing", "not encrypted", "locked", "encrypted"
+EXT4_FEATURES, KERNEL_CONFIGURATION = "/sys/fs/ext4/features", f"/boot/config-{os.uname().release}"
 
 # From linux/fscrypt.h.
 _GET_POLICY_EX, _GET_KEY_STATUS = 0xC0096616, 0xC080661A
@@ -31,13 +33,22 @@ def _read_policy(path: str) -> str:
     return str(identifier.hex()) if version == _POLICY_V2 else ""
 
 
-def is_supported(path: str) -> bool:
-    """Report whether the file system of an existing directory can encrypt."""
+def refusal_of(path: str) -> int:
+    """Return the error number with which the kernel says that an existing directory cannot be encrypted, or 0."""
     try:
         _read_policy(path)
     except OSError as error:
-        return error.errno == errno.ENODATA
-    return True
+        return 0 if error.errno == errno.ENODATA else error.errno or errno.EIO
+    return 0
+
+
+def kernel_lacks_encryption() -> bool:
+    """Without the module ext4, only the configuration of the kernel tells. If nothing tells, the answer is no."""
+    if os.path.isdir(EXT4_FEATURES):
+        return not os.path.exists(os.path.join(EXT4_FEATURES, "encryption"))
+    with suppress(OSError), open(KERNEL_CONFIGURATION, "rb") as file:
+        return b"# CONFIG_FS_ENCRYPTION is not set" in file.read()
+    return False
 
 
 def policy_of(path: str) -> str:

@@ -16,14 +16,21 @@ options:
   step:
     description:
       - V(look) describes the nodes. It leaves out those that cannot be asked, and changes nothing.
+      - V(check) fails if a node would stay locked after a reboot, or is down without having been stopped on purpose,
+        because it is locked or still in O(record). It changes nothing.
       - V(leave) prepares the machine for an outage. It waits until each cluster has a quorum without the machine, and
         otherwise fails before it changes anything. Then it transfers the leaderships to other machines.
       - V(return) starts the containers in O(left), and waits until their nodes have caught up.
     type: str
-    choices: [look, leave, return]
+    choices: [look, check, leave, return]
     default: look
   containers: {description: Names of the nodes' containers., type: list, elements: str, default: []}
   left: {description: "For V(return), the RV(nodes) of V(leave).", type: list, elements: dict, default: []}
+  record:
+    description:
+      - A file in which V(leave) notes the containers that run, until V(return) has brought them back.
+      - With it, V(check) and V(leave) fail while a node is down that an interrupted run has left.
+    type: path
   wait: {description: How many seconds to wait for each cluster., type: float, default: 90}
   patient:
     description: O(wait) begins again whenever a node that catches up after V(return) makes progress.
@@ -59,18 +66,35 @@ nodes:
 """
 
 import json
+import os
 import time
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_encryption_state as encryption
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_unlock_service as boot
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import flag
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_patience import Patience
+
+START = "with the inventory of its cluster: ansible-playbook elastickv.cluster.start"
 
 
 class Failed(Exception):
     """The message names the container and the cause."""
+
+
+def encryption_states(container: str) -> set[str]:
+    return {encryption.state_of(volume.partition(":")[0]) for volume in docker.container(container).get("volumes", ())}
+
+
+def locked_problem(container: str) -> str:
+    if encryption.LOCKED not in encryption_states(container):
+        return ""
+    why = f", and `journalctl -u {boot.name_of(container)}` says why" if boot.is_enabled(container) else ""
+    return f"the node in the container {container} is locked{why}; unlock it {START}"
 
 
 def program(module: AnsibleModule, container: str, *words: str) -> dict[str, Any]:
@@ -79,7 +103,8 @@ def program(module: AnsibleModule, container: str, *words: str) -> dict[str, Any
     try:
         return dict(json.loads(output))
     except ValueError:
-        raise Failed(f"`elastickv {words[0]}` has failed in the container {container}: {error.strip()}") from None
+        failure = f"`elastickv {words[0]}` has failed in the container {container}: {error.strip()}"
+        raise Failed(locked_problem(container) or failure) from None
 
 
 def describe(container: str, node_id: str, status: dict[str, Any]) -> dict[str, Any]:
@@ -126,6 +151,38 @@ def look(module: AnsibleModule) -> dict[str, Any]:
     return {"changed": False, "nodes": found}
 
 
+def is_started(container: str) -> bool:
+    """Docker starts a locked node again and again, unless somebody has stopped it."""
+    return docker.container(container).get("status") in ("running", "restarting")
+
+
+def down_by_accident(module: AnsibleModule) -> list[str]:
+    containers, record = module.params["containers"], module.params["record"]
+    away = (paths.read(record) or "").split() if record else []
+    problems = []
+    for container in containers:
+        if is_started(container) and (locked := locked_problem(container)):
+            problems.append(locked)
+        elif container in away and not running_nodes([container]):
+            problems.append(
+                f"the node in the container {container} has not come back after an earlier run (delete {record} if it "
+                f"should stay down); start it {START}"
+            )
+    return problems
+
+
+def check(module: AnsibleModule) -> dict[str, Any]:
+    problems = down_by_accident(module) + [
+        f"the node in the container {container} is encrypted, and would stay locked after a reboot; give its cluster "
+        "elastickv_encryption_key_command, or stop that node now with stop.yml, and start it afterwards with start.yml"
+        for container in filter(is_started, module.params["containers"])
+        if encryption.ENCRYPTED in encryption_states(container) and not boot.is_enabled(container)
+    ]
+    if problems:
+        raise Failed(". ".join(problems))
+    return {"changed": False}
+
+
 def obstacle(container: str, status: dict[str, Any], here: set[str]) -> str:
     """Say why a cluster cannot do without the nodes with these IDs; empty if it can."""
     if "intact" not in status:
@@ -142,6 +199,8 @@ def obstacle(container: str, status: dict[str, Any], here: set[str]) -> str:
 
 
 def leave(module: AnsibleModule) -> dict[str, Any]:
+    if problems := down_by_accident(module):
+        raise Failed(". ".join(problems))
     ids = running_nodes(module.params["containers"])
     end = time.monotonic() + module.params["wait"]
     while True:
@@ -159,6 +218,9 @@ def leave(module: AnsibleModule) -> dict[str, Any]:
     leaders = [node for node in found if node["leads"] and statuses[node["container"]]["can_lose"]]
     for leader in () if module.check_mode else leaders:
         program(module, leader["container"], "leader", "--from", leader["id"])
+    if (record := module.params["record"]) and not module.check_mode:
+        os.makedirs(os.path.dirname(record), exist_ok=True)
+        paths.write(module, record, "".join(f"{container}\n" for container in ids))
     return {"changed": bool(leaders), "nodes": found}
 
 
@@ -170,7 +232,9 @@ def catch_up(module: AnsibleModule, node: dict[str, Any]) -> None:
             status = program(
                 module, node["container"], "status", f"--wait={max(patience.next_round(), 5):.0f}s", absent
             )
-        except Failed as error:  # the node may not listen yet
+        except Failed as error:  # the node may not listen yet, or its service may not have unlocked it yet
+            if not boot.is_enabled(node["container"]) and locked_problem(node["container"]):
+                raise
             status = {"problems": [str(error)]}
         if not status["problems"]:
             return
@@ -190,10 +254,12 @@ def come_back(module: AnsibleModule) -> dict[str, Any]:
             module.run_command(["docker", "start", *stopped], check_rc=True)
         for node in left:
             catch_up(module, node)
+        if module.params["record"]:
+            paths.remove(module, module.params["record"])
     return {"changed": bool(stopped)}
 
 
-STEPS = {"look": look, "leave": leave, "return": come_back}
+STEPS = {"look": look, "check": check, "leave": leave, "return": come_back}
 
 
 def main() -> None:
@@ -202,6 +268,7 @@ def main() -> None:
             "step": {"type": "str", "choices": list(STEPS), "default": "look"},
             "containers": {"type": "list", "elements": "str", "default": []},
             "left": {"type": "list", "elements": "dict", "default": []},
+            "record": {"type": "path"},
             "wait": {"type": "float", "default": 90},
             "patient": {"type": "bool", "default": False},
         },
@@ -211,7 +278,7 @@ def main() -> None:
         with progress_file.opened():
             result = STEPS[module.params["step"]](module)
     except (Failed, OSError) as error:
-        start = "The machine was not changed: " if module.params["step"] == "leave" else ""
+        start = "The machine was not changed: " if module.params["step"] in ("check", "leave") else ""
         module.fail_json(msg=f"{start}{error}")
     module.exit_json(**result)
 

@@ -11,7 +11,8 @@ module: elastickv_encryption
 short_description: Encrypt and unlock the directories of a node with fscrypt
 description:
   - The directories of a node on one file system share a random key, which O(key) wraps.
-  - Every step may be interrupted and repeated. Check mode does not try the key.
+  - Every step may be interrupted and repeated.
+  - With systemd, O(key_command) runs as it does at boot, in a service that cannot read the encrypted directories.
 options:
   step:
     description:
@@ -20,11 +21,12 @@ options:
       - V(convert) also stops the containers, replaces the other directories by encrypted copies, and starts the
         containers again.
       - V(rotate) also does V(prepare), and replaces O(previous_key) by O(key).
+      - V(try_key) fails unless the key would unlock the directories after a reboot. It changes nothing.
       - V(unlock) gives the key to the kernel.
       - V(remove) removes the service, the scratch space and the settings of restic, and replaces the data directory by
         an unencrypted one if it is empty.
     type: str
-    choices: [check, prepare, convert, rotate, unlock, remove]
+    choices: [check, prepare, convert, rotate, try_key, unlock, remove]
     required: true
   container: {description: Name of the node's container., type: str, required: true}
   data_path: {description: Data directory., type: path, required: true}
@@ -52,13 +54,18 @@ RETURN = r"""
 states: {description: "By path: encrypted, locked, not encrypted or missing.", type: dict, returned: success}
 pending: {description: The paths that are still to be encrypted., type: list, returned: success}
 problems: {description: "What prevents the encryption, each with its remedy.", type: list, returned: success}
+service_outdated:
+  description: Whether V(check) has found no other problem, but the service for O(key_command) is missing or outdated.
+  type: bool
+  returned: success
 notices: {description: What weakens the protection., type: list, returned: success}
 """
 
+import errno
 import fcntl
 import os
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 
@@ -69,15 +76,18 @@ from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_encryption_state import (
     LOCKED,
     PLAIN,
-    is_supported,
+    kernel_lacks_encryption,
     locked_problem,
     policy_of,
+    refusal_of,
     state_of,
 )
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_fscrypt import (
     EncryptionError,
     Fscrypt,
+    Mount,
     WrongKeyError,
+    has_settings,
     nearest_directory,
     settings_problem,
 )
@@ -87,21 +97,34 @@ MACHINE_LOCK = "/run/elastickv-encryption.lock"
 LEAST_KEY_CHARACTERS = 20
 SHARED_FILE_SYSTEM = re.compile(r"nfs4?|cifs|smb3|ceph|lustre|gfs2|ocfs2|9p|virtiofs|fuse(\..*)?")
 NOTE = "The playbooks have encrypted directories of this node, and refuse an inventory without the key.\n"
+AT_BOOT = "; it ran as it will at boot, without the variables of a login and without the encrypted directories"
 
 
 class Keys:
-    def __init__(self, module: AnsibleModule) -> None:
-        self._module = module
+    def __init__(self, module: AnsibleModule, directories: Sequence[str]) -> None:
+        self._module, self._directories = module, directories
         self._given: str = module.params["key"].rstrip("\n")
         self._previous: str = module.params["previous_key"].rstrip("\n")
         self.command: str = module.params["key_command"]
 
     @cached_property
     def _printed(self) -> str:
-        code, output, error = self._module.run_command(boot.with_timeout(self.command), expand_user_and_vars=False)
-        if code:
-            raise EncryptionError(f"elastickv_encryption_key_command has failed with status {code}: {error.strip()}")
-        return str(output).rstrip("\n")
+        words, where = boot.with_timeout(self.command), ""
+        if boot.has_systemd():
+            code, output, error = boot.run_as_at_boot(self._module, words, self._directories)
+            where = AT_BOOT
+        # A node must not stay locked for a command that works only after a login.
+        if not where or (code and self._module.params["step"] == "unlock"):
+            (code, output, error), where = self._module.run_command(words, expand_user_and_vars=False), ""
+        if not code:
+            return str(output).rstrip("\n")
+        if where and (probe := boot.run_as_at_boot(self._module, ["true"]))[0]:
+            raise EncryptionError(
+                f"elastickv_encryption_key_command cannot be tried, because systemd-run fails: {probe[2].strip()}; "
+                "it needs the package dbus"
+            )
+        what = f"has not ended within {boot.COMMAND_SECONDS} s" if code == 124 else f"has failed with status {code}"
+        raise EncryptionError(f"elastickv_encryption_key_command {what}: {error.strip() or 'no message'}{where}")
 
     @property
     def current(self) -> str:
@@ -134,12 +157,28 @@ class Keys:
         )
 
 
+def why_unsupported(path: str, mount: Mount, refusal: int) -> str:
+    """The kernel comes first, because no other remedy helps without it."""
+    if kernel_lacks_encryption():
+        return "the kernel is built without CONFIG_FS_ENCRYPTION, as that of RHEL is; use LUKS (docs/encryption.md)"
+    if mount.fstype != "ext4":
+        return f"{path} is on {mount.fstype}, which cannot encrypt; use ext4, or LUKS (docs/encryption.md)"
+    if refusal == errno.ENOTTY:
+        return "the kernel is too old for the encryption; use Linux 5.4 or later, or LUKS (docs/encryption.md)"
+    if refusal != errno.EOPNOTSUPP:
+        return f"the kernel does not say whether {path} can be encrypted: {os.strerror(refusal)}"
+    return (
+        f"the file system at {mount.target} lacks the feature encrypt; add it, which keeps all files: "
+        f"tune2fs -O encrypt {mount.source} (if the device is busy, unmount it first)"
+    )
+
+
 class Node:
     """The steps return whether they have changed something."""
 
     def __init__(self, module: AnsibleModule) -> None:
         p = module.params
-        self.module, self.fscrypt, self.keys = module, Fscrypt(module), Keys(module)
+        self.module, self.fscrypt = module, Fscrypt(module)
         self.data, self.config, self.scratch = (os.path.realpath(p[f"{n}_path"]) for n in ("data", "config", "scratch"))
         self.service = boot.UnlockService(module, p["container"], self.config)
         self.note = os.path.join(self.config, "encrypted")
@@ -149,6 +188,7 @@ class Node:
         if archive := p["archive_path"] and os.path.realpath(p["archive_path"]):
             is_shared = SHARED_FILE_SYSTEM.fullmatch(self.fscrypt.mount_of(archive).fstype)
             (self.shared if is_shared else self.directories).append(archive)
+        self.keys = Keys(module, self.directories)
         self.key_of_policy: dict[str, str] = {}
 
     def pending(self) -> list[str]:
@@ -158,22 +198,38 @@ class Node:
         return sorted({policy: path for path in reversed(self.directories) if (policy := policy_of(path))}.values())
 
     def key_of(self, path: str) -> str:
-        """fscrypt has no command that only tests a key, so the key is changed to itself."""
         if (policy := policy_of(path)) not in self.key_of_policy:
-            self.key_of_policy[policy] = self.keys.first_accepted(path, lambda k: self.fscrypt.change_key(path, k, k))
+            self.key_of_policy[policy] = self.keys.first_accepted(path, lambda key: self.fscrypt.try_key(path, key))
         return self.key_of_policy[policy]
+
+    def _askable(self) -> list[str]:
+        """fscrypt does nothing without its settings, and check mode must not create them."""
+        return self.one_per_policy() if has_settings() or not self.module.check_mode else []
 
     def problems(self) -> list[str]:
         found = [self._problem_of(path) for path in self.directories]
-        found += [settings_problem()] if self.pending() else []
+        found.append(of_settings := settings_problem(for_new_policy=bool(self.pending())))
         locked = [path for path in self.one_per_policy() if state_of(path) == LOCKED]
         try:
             self.keys.check()
-            for path in () if self.module.check_mode or locked else self.one_per_policy():
+            for path in () if locked or of_settings else self._askable():
                 self.key_of(path)
+            for path in () if any(found) else self.pending():
+                self.fscrypt.root_of(path)
         except EncryptionError as error:
             found.append(str(error))
         return list(dict.fromkeys(filter(None, [*found, *map(locked_problem, locked)])))
+
+    def try_key(self) -> bool:
+        try:
+            self.keys.check()
+            for path in self._askable():
+                self.key_of(path)
+        except EncryptionError as error:
+            raise EncryptionError(
+                f"Nothing was changed, because a reboot could leave the node locked: {error}"
+            ) from None
+        return False
 
     def _problem_of(self, path: str) -> str:
         if outer := [other for other in self.directories if path.startswith(f"{other}/")]:
@@ -188,13 +244,10 @@ class Node:
 
     def _problem_of_file_system(self, path: str) -> str:
         mount = self.fscrypt.mount_of(path)
-        if not is_supported(nearest_directory(path)):
-            if mount.fstype != "ext4":
-                return f"{path} is on {mount.fstype}, which cannot encrypt; use ext4, or LUKS (docs/encryption.md)"
-            return (
-                f"the file system at {mount.target} lacks the feature encrypt; add it, which keeps all files: "
-                f"tune2fs -O encrypt {mount.source.partition('[')[0]} (if the device is busy, unmount it first)"
-            )
+        if refusal := refusal_of(nearest_directory(path)):
+            return why_unsupported(path, mount, refusal)
+        if mount.read_only:
+            return f"{path} cannot be encrypted, because the file system at {mount.target} is read-only"
         if mount.target == path:
             return f"{path} is a mount point, which cannot be encrypted; use a directory in it (docs/encryption.md)"
         if re.match("(/var)?/tmp/", path) and mount.target in ("/", "/tmp", "/var", "/var/tmp"):
@@ -205,7 +258,11 @@ class Node:
         for path in self.shared:
             yield f"{path} is on a shared file system, and stays unencrypted; an archive in object storage is encrypted"
         if any(key != self.keys.current for key in self.key_of_policy.values()):
-            yield "the previous encryption key is still in use; the playbook elastickv.cluster.rotate replaces it"
+            at_boot = ", so the key command cannot unlock the node after a reboot" if self.keys.command else ""
+            yield (
+                f"the previous encryption key is still in use{at_boot}; the playbook elastickv.cluster.rotate "
+                "replaces it"
+            )
         for swap in re.findall(r"(?m)^/(?!dev/zram)\S+", paths.read("/proc/swaps") or ""):
             yield f"the swap space {swap} may receive data of the node; turn it off, unless it is encrypted"
 
@@ -244,8 +301,13 @@ class Node:
     def _update_service(self) -> bool:
         if not self.keys.command:
             return bool(self.service.remove())
-        commands = {path: self.fscrypt.unlock_command(path) for path in self.one_per_policy()}
-        return bool(self.service.install(self.keys.command, commands))
+        return bool(self.service.install(self.keys.command, self._unlock_commands()))
+
+    def _unlock_commands(self) -> dict[str, list[str]]:
+        return {path: self.fscrypt.unlock_command(path) for path in self._askable()}
+
+    def service_outdated(self) -> bool:
+        return bool(self.keys.command) and not self.service.is_current(self.keys.command, self._unlock_commands())
 
     def convert(self) -> bool:
         changed, container = self.prepare(), self.module.params["container"]
@@ -259,13 +321,12 @@ class Node:
 
     def rotate(self) -> bool:
         changed = self.prepare()
-        for path in () if self.module.check_mode else self.one_per_policy():
-            if self.key_of(path) != self.keys.current:
-                self.fscrypt.change_key(path, self.key_of(path), self.keys.current)
-                self.fscrypt.flush(path)
-                self.key_of_policy[policy_of(path)] = self.keys.current
-                changed = True
-        return changed
+        outdated = [path for path in self._askable() if self.key_of(path) != self.keys.current]
+        for path in () if self.module.check_mode else outdated:
+            self.fscrypt.change_key(path, self.key_of(path), self.keys.current)
+            self.fscrypt.flush(path)
+            self.key_of_policy[policy_of(path)] = self.keys.current
+        return changed or bool(outdated)
 
     def unlock(self) -> bool:
         locked = [path for path in self.one_per_policy() if state_of(path) == LOCKED]
@@ -292,7 +353,7 @@ class Node:
 
 def run(module: AnsibleModule) -> dict[str, object]:
     node, step = Node(module), module.params["step"]
-    problems = [] if step in ("unlock", "remove") else node.problems()
+    problems = [] if step in ("try_key", "unlock", "remove") else node.problems()
     if problems and step != "check":
         raise EncryptionError(f"No directory was changed: {'. '.join(problems)}")
     return {
@@ -300,12 +361,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
         "states": {path: state_of(path) for path in (*node.directories, *node.shared)},
         "pending": node.pending(),
         "problems": problems,
+        "service_outdated": step == "check" and not problems and node.service_outdated(),
         "notices": list(node.notices()),
     }
 
 
 def main() -> None:
-    steps = ["check", "prepare", "convert", "rotate", "unlock", "remove"]
+    steps = ["check", "prepare", "convert", "rotate", "try_key", "unlock", "remove"]
     module = AnsibleModule(
         argument_spec={
             "step": {"type": "str", "choices": steps, "required": True},

@@ -226,9 +226,18 @@ def test_rebooted_nodes_rejoin_once_they_are_unlocked(machine):
     assert all_nodes_have_the_mark()
 
 
+@pytest.mark.parametrize("command", ["printenv SUDO_USER >&2 && cat /run/key", "cat /srv/config/n1/tls/key"])
+def test_a_command_that_would_fail_at_boot_is_refused(machine, command):
+    machine.shell(f"echo {KEY} | tee /run/key /srv/config/n1/tls/key")
+    output = machine.play("verify", "--limit=n1", check=False, elastickv_encryption_key_command=command)
+    machine.shell("rm /run/key /srv/config/n1/tls/key")
+    assert says(output, "it ran as it will at boot")
+
+
 def test_a_command_provides_the_rotated_key_at_boot(machine):
-    machine.variables |= {"elastickv_encryption_key": NEW_KEY, "elastickv_encryption_key_command": "cat /run/key"}
-    machine.shell(f"echo {NEW_KEY} > /run/key")
+    machine.variables |= {"elastickv_encryption_key": NEW_KEY, "elastickv_encryption_key_command": "cat ${HOME}/key"}
+    machine.shell(f"echo {NEW_KEY} > /run/key; ln -s /run/key /root/key")
+    assert says(machine.play("verify", check=False, elastickv_encryption_previous_key=KEY), "n1-unlock is missing")
     machine.play("rotate", elastickv_encryption_previous_key=KEY)
     machine.reboot()
     wait_until(lambda: b"No such file" in machine.shell("journalctl -b -u n1-unlock"), "the command has failed", 180)
@@ -255,3 +264,30 @@ def test_a_new_cluster_has_no_secret_on_the_disk(machine):
     assert "changed=0" in machine.play("site")
     private_key = (machine.disk.path / "config/n1/tls/node.key").read_text().splitlines()[1]
     assert [machine.disk.count(text) for text in (PASSWORD, private_key)] == [0, 0]
+
+
+def test_maintenance_leaves_no_node_of_another_cluster_locked(machine):
+    ports = {"raft_port": 50151, "redis_port": 6479, "dynamo_port": 8100, "metrics_address": "127.0.0.1:9290"}
+    jobs = {f"elastickv_{name}": value for name, value in ports.items()}
+    jobs |= {"elastickv_cluster_name": "jobs", "elastickv_container_name": "jobs", "elastickv_tls": False}
+    jobs |= {"elastickv_data_path": "/srv/data/jobs", "elastickv_config_path": "/srv/config/jobs"}
+    jobs |= {"elastickv_encryption_key": KEY, "elastickv_encryption_key_command": ""}
+    (tasks := machine.root / "patch.yml").write_text(json.dumps([{"command": "touch /run/patched"}]))
+
+    def maintain(**variables):
+        return machine.play("maintain", check=False, elastickv_maintain_tasks=str(tasks), **variables)
+
+    machine.play("site", **jobs)
+    assert says(maintain(), "container jobs is encrypted, and would stay locked after a reboot")
+    assert says(maintain(**jobs | {"elastickv_encryption_key": NEW_KEY}), "a reboot could leave the node locked")
+    assert says(maintain(**jobs | {"elastickv_encryption_key": ""}), "the inventory has no key")
+    machine.shell("test ! -e /run/patched")
+
+    machine.reboot()
+    machine.shell(f"echo {NEW_KEY} > /run/key; systemctl start docker")
+    assert says(maintain(), "the node in the container jobs is locked")
+    machine.shell("test ! -e /run/patched")
+
+    machine.play("start", **jobs)
+    assert says(maintain(**jobs), "failed=0"), "it has the key of its own node, and the other one has a key command"
+    machine.shell("test -e /run/patched; docker exec jobs /app status; docker exec n1 /app status")

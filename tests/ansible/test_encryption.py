@@ -1,8 +1,10 @@
 """Tests the module elastickv_encryption with the real fscrypt. test_encrypted_cluster.py runs the playbooks."""
 
+import errno
 import fcntl
 import os
 import subprocess
+from contextlib import contextmanager
 from itertools import count
 
 import pytest
@@ -109,6 +111,7 @@ def test_rotation(node):
     lock(node)
     node.run("unlock", **both)
     assert "previous encryption key is still in use" in node.run("check", **both)["notices"][0]
+    assert node.run("rotate", check_mode=True, **both)["changed"]
     assert [node.run("rotate", **both)["changed"] for _ in range(2)] == [True, False]
     lock(node)
     assert "does not open" in node.attempt("unlock")["msg"]
@@ -180,6 +183,133 @@ def test_unfit_places_and_keys_are_refused_before_any_change(node, tmp_path):
     (tmp_path / "fscrypt.conf").write_text("{}")
     assert "policies of version 1" in refusal()
     assert sorted(os.listdir(node.disk.path)) == [".fscrypt", "data", "lost+found"]
+
+
+def test_a_key_is_tried_without_a_change_of_the_disk(node):
+    node.run("prepare")
+    (protector,) = (node.disk.path / ".fscrypt" / "protectors").iterdir()
+    before = protector.read_bytes()
+    assert node.run("check")["problems"] == []
+    assert protector.read_bytes() == before
+    assert "does not open" in node.run("check", check_mode=True, key=NEW_KEY)["problems"][0]
+    lock(node)
+    subprocess.run(["mount", "-o", "remount,ro", node.disk.path], check=True)
+    assert set(node.run("try_key")["states"].values()) == {"locked"}
+    assert "could leave the node locked: the encryption key does not" in node.attempt("try_key", key=NEW_KEY)["msg"]
+    node.run("unlock")
+    assert node.run("check")["problems"] == []
+    assert "is read-only" in node.attempt("prepare", scratch_path=node.disk.path / "new")["msg"]
+
+
+@contextmanager
+def bound(directory, target):
+    for path in (directory, target):
+        path.mkdir()
+    subprocess.run(["mount", "--bind", directory, target], check=True)
+    try:
+        yield target
+    finally:
+        subprocess.run(["umount", "--lazy", target], check=True)
+
+
+def test_the_directories_may_be_below_a_bind_mount(node, tmp_path):
+    with bound(node.disk.path / "lib", tmp_path / "lib") as lib:
+        node.data = node.paths["data_path"] = lib / "data"
+        node.run("prepare")
+        lock(node)
+        assert set(node.run("unlock")["states"].values()) == {"encrypted"}
+
+
+def test_a_file_system_of_which_only_parts_are_mounted_is_refused(node, tmp_path):
+    with (
+        disk_image(tmp_path / "other", 16) as other,
+        bound(other.path / "lib", tmp_path / "lib") as lib,
+        bound(other.path / "srv", tmp_path / "srv"),
+        mounted(tmp_path / "memory", 1) as memory,
+    ):
+        subprocess.run(["mount", "--bind", memory.path, other.path], check=True)  # hides the whole file system
+        try:
+            assert "only parts of /dev/loop" in node.run("check", data_path=lib / "data")["problems"][0]
+        finally:
+            subprocess.run(["umount", "--lazy", other.path], check=True)
+
+
+def test_an_interrupted_setup_of_fscrypt_is_repeated(node, tmp_path, monkeypatch):
+    fscrypt = module_utils("elastickv_fscrypt").Fscrypt
+    run = fscrypt.run
+
+    def run_with_fast_hash(self, *words, **options):
+        return run(self, *("--time=1ms" if word.startswith("--time=") else word for word in words), **options)
+
+    monkeypatch.setattr(fscrypt, "run", run_with_fast_hash)
+    (tmp_path / "fscrypt.conf").write_text('{"source": ')
+    assert "fscrypt.conf is damaged" in node.attempt("prepare")["msg"]
+    (tmp_path / "fscrypt.conf").write_text("")
+    assert node.run("prepare")["pending"] == []
+    lock(node)
+    (tmp_path / "fscrypt.conf").write_text("")
+    assert node.run("unlock")["changed"]
+
+
+@pytest.mark.parametrize(
+    ("fstype", "refusal", "files", "cause"),
+    [
+        ("ext4", errno.EOPNOTSUPP, ["features/lazy_itable_init"], "without CONFIG_FS_ENCRYPTION"),
+        ("xfs", errno.ENOTTY, ["config"], "without CONFIG_FS_ENCRYPTION"),
+        ("xfs", errno.ENOTTY, [], "is on xfs"),
+        ("ext4", errno.ENOTTY, ["features/encryption"], "use Linux 5.4"),
+        ("ext4", errno.EIO, ["features/encryption"], "Input/output error"),
+    ],
+)
+def test_a_kernel_that_cannot_encrypt_is_named(tmp_path, monkeypatch, fstype, refusal, files, cause):
+    monkeypatch.setattr(module_utils("elastickv_encryption_state"), "EXT4_FEATURES", tmp_path / "features")
+    monkeypatch.setattr(module_utils("elastickv_encryption_state"), "KERNEL_CONFIGURATION", tmp_path / "config")
+    for name in files:
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text("CONFIG_EXT4_FS=m\n# CONFIG_FS_ENCRYPTION is not set\n")
+    mount = module_utils("elastickv_fscrypt").Mount("/", "/dev/vda1", fstype, "/", "254:1", False)
+    assert cause in module("elastickv_encryption").why_unsupported("/data", mount, refusal)
+
+
+@pytest.fixture
+def systemd(tmp_path, monkeypatch):
+    """Scripts imitate systemd, whose services lack the caller's variables. `make encryption` has the real one."""
+    (units := tmp_path / "units" / "multi-user.target.wants").mkdir(parents=True)
+    scripts = {"systemd-run": "exec env -i /bin/sh", "systemctl": f'ln -sf "../$2" {units}'}
+    for name, text in scripts.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.setattr(module_utils("elastickv_unlock_service"), "UNITS", str(units.parent))
+    monkeypatch.setattr(module_utils("elastickv_unlock_service"), "has_systemd", lambda: True)
+    return units.parent
+
+
+def test_a_key_command_that_works_only_after_a_login_is_refused_but_still_unlocks(node, systemd, monkeypatch):
+    monkeypatch.setenv("FROM_THE_LOGIN", KEY)
+    command = {"key": "", "key_command": "printenv FROM_THE_LOGIN"}
+    assert "it ran as it will at boot" in node.attempt("prepare", **command)["msg"]
+    node.run("prepare")
+    lock(node)
+    assert node.run("unlock", **command)["changed"]
+    monkeypatch.setattr(module_utils("elastickv_unlock_service"), "COMMAND_SECONDS", 0.1)
+    assert "has not ended within 0.1 s" in node.attempt("try_key", key_command="sleep 60")["msg"]
+    (systemd.parent / "systemd-run").write_text("#!/bin/sh\necho Failed to connect to bus >&2; exit 1\n")
+    assert "because systemd-run fails: Failed to connect to bus" in node.attempt("prepare", **command)["msg"]
+
+
+def test_a_service_that_would_not_unlock_the_node_is_noticed(node, systemd):
+    command, unit = {"key": "", "key_command": f"echo {NEW_KEY}"}, systemd / "elastickv-test-unlock.service"
+    node.run("prepare", key=NEW_KEY)
+    for damage in (
+        lambda: None,
+        (systemd / "multi-user.target.wants" / unit.name).unlink,
+        lambda: unit.write_text(unit.read_text().replace("User=root\n", "")),
+    ):
+        damage()
+        assert node.run("check", **command)["service_outdated"]
+        node.run("prepare", **command)
+        assert not node.run("check", **command)["service_outdated"]
 
 
 def test_no_cluster_is_created_beside_locked_data():

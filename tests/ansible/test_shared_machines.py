@@ -90,19 +90,28 @@ class Machine:
 
     def __init__(self, monkeypatch, stopped=(), **statuses):
         self.statuses, self.stopped, self.changes = statuses, set(stopped), []
+        self.disks, self.with_service = {}, set()
+        monkeypatch.setattr(clusters.encryption, "state_of", lambda path: self.disks.get(path[1:], "not encrypted"))
+        monkeypatch.setattr(clusters.boot, "is_enabled", lambda name: name in self.with_service)
         monkeypatch.setattr(clusters.docker, "container", self.container)
         monkeypatch.setattr(AnsibleModule, "run_command", self.run_command)
         monkeypatch.setattr(clusters.time, "sleep", lambda _: None)
 
     def container(self, name):
-        return {"running": name not in self.stopped, "arguments": ["/app", "--raftId", "n1"]}
+        is_locked = self.disks.get(name) == "locked"
+        return {
+            "running": name not in self.stopped and not is_locked,
+            "status": "exited" if name in self.stopped else "restarting" if is_locked else "running",
+            "arguments": ["/app", "--raftId", "n1"],
+            "volumes": [f"/{name}:/var/lib/elastickv:rw"],
+        }
 
     def run_command(self, words, **_):
         if words[1] == "start" or words[4] == "leader":
             self.changes.append(" ".join(words))
             return 0, "{}", ""
         found = self.statuses[words[2]]
-        if not found:
+        if not found or self.disks.get(words[2]) == "locked":
             return 1, "", "n1:1: not reachable"
         absent = "".join(word.removeprefix("--absent=") for word in words if word.startswith("--absent=")).split(",")
         return 0, json.dumps(found | {"problems": [t for t in found["problems"] if t.split()[0] not in absent]}), ""
@@ -154,3 +163,35 @@ def test_a_node_that_does_not_come_back_is_a_failure(monkeypatch):
 def test_a_cluster_that_cannot_be_asked_does_not_prevent_the_spreading_of_others(monkeypatch):
     machine = Machine(monkeypatch, shop=status("shop"), jobs=None)
     assert [node["container"] for node in machine.step("look")["nodes"]] == ["shop"]
+
+
+def test_no_reboot_is_risked_beside_a_node_that_would_stay_locked(monkeypatch):
+    machine = Machine(monkeypatch, stopped=["old"], shop=status("shop"), jobs=status("jobs"), old=None)
+    machine.disks = {"jobs": "encrypted", "old": "locked"}
+    assert "container jobs is encrypted, and would stay locked after a reboot" in machine.step("check")["msg"]
+    assert "failed" not in machine.step("leave"), "a restart of Docker locks nothing"
+    machine.with_service.add("jobs")
+    assert "failed" not in machine.step("check"), "old was stopped on purpose"
+
+
+@pytest.mark.parametrize("with_service", [set(), {"jobs"}])
+def test_a_locked_neighbor_is_reported_as_locked_in_every_run(monkeypatch, with_service):
+    machine = Machine(monkeypatch, jobs=status("jobs", "n2"))
+    left = machine.step("leave")["nodes"]
+    machine.disks, machine.with_service = {"jobs": "locked"}, with_service
+    for result in (machine.step("return", left=left), machine.step("check"), machine.step("leave")):
+        assert "the node in the container jobs is locked" in result["msg"]
+        assert "elastickv.cluster.start" in result["msg"]
+        assert ("journalctl -u jobs-unlock" in result["msg"]) == bool(with_service)
+
+
+def test_a_neighbor_that_an_interrupted_run_has_left_stopped_is_not_forgotten(monkeypatch, tmp_path):
+    machine, record = Machine(monkeypatch, jobs=status("jobs", "n2")), str(tmp_path / "record")
+    machine.step("leave", record=record)
+    machine.stopped.add("jobs")
+    for step in ("check", "leave"):
+        assert "container jobs has not come back after an earlier run" in machine.step(step, record=record)["msg"]
+    machine.stopped.clear()
+    machine.step("return", left=machine.step("leave", record=record)["nodes"], record=record)
+    machine.stopped.add("jobs")
+    assert "failed" not in machine.step("check", record=record), "now it was stopped on purpose"

@@ -29,6 +29,7 @@ _elastickv_owner: "{{ '' if _elastickv_processes else elastickv_user_id }}"
 _elastickv_marker: "{{ elastickv_config_path }}/cluster.json"
 _elastickv_former_members_file: "{{ elastickv_config_path }}/former-members"
 _elastickv_restore_record_file: "{{ elastickv_config_path }}/restore.json"
+_elastickv_neighbors_record_file: "{{ elastickv_config_path }}/neighbors-away"
 _elastickv_firewall_file: /etc/elastickv{{ _elastickv_suffix }}/firewall.nft
 _elastickv_tls_path: "{{ elastickv_config_path }}/tls"
 _elastickv_tls_mode: "{{ 'off' if not elastickv_tls | bool else 'require' if elastickv_tls_required | bool else 'prefer' }}"

@@ -14,6 +14,7 @@
   elastickv.cluster.elastickv_clusters:
     step: leave
     containers: "{{ _elastickv_host.neighbors | map(attribute='container') | list }}"
+    record: "{{ _elastickv_neighbors_record_file }}"
     wait: "{{ _elastickv_gate_seconds }}"
   register: __elastickv_node_neighbors
   any_errors_fatal: true
