@@ -120,6 +120,45 @@ def test_missing_rights_are_named_and_never_taken_for_protection(place, refused)
     assert (found["keys_delete_versions"], "s3:PutObjectRetention" in str(found["warnings"])) == (None, True)
 
 
+def test_a_server_that_knows_no_checksum_but_md5_extends_locks(place):
+    set_retention(place)
+    seen = set()
+
+    def demand_md5(method, path, headers):
+        if (method, path.rpartition("?")[2]) not in (("PUT", "retention"), ("POST", "delete")):
+            return None
+        names = " ".join(headers).lower()
+        is_known = "content-md5" in names and "checksum" not in names
+        seen.add((method, is_known))
+        return None if is_known else (400, "MissingContentMD5")
+
+    place.proxy.provider = demand_md5
+    place.store().prepare()
+    assert "cannot extend" not in str(checked(place)["warnings"])
+    assert seen == {("PUT", True), ("POST", True)}
+
+
+def test_the_keys_are_blamed_only_if_access_is_denied(place):
+    place.store().prepare()
+    set_retention(place)
+    for refused in ("?retention", "?object-lock", "?lifecycle"):
+        place.proxy.fault = lambda _, path, refused=refused: (400, "InvalidRequest") if refused in path else None
+        said = f"{checked(place)['warnings']} {place.store().protect() if refused == '?retention' else ''}"
+        assert 'the server says "of the test"' in said
+        assert "s3:" not in said.replace(place.location, ""), refused
+
+
+@pytest.mark.parametrize(
+    ("code", "cause"), [("AccessDenied", "keys need s3:Bypass"), ("InvalidRequest", "server says")]
+)
+def test_the_cause_is_named_when_a_lock_keeps_the_mode_governance(place, code, cause):
+    set_retention(place, "GOVERNANCE")
+    place.store().prepare()
+    set_retention(place)
+    place.proxy.provider = lambda _, __, headers: (403, code) if "bypass" in " ".join(headers).lower() else None
+    assert f"older objects have the mode GOVERNANCE; the {cause}" in place.store().protect().replace("access ", "")
+
+
 @pytest.mark.parametrize("status", [403, 503])
 def test_a_failed_listing_is_not_taken_for_no_versions(place, status):
     place.proxy.fault = lambda _, path: status if "?versions" in path else None

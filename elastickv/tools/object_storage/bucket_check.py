@@ -11,9 +11,9 @@ from elastickv.tools.object_storage.encryption import KEY, EncryptedObjects
 from elastickv.tools.object_storage.key_history import KeyHistory
 from elastickv.tools.object_storage.object_lock import (
     COMPLIANCE,
-    PERMISSIONS,
     Retention,
     Trial,
+    cause_of,
     trial_name,
     try_versions,
     weakly_locked,
@@ -107,8 +107,10 @@ def examine(bucket: EncryptedObjects) -> Findings:
     """
     objects = bucket.objects
     lock = _setting(objects, "GetObjectLockConfiguration", "ObjectLockConfigurationNotFoundError")
-    locked = None if lock is None else lock.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled"
-    retention = Retention.of(lock or {})
+    locked, retention = None, None
+    if not isinstance(lock, Refused):
+        locked = lock.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled"
+        retention = Retention.of(lock)
     trial = try_versions(objects, retention)
     found = Findings(
         objects.quoted_etags, trial.has_version, locked, trial.deletes_version if trial.has_version else None
@@ -117,11 +119,11 @@ def examine(bucket: EncryptedObjects) -> Findings:
         _examine_locks(bucket, retention, trial, found)
     elif trial.deletes_unlocked and not trial.deletes_version:
         found.keys_delete_versions = None
-        found.warnings.append(
-            f"the bucket locks new objects, but its retention is unknown; the keys need {PERMISSIONS}"
-        )
+        cause = cause_of(lock) if isinstance(lock, Refused) else "its settings have no default retention period"
+        found.warnings.append(f"the bucket locks new objects, but its retention is unknown; {cause}")
     lifecycle = _setting(objects, "GetBucketLifecycleConfiguration", "NoSuchLifecycleConfiguration")
-    rules = [rule for rule in (lifecycle or {}).get("Rules", ()) if _concerns(rule, objects.prefix)]
+    all_rules = () if isinstance(lifecycle, Refused) else lifecycle.get("Rules", ())
+    rules = [rule for rule in all_rules if _concerns(rule, objects.prefix)]
     for rule in rules:
         if {"Days", "Date"} & {name for name, value in rule.get("Expiration", {}).items() if value}:
             raise PermissionError(
@@ -132,10 +134,10 @@ def examine(bucket: EncryptedObjects) -> Findings:
     if deletion := history.deletion():
         found.warnings.append(deletion)
     found.warnings += _about_cold_storage(rules)
-    if lifecycle is None:
+    if isinstance(lifecycle, Refused):
         found.warnings.append(
-            "the lifecycle rules cannot be read (s3:GetLifecycleConfiguration); no rule may delete current objects or "
-            "move them to Glacier"
+            f"the lifecycle rules cannot be read ({cause_of(lifecycle, 's3:GetLifecycleConfiguration')}); no rule may "
+            "delete current objects or move them to Glacier"
         )
     if not trial.has_version:
         found.warnings.append(
@@ -181,10 +183,10 @@ def _examine_locks(bucket: EncryptedObjects, retention: Retention, trial: Trial,
             f"a deleted archive stays locked for only half of the retention period; choose {2 * NONCURRENT_DAYS} days "
             "or more"
         )
-    if trial.renewal_refusal:
+    if refusal := trial.renewal_refusal:
         found.warnings.append(
-            f"the archiver cannot extend locks ({trial.renewal_refusal}), so {KEY} loses its protection after one "
-            f"retention period; the access keys need {PERMISSIONS}"
+            f"the archiver cannot extend locks ({refusal.code}), so {KEY} loses its protection after one "
+            f"retention period; {cause_of(refusal)}"
         )
     try:
         names = weakly_locked(bucket, retention)
@@ -202,12 +204,12 @@ def _examine_locks(bucket: EncryptedObjects, retention: Retention, trial: Trial,
         )
 
 
-def _setting(objects: Objects, operation: str, absent: str) -> Mapping[str, Any] | None:
-    """Return a setting of the bucket, or None if it is unknown. `absent` is the error for one that is not set."""
+def _setting(objects: Objects, operation: str, absent: str) -> Mapping[str, Any] | Refused:
+    """Return a setting of the bucket, or why it is unknown. `absent` is the error for one that is not set."""
     try:
         return objects.request(operation)
     except Refused as error:
-        return {} if error.code == absent else None
+        return {} if error.code == absent else error
 
 
 def _prefix_of(rule: Rule) -> str:

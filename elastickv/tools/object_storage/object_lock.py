@@ -53,6 +53,8 @@ class Retention:
 class Lock(NamedTuple):
     mode: str
     until: float
+    mode_refusal: Refused | None = None
+    """Why the mode could not be changed to COMPLIANCE."""
 
     def lasts(self, retention: Retention, share: float) -> bool:
         return self.mode in (retention.mode, COMPLIANCE) and self.until >= retention.time_after(share)
@@ -68,7 +70,12 @@ class Trial(NamedTuple):
     deletes_version: bool = False
     deletes_unlocked: bool = False
     """Whether only the lock has kept the version, and no policy."""
-    renewal_refusal: str = ""
+    renewal_refusal: Refused | None = None
+
+
+def cause_of(refusal: Refused, permissions: str = PERMISSIONS) -> str:
+    """Say why a request was refused that needs these permissions."""
+    return f"the access keys need {permissions}" if refusal.lacks_permission else f'the server says "{refusal.reason}"'
 
 
 def trial_name() -> str:
@@ -76,7 +83,7 @@ def trial_name() -> str:
 
 
 def try_versions(objects: Objects, retention: Retention | None) -> Trial:
-    name, refusal = trial_name(), ""
+    name, refusal = trial_name(), None
     version = objects.write(name, b"version").get("VersionId", "null")
     if version == "null":
         objects.delete(name)
@@ -85,7 +92,7 @@ def try_versions(objects: Objects, retention: Retention | None) -> Trial:
         try:
             _extend(objects, name, _read_lock(objects, name), retention)
         except Refused as error:
-            refusal = error.code
+            refusal = error
     bypass = {"BypassGovernanceRetention": True} if retention is not None and retention.mode != COMPLIANCE else {}
     _try_to_delete(objects, name, version, **bypass)
     if not _exists(objects, name, version):
@@ -168,10 +175,13 @@ def _extend(objects: Objects, name: str, lock: Lock, retention: Retention) -> Lo
         objects.request("PutObjectRetention", name, Retention=wanted, **options)
         return Lock(mode, until)
 
+    refusal = None
     if lock.mode not in ("", COMPLIANCE, retention.mode):
-        with suppress(Refused):
+        try:
             return put(COMPLIANCE, BypassGovernanceRetention=True)
-    return put(lock.mode if lock.until > time.time() else retention.mode)
+        except Refused as error:
+            refusal = error
+    return put(lock.mode if lock.until > time.time() else retention.mode)._replace(mode_refusal=refusal)
 
 
 class Renewals:
@@ -186,7 +196,7 @@ class Renewals:
             setting = objects.request("GetObjectLockConfiguration")
         except Refused as error:
             # A lock that these keys cannot see shows in a version that they cannot delete.
-            if error.code == "AccessDenied" and (trial := try_versions(objects, None)).deletes_unlocked:
+            if error.lacks_permission and (trial := try_versions(objects, None)).deletes_unlocked:
                 return "" if trial.deletes_version else f"the access keys need {PERMISSIONS}"
             return ""
         retention = Retention.of(setting)
@@ -200,11 +210,11 @@ class Renewals:
         self._locks = {listed: lock for listed, lock in outcomes.items() if isinstance(lock, Lock)}
         for listed, outcome in outcomes.items():
             if isinstance(outcome, Refused):
-                return (
-                    f"the lock of {listed.name} cannot be extended ({outcome.code}); the access keys need {PERMISSIONS}"
-                )
-        if any(lock.mode not in ("", COMPLIANCE, retention.mode) for lock in self._locks.values()):
-            return "older objects have the mode GOVERNANCE; the access keys need s3:BypassGovernanceRetention once"
+                return f"the lock of {listed.name} cannot be extended ({outcome.code}); {cause_of(outcome)}"
+        for lock in self._locks.values():
+            if lock.mode_refusal is not None and lock.mode != retention.mode:
+                cause = cause_of(lock.mode_refusal, "s3:BypassGovernanceRetention once")
+                return f"older objects have the mode GOVERNANCE; {cause}"
         if retention.mode != COMPLIANCE and try_versions(objects, retention).deletes_version:
             return f"the access keys can override the mode {retention.mode}; use the mode COMPLIANCE"
         return ""

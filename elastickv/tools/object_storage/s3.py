@@ -33,6 +33,8 @@ _CREDENTIAL_ERRORS: Final = (
     _NO_KEYS, "AccessDenied", "ExpiredToken", "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId",
     "SignatureDoesNotMatch", "Unauthorized",
 )  # fmt: skip
+_DENIED: Final = ("AccessDenied", "Unauthorized", "403")
+"""The status is the code of an answer that has no other."""
 _RENEW_SECONDS: Final = 5.0
 """The least time between two readings of the access keys."""
 _THROTTLED_SECONDS: Final = 1.1
@@ -48,15 +50,37 @@ _CONFIG: Final = Config(
 )
 
 
+def _md5(data: bytes) -> str:
+    return b64encode(hashlib.md5(data, usedforsecurity=False).digest()).decode()
+
+
+def _use_md5(params: dict[str, Any], context: dict[str, Any], **_: object) -> None:
+    """Where an operation requires a checksum, send Content-MD5, which all providers know, instead of botocore's."""
+    if context.get("checksum", {}).pop("request_algorithm", None):
+        params["headers"]["Content-MD5"] = _md5(params["body"])
+
+
+def _new_client(endpoint: str, environment: Mapping[str, str]) -> Any:
+    client = connect(endpoint, environment, _CONFIG)
+    client.meta.events.register("before-call.s3", _use_md5)
+    return client
+
+
 class Conflict(OSError):
     """The object is not as the condition of a write demands."""
 
 
 class Refused(PermissionError):
-    def __init__(self, message: str, code: str) -> None:
-        """`code` is the error code of S3, such as AccessDenied."""
+    def __init__(self, message: str, code: str, reason: str = "") -> None:
+        """`code` is the error code of S3, such as AccessDenied, and `reason` the server's explanation of it."""
         super().__init__(message)
         self.code = code
+        self.reason = reason or message
+
+    @property
+    def lacks_permission(self) -> bool:
+        """Whether more permissions for the access keys could help."""
+        return self.code in _DENIED
 
 
 class Unsupported(Refused):
@@ -121,7 +145,7 @@ class Objects:
         self.quoted_etags = True
         """The form of If-Match, which `bucket_check.try_conditions` finds out."""
         self._bucket = location.bucket
-        self._connect = partial(connect, location.endpoint, environment, _CONFIG)
+        self._connect = partial(_new_client, location.endpoint, environment)
         self._renewing = threading.Lock()
         self._renewed_at = -math.inf
         try:
@@ -154,9 +178,8 @@ class Objects:
 
     def write(self, name: str, data: bytes, **options: str) -> Mapping[str, Any]:
         """Like `put`, but return the whole answer."""
-        # Buckets with Object Lock demand a checksum, and all providers know this one.
-        digest = b64encode(hashlib.md5(data, usedforsecurity=False).digest()).decode()
-        send = partial(self.request, "PutObject", name, Body=data, ContentMD5=digest, **options)
+        # Buckets with Object Lock demand a checksum, which botocore takes for optional.
+        send = partial(self.request, "PutObject", name, Body=data, ContentMD5=_md5(data), **options)
         for _ in range(2):
             with suppress(_Throttled):
                 return send()
@@ -250,7 +273,8 @@ class Objects:
     def _error_of(self, response: Mapping[str, Any], what: str, name: str) -> Exception:
         status, details = response["ResponseMetadata"]["HTTPStatusCode"], response.get("Error", {})
         code = str(details.get("Code") or status)
-        reason = f"{what}: {code}: {details.get('Message') or 'no reason is given'}"
+        explanation = details.get("Message") or "no reason is given"
+        reason = f"{what}: {code}: {explanation}"
         if code in ("NoSuchKey", "NoSuchVersion"):
             return FileNotFoundError(f"{self.text}/{name} does not exist")
         if code == "InvalidObjectState":
@@ -263,6 +287,6 @@ class Objects:
         if status == 429:
             return _Throttled(reason)
         if status == 501 or code == "NotImplemented":
-            return Unsupported(reason, code)
+            return Unsupported(reason, code, explanation)
         passes = status >= 500 or status in (408, 409) or code == "RequestTimeout"
-        return ConnectionError(reason) if passes else Refused(reason, code)
+        return ConnectionError(reason) if passes else Refused(reason, code, explanation)
