@@ -56,6 +56,7 @@ class _Target:
         self._ttl_attribute = old.ttl_attribute
         self._key_names = {f"#{number}": key.name for number, key in enumerate(old.keys)}
         self.exists = False
+        self._table_id = ""
 
     # the table
 
@@ -68,7 +69,7 @@ class _Target:
                 return
             is_new = self._create()
             described = self._in_table("DescribeTable")["Table"]
-        self.exists = True
+        self.exists, self._table_id = True, described["TableId"]
         types = {
             attribute["AttributeName"]: attribute["AttributeType"] for attribute in described["AttributeDefinitions"]
         }
@@ -89,6 +90,11 @@ class _Target:
             if error.code != "ResourceNotFoundException":
                 raise
             return None
+
+    def _check_identity(self) -> None:
+        """Stop if the table was deleted meanwhile, because requests would reach a new table of the same name."""
+        if self.exists and (self._described() or {}).get("TableId") != self._table_id:
+            raise TransferError(f"the table {self._name} was deleted during the undo, which has therefore stopped")
 
     def _create(self) -> bool:
         old = self._old
@@ -139,6 +145,7 @@ class _Target:
 
         with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
             while batch := list(islice(found, _ITEMS_IN_MEMORY)):
+                self._check_identity()
                 for item, (outcome, reason) in zip(batch, pool.map(attempt, batch), strict=True):
                     self._report.note(f"items of table {self._name}", outcome, partial(self._text, item, reason))
 
