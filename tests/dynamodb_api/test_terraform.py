@@ -7,6 +7,12 @@ contains a change, although nothing has changed.
 
 from typing import Any
 
+import boto3
+import pytest
+from botocore.config import Config
+from botocore.exceptions import ClientError
+
+from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/orders"
@@ -209,3 +215,59 @@ def test_each_argument_can_be_changed_and_is_read_as_it_was_written(node: Dynamo
         orders.change("UpdateTable", {"DeletionProtectionEnabled": protected}, deletion_protection_enabled=protected)
     orders.change("TagResource", {"Tags": [{"Key": "a", "Value": "2"}]}, tags={"team": "payments", "a": "2"})
     orders.change("UntagResource", {"TagKeys": ["a"]}, tags={"team": "payments"})
+
+
+UNCHECKED = Config(parameter_validation=False, retries={"total_max_attempts": 1})
+UNITS = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}
+LIMITS = {"OnDemandThroughput": {"MaxReadRequestUnits": 9}}
+STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+PROVISIONED = {
+    "BillingMode": "PROVISIONED",
+    "ProvisionedThroughput": UNITS,
+    "GlobalSecondaryIndexUpdates": [{"Update": {"IndexName": "one", "ProvisionedThroughput": UNITS}}],
+}
+
+
+def as_provider(request: Any, **_: object) -> None:
+    request.headers.replace_header("User-Agent", "APN/1.0 HashiCorp/1.0 Terraform/1.11.5 terraform-provider-aws/6.46.0")
+
+
+@pytest.mark.parametrize(
+    ("operation", "request_", "arguments"),
+    [
+        (
+            "update_table",
+            PROVISIONED | {"DeletionProtectionEnabled": True},
+            {"capacity": (5, 5), "deletion_protection_enabled": True},
+        ),
+        ("update_table", PROVISIONED | STREAM, {"capacity": (5, 5), "stream_view_type": "KEYS_ONLY"}),
+        (
+            "update_table",
+            LIMITS | {"GlobalSecondaryIndexUpdates": [{"Update": {"IndexName": "one"} | LIMITS}]},
+            {"on_demand_throughput": LIMITS["OnDemandThroughput"]},
+        ),
+        ("update_table", {}, {"on_demand_throughput": None}),
+        ("update_time_to_live", {"TimeToLiveSpecification": {"AttributeName": "f", "Enabled": True}}, {"ttl": "f"}),
+        ("update_time_to_live", {"TimeToLiveSpecification": {"AttributeName": "", "Enabled": False}}, {"ttl": None}),
+    ],
+)
+def test_changes_that_aws_refuses_are_accepted_from_the_provider_alone(
+    node: DynamoNode, operation: str, request_: dict[str, Any], arguments: dict[str, Any]
+) -> None:
+    orders = Orders(node)
+    orders.call(
+        "CreateTable",
+        AttributeDefinitions=definitions(id="S"),
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        BillingMode="PAY_PER_REQUEST",
+        OnDemandThroughput={"MaxReadRequestUnits": 3},
+        GlobalSecondaryIndexes=[index("one", "id", ALL)],
+    )
+    orders.call("UpdateTimeToLive", TimeToLiveSpecification={"AttributeName": "e", "Enabled": True})
+    dynamodb = boto3.client("dynamodb", "us-east-1", endpoint_url=node.url, config=UNCHECKED, **CREDENTIALS)
+    with pytest.raises(ClientError, match="ValidationException"):
+        getattr(dynamodb, operation)(TableName="orders", **request_)
+    dynamodb.meta.events.register("before-sign", as_provider)
+    getattr(dynamodb, operation)(TableName="orders", **request_)
+    dynamodb.close()
+    assert arguments.items() <= orders.read().items()

@@ -81,6 +81,11 @@ class Call:
         """The value of the header Host."""
         return self._http.headers.get(b"host", b"").decode("latin-1") if self._http is not None else ""
 
+    @property
+    def is_from_terraform(self) -> bool:
+        """Whether the client is the AWS provider of Terraform and OpenTofu, which plans changes that AWS refuses."""
+        return self._http is not None and b"terraform-provider-aws/" in self._http.headers.get(b"user-agent", b"")
+
     def authorize(self, permission: Permission, action: str, resource: str) -> None:
         """Raise AccessDeniedException unless the client has a permission for a table. `action` is the name that IAM has
         for the request, and `resource` the table, or a part of it such as "shop/index/by-date", or the ARN of one of

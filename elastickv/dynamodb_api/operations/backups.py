@@ -19,10 +19,11 @@ from elastickv.dynamodb_api.model.errors import (
 from elastickv.dynamodb_api.model.kinds import Double, Integer, String, required
 from elastickv.dynamodb_api.model.registry import ACCOUNT, ADMIN, READ, Call, Growth, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, TABLE_NAME, Shape
-from elastickv.dynamodb_api.tables import backups, tables
+from elastickv.dynamodb_api.tables import backups, stored_form, tables
 from elastickv.dynamodb_api.tables.arns import backup_arn, table_arn
 from elastickv.dynamodb_api.tables.backups import Backup
 from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.dynamodb_api.tables.throughput import provisioned_throughput_of
 
 BACKUP_ARN: Final = String(min=37, max=1024)
 _ARN: Final = re.compile(rf"arn:aws[a-z-]*:dynamodb:[^:]+:{ACCOUNT}:table/([a-zA-Z0-9_.-]+)/backup/([0-9a-f-]+)")
@@ -61,12 +62,14 @@ def _details(call: Call, backup: Backup, status: str) -> dict[str, Any]:
 
 def _describe(call: Call, backup: Backup, status: str = "AVAILABLE") -> dict[str, Any]:
     """Create BackupDescription."""
-    table = backup.table
+    table = stored_form.normalized(backup.table)  # a backup keeps the form of the release that has made it
     features: dict[str, Any] = {
         member: [{name: index[name] for name in _INDEX_MEMBERS if name in index} for index in table[member]]
         for member in ("LocalSecondaryIndexes", "GlobalSecondaryIndexes")
         if member in table
     }
+    for index in features.get("GlobalSecondaryIndexes", ()):
+        index["ProvisionedThroughput"] = provisioned_throughput_of(index)
     if table.get("Stream", {}).get("Enabled"):
         features["StreamDescription"] = {"StreamEnabled": True, "StreamViewType": table["Stream"]["StreamViewType"]}
     if "Ttl" in table:

@@ -189,8 +189,9 @@ def batch_write_item(call: Call) -> dict[str, Any]:
     sizes = _check_write(requests)
 
     found = {name: tables.table(call.view, name) for name in requests}
+    seen: set[bytes] = set()  # of all tables, because a request can have both the name and the ARN of a table
     for name, write_requests in requests.items():
-        _check_table(found[name], write_requests)
+        _check_table(found[name], write_requests, seen)
     if call.view.cold.is_active:
         keyed = [(found[name], _item_of(request)) for name in requests for request in requests[name]]
         expect_writes(call.view, [(table, item_key(table, item)) for table, item in keyed])
@@ -256,8 +257,9 @@ def _check_write(requests: dict[str, list[dict[str, Any]]]) -> dict[str, list[in
     return sizes
 
 
-def _check_table(table: Table, write_requests: list[dict[str, Any]]) -> None:
-    seen = set()
+def _check_table(table: Table, write_requests: list[dict[str, Any]], seen: set[bytes]) -> None:
+    """Check the requests for one table, and add the engine keys of their items to `seen`."""
+    expected = len(seen) + len(write_requests)
     for write_request in write_requests:
         if "PutRequest" in write_request:
             item = write_request["PutRequest"]["Item"]
@@ -270,5 +272,5 @@ def _check_table(table: Table, write_requests: list[dict[str, Any]]) -> None:
             item = write_request["DeleteRequest"]["Key"]
             item_checks.check_key(table, item)
         seen.add(item_key(table, item))
-    if len(seen) < len(write_requests):
+    if len(seen) < expected:
         raise ValidationException(DUPLICATES)

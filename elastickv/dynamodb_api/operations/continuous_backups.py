@@ -10,6 +10,7 @@ from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, Growth, ope
 from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, Shape
 from elastickv.dynamodb_api.operations.backups import table_to_back_up
 from elastickv.dynamodb_api.tables import backups
+from elastickv.dynamodb_api.tables.arns import check_account
 from elastickv.dynamodb_api.tables.tables import Table
 
 MAX_DAYS: Final = 35
@@ -67,6 +68,7 @@ def update_continuous_backups(call: Call) -> dict[str, Any]:
         raise ValidationException(
             "Invalid Request: Cannot specify RecoveryPeriodInDays when disabling point-in-time recovery."
         )
+    check_account(call.request["TableName"], "UpdateContinuousBackups")
     table = table_to_back_up(call, call.request["TableName"])
     if not enabled:
         return _describe(call, backups.keep_only_backups(call.view, table))

@@ -12,10 +12,10 @@ from elastickv.dynamodb_api.model.errors import ResourceInUseException, Validati
 from elastickv.dynamodb_api.model.hash_order import in_hash_order
 from elastickv.dynamodb_api.model.kinds import Boolean, ListOf, required
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, Growth, operation
-from elastickv.dynamodb_api.model.shapes import NAME, NEW_TABLE_NAME, Shape
+from elastickv.dynamodb_api.model.shapes import NEW_TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables import streams, table_rules, tables
 from elastickv.dynamodb_api.tables.descriptions import describe
-from elastickv.dynamodb_api.tables.throughput import check_new
+from elastickv.dynamodb_api.tables.throughput import check_new, provisioned_throughput_of
 from elastickv.dynamodb_api.tables.unsupported import OF_CREATE_TABLE, check_unsupported
 from elastickv.kv.view import View
 
@@ -51,19 +51,12 @@ _SHAPE: Final = Shape(
 def create_table(call: Call) -> dict[str, Any]:
     """Create a table. It can be used at once."""
     request = call.request
-    name = request["TableName"] = new_name(request["TableName"])
+    name = request["TableName"] = tables.name_of(request["TableName"])
     check(request)
     if tables.find(call.view, name) is not None:
         raise ResourceInUseException(f"Table already exists: {name}")
     table = tables.save(call.view, new_record(call.view, request))
     return {"TableDescription": describe(call, table, status="CREATING")}
-
-
-def new_name(name_or_arn: str) -> str:
-    """Return the name for a new table. Shapes do not check the name in an ARN."""
-    name = tables.name_of(name_or_arn)
-    Shape(TableName=NAME).accept({"TableName": name})
-    return name
 
 
 def check(request: dict[str, Any]) -> None:  # noqa: C901
@@ -207,9 +200,7 @@ def new_record(view: View, request: dict[str, Any]) -> dict[str, Any]:
         "KeySchema": request["KeySchema"],
         "CreationDateTime": now,
         "BillingMode": "PAY_PER_REQUEST" if pay_per_request else "PROVISIONED",
-        "ProvisionedThroughput": request.get(
-            "ProvisionedThroughput", {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
-        ),
+        "ProvisionedThroughput": provisioned_throughput_of(request),
         "DeletionProtectionEnabled": request.get("DeletionProtectionEnabled", False),
         "Tags": table_rules.merged_tags({}, request.get("Tags", ())),
     }

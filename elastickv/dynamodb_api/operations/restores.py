@@ -21,8 +21,8 @@ from elastickv.dynamodb_api.model.kinds import Boolean, Double, Kind, ListOf, St
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, Growth, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import NEW_TABLE_NAME, TABLE_NAME, Shape
 from elastickv.dynamodb_api.operations.backups import BACKUP_ARN, backup_of_arn, table_to_back_up
-from elastickv.dynamodb_api.operations.create_table import check, new_name, new_record
-from elastickv.dynamodb_api.tables import backups, table_rules, tables
+from elastickv.dynamodb_api.operations.create_table import check, new_record
+from elastickv.dynamodb_api.tables import backups, stored_form, table_rules, tables
 from elastickv.dynamodb_api.tables.backups import Backup
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.index_updates import used_definitions
@@ -96,7 +96,7 @@ def restore_table_to_point_in_time(call: Call) -> dict[str, Any]:
 
 def _restore(call: Call, backup: Backup, source: Mapping[str, Any], moment: float) -> dict[str, Any]:
     """Create the table. `source` is the record of the old table, from which it has its settings."""
-    name = call.request["TargetTableName"] = new_name(call.request["TargetTableName"])
+    name = call.request["TargetTableName"] = tables.name_of(call.request["TargetTableName"])
     if tables.find(call.view, name) is not None:
         raise TableAlreadyExistsException(f"Table already exists: {name}")
     request = as_create_table(call.request, source)
@@ -127,6 +127,7 @@ def _same_index(wanted: Mapping[str, Any], existing: Mapping[str, Any]) -> bool:
 
 def as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> dict[str, Any]:
     """Return the request of CreateTable for a table with the settings of `source` and the overrides of the request."""
+    source = stored_form.normalized(source)  # earlier formats can have a limit of -1, which CreateTable refuses
     billing = request.get("BillingModeOverride", source["BillingMode"])
     unused = "OnDemandThroughput" if billing == "PROVISIONED" else "ProvisionedThroughput"
 

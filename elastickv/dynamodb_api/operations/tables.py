@@ -12,7 +12,7 @@ from elastickv.dynamodb_api.model.kinds import Integer, String, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, Growth, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables import backups, streams, tables
-from elastickv.dynamodb_api.tables.arns import find_resource
+from elastickv.dynamodb_api.tables.arns import check_account, find_resource
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.tables import described_table
 from elastickv.metadata import events
@@ -53,6 +53,7 @@ def describe_table(call: Call) -> dict[str, Any]:
 )
 def delete_table(call: Call) -> dict[str, Any]:
     """Delete a table with all its items. It does not exist any more when the response arrives."""
+    check_account(call.request["TableName"], "DeleteTable")
     table = tables.described_table(call.view, call.request["TableName"])
     name = table.name
     if table.raw["DeletionProtectionEnabled"]:

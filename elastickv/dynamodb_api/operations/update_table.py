@@ -15,6 +15,7 @@ from elastickv.dynamodb_api.model.kinds import Boolean, ListOf, Struct, required
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, Growth, operation
 from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, Shape
 from elastickv.dynamodb_api.tables import streams, table_rules, tables
+from elastickv.dynamodb_api.tables.arns import check_account
 from elastickv.dynamodb_api.tables.descriptions import describe, key_arn
 from elastickv.dynamodb_api.tables.index_updates import (
     ONE_AT_A_TIME,
@@ -25,11 +26,12 @@ from elastickv.dynamodb_api.tables.index_updates import (
 )
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.dynamodb_api.tables.throughput import (
+    NO_CAPACITY,
     Record,
     changed_throughput,
     check_change,
     merge_limits,
-    warm_throughput_of,
+    set_capacity,
 )
 from elastickv.dynamodb_api.tables.unsupported import OF_UPDATE_TABLE, check_unsupported
 from elastickv.dynamodb_api.tables.update_combinations import check_combination
@@ -75,7 +77,11 @@ _SIMPLE: Final = ("TableClass", "DeletionProtectionEnabled")
 def update_table(call: Call) -> dict[str, Any]:
     """Change the throughput, billing mode, indexes, stream, deletion protection or class of a table."""
     request = call.request
-    _check(request)
+    if call.is_from_terraform and set(request) == {"TableName"}:
+        # The provider sends nothing else when the block on_demand_throughput was removed.
+        request["OnDemandThroughput"] = dict.fromkeys(table_rules.ON_DEMAND.members, -1)
+    _check(request, may_combine=call.is_from_terraform)
+    check_account(request["TableName"], "UpdateTable")
     table = tables.described_table(call.view, request["TableName"])
     check_no_backfill(table, request)
     deleted = describe_deleted(call, table)
@@ -105,8 +111,9 @@ def update_table(call: Call) -> dict[str, Any]:
     return {"TableDescription": described}
 
 
-def _check(request: Record) -> None:  # noqa: C901
-    """Check everything that does not depend on the table."""
+def _check(request: Record, *, may_combine: bool) -> None:  # noqa: C901
+    """Check everything that does not depend on the table. `may_combine` allows changes in one request that AWS only
+    accepts separately."""
     check_unsupported(request)
     updates = request.get("GlobalSecondaryIndexUpdates")
     for update in updates or ():
@@ -115,7 +122,7 @@ def _check(request: Record) -> None:  # noqa: C901
                 f"{INVALID}WarmThroughput must have at least one of ReadUnitsPerSecond or WriteUnitsPerSecond "
                 f"specified for index: {update['Update']['IndexName']}"
             )
-    check_combination(request)
+    check_combination(request, may_combine=may_combine)
     table_rules.check_table_class(request.get("TableClass"))
     throughput = request.get("ProvisionedThroughput")
     if request.get("BillingMode") == "PROVISIONED" and throughput is None:
@@ -146,7 +153,7 @@ def _check(request: Record) -> None:  # noqa: C901
         raise ValidationException(f"{INVALID}You cannot create or delete index while updating table IOPS")
     stream = request.get("StreamSpecification")
     if stream is not None:
-        if throughput is not None:
+        if throughput is not None and not may_combine:
             raise ValidationException(f"{INVALID}You cannot modify stream status while updating table IOPS")
         if created_or_deleted:
             raise ValidationException(f"{INVALID}You cannot create or delete index while changing stream status")
@@ -177,17 +184,15 @@ def _billing(call: Call, table: Table, record: Record) -> None:
     table_rules.check_on_demand(request.get("OnDemandThroughput"), after == "PAY_PER_REQUEST")
     now = call.now_ms / 1000
     if throughput is not None:
-        record["WarmThroughput"] = warm_throughput_of(record)  # WarmThroughput never decreases
-        record["ProvisionedThroughput"] = changed_throughput(
-            record["ProvisionedThroughput"], throughput, "the table", now, switched=before != after
-        )
+        present = record["ProvisionedThroughput"]
+        set_capacity(record, changed_throughput(present, throughput, "the table", now, switched=before != after))
     if after != before:
         record["BillingMode"] = after
         indexes = record.get("GlobalSecondaryIndexes", ())
         if after == "PAY_PER_REQUEST":
             record["OnDemandSince"] = now
             for table_or_index in (record, *indexes):
-                table_or_index["ProvisionedThroughput"] = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
+                set_capacity(table_or_index, NO_CAPACITY)
         else:
             for table_or_index in (record, *indexes):
                 table_or_index.pop("OnDemandThroughput", None)

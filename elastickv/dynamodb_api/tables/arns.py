@@ -12,7 +12,7 @@ from elastickv.dynamodb_api.tables.streams import Stream, find_stream
 from elastickv.dynamodb_api.tables.tables import Table, find
 
 _RESOURCE_ARN: Final = re.compile(
-    r"arn:aws[a-z-]*:dynamodb:[^:]+:(\d+):table/([a-zA-Z0-9_.-]{3,255})(?:/stream/([0-9T:.-]{1,64}))?"
+    r"arn:aws[a-z-]*:dynamodb:[^:]+:\d+:table/([a-zA-Z0-9_.-]{3,255})(?:/stream/([0-9T:.-]{1,64}))?"
 )
 _PART_ARN: Final = re.compile(r"arn:aws[a-z-]*:dynamodb:[^:]+:\d+:table/[^/]+/(index|backup)/.*")
 
@@ -33,6 +33,19 @@ def backup_arn(region: str, name: str, backup: str) -> str:
     return f"{table_arn(region, name)}/backup/{backup}"
 
 
+def check_account(name: str, operation: str) -> None:
+    """Refuse the ARN of another account, for an operation that can destroy more than single items.
+
+    Other operations accept it, because applications that come from AWS have their own account in their ARNs.
+    """
+    fields = name.split(":", 5)
+    # Terraform leaves the account empty when it may not ask AWS for it.
+    if name.startswith("arn:") and len(fields) == 6 and fields[4] not in (ACCOUNT, ""):
+        raise AccessDeniedException(
+            f"User: arn:aws:iam::{ACCOUNT}:root is not authorized to perform: dynamodb:{operation} on resource: {name}"
+        )
+
+
 def find_resource(call: Call, operation: str) -> Table | Stream:
     """Return the table or stream of the parameter ResourceArn."""
     arn: Any = call.request.get("ResourceArn")
@@ -50,11 +63,8 @@ def find_resource(call: Call, operation: str) -> Table | Stream:
     parts = _RESOURCE_ARN.fullmatch(arn)
     if parts is None:
         raise ValidationException(f"Invalid TableArn: Invalid ResourceArn provided as input {arn}")
-    if parts[1] != ACCOUNT:
-        raise AccessDeniedException(
-            f"User: arn:aws:iam::{ACCOUNT}:root is not authorized to perform: dynamodb:{operation} on resource: {arn}"
-        )
-    found = find_stream(call.view, parts[2], parts[3]) if parts[3] else find(call.view, parts[2])
+    check_account(arn, operation)
+    found = find_stream(call.view, parts[1], parts[2]) if parts[2] else find(call.view, parts[1])
     if found is None:
         raise ResourceNotFoundException(f"Requested resource not found: ResourcArn: {arn} not found")
     return found

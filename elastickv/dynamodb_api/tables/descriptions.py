@@ -8,6 +8,7 @@ from typing import Any, Final
 from elastickv.dynamodb_api.model.registry import ACCOUNT, Call
 from elastickv.dynamodb_api.tables import throughput
 from elastickv.dynamodb_api.tables.arns import backup_arn, index_arn, stream_arn, table_arn
+from elastickv.dynamodb_api.tables.stored_form import DEFAULT_KEY
 from elastickv.dynamodb_api.tables.tables import Index, Table, counts
 
 _COPIED: Final = ("TableName", "KeySchema")
@@ -79,7 +80,7 @@ def describe(call: Call, table: Table, *, status: str = "", table_status: str = 
 
 def key_arn(region: str, sse: dict[str, Any]) -> str:
     """Return the ARN of the key in an SSESpecification."""
-    key = str(sse.get("KMSMasterKeyId", "alias/aws/dynamodb"))
+    key = str(sse.get("KMSMasterKeyId", DEFAULT_KEY))
     if key.startswith("arn:"):
         return key
     return f"arn:aws:kms:{region}:{ACCOUNT}:{key if key.startswith('alias/') else 'key/' + key}"
@@ -109,7 +110,7 @@ def describe_index(call: Call, table: Table, index: Index, *, status: str = "") 
         described["Backfilling"] = True
     described["ProvisionedThroughput"] = {
         "NumberOfDecreasesToday": 0,
-        **index.raw.get("ProvisionedThroughput", {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}),
+        **throughput.provisioned_throughput_of(index.raw),
     }
     if "OnDemandThroughput" in index.raw:
         described["OnDemandThroughput"] = index.raw["OnDemandThroughput"]

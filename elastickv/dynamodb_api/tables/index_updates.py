@@ -22,7 +22,8 @@ from elastickv.dynamodb_api.tables.throughput import (
     check_change,
     check_new,
     merge_limits,
-    warm_throughput_of,
+    provisioned_throughput_of,
+    set_capacity,
 )
 
 ONE_AT_A_TIME: Final = (
@@ -101,14 +102,14 @@ def change_index(call: Call, table: Table, record: Record, update: Record) -> No
         )
     if "ProvisionedThroughput" in requested:
         table_rules.check_throughput(requested["ProvisionedThroughput"])
-        index_record["WarmThroughput"] = warm_throughput_of(index_record)  # WarmThroughput never decreases
-        index_record["ProvisionedThroughput"] = changed_throughput(
-            index_record["ProvisionedThroughput"],
+        changed = changed_throughput(
+            provisioned_throughput_of(index_record),
             requested["ProvisionedThroughput"],
             f"the index {name}",
             call.now_ms / 1000,
             switched=table.raw["BillingMode"] == "PAY_PER_REQUEST",
         )
+        set_capacity(index_record, changed)
     table_rules.check_on_demand(requested.get("OnDemandThroughput"), pay_per_request, name)
     check_change(requested.get("WarmThroughput"), index_record, f"index {name}")
     merge_limits(index_record, requested)

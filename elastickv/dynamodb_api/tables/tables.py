@@ -17,6 +17,7 @@ each ID, except for items that backups still need. The entries are deleted in th
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import islice
@@ -26,9 +27,9 @@ from typing import Any, Final
 import orjson
 
 from elastickv._moved import add_former_names
-from elastickv.dynamodb_api.model.errors import ResourceNotFoundException
-from elastickv.dynamodb_api.model.registry import resource_of
-from elastickv.dynamodb_api.tables import steps
+from elastickv.dynamodb_api.model.attributes import INVALID
+from elastickv.dynamodb_api.model.errors import ResourceNotFoundException, ValidationException
+from elastickv.dynamodb_api.tables import steps, stored_form
 from elastickv.kv.keyspace import DYNAMO, META, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
@@ -41,6 +42,7 @@ NEXT_ID: Final = META + b"dynamo-id"
 VERSION: Final = META + b"dynamo-catalog"
 
 _COUNTS = Struct(">QQ")
+_TABLE_ARN: Final = re.compile(r"arn:aws[a-z-]*:dynamodb:[^:]*:[^:]*:table/([a-zA-Z0-9_.-]{3,255})")
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,8 +159,17 @@ def find(view: View, name: str) -> Table | None:
 
 
 def name_of(name: str) -> str:
-    """Return the name of a table. Requests can also have its ARN, or that of one of its parts."""
-    return resource_of(name).partition("/")[0] if name.startswith("arn:") else name
+    """Return the name of a table, which a request can also give as an ARN of any region and account. Raises
+    ValidationException for the ARN of anything else, such as an index."""
+    if not name.startswith("arn:"):
+        return name
+    parts = _TABLE_ARN.fullmatch(name)
+    if parts is None:
+        raise ValidationException(
+            f"{INVALID}The ARN is not that of a table, which has the form arn:aws:dynamodb:REGION:ACCOUNT:table/NAME: "
+            f"{name}"
+        )
+    return parts[1]
 
 
 def table(view: View, name: str) -> Table:
@@ -273,6 +284,8 @@ def fresh_id(view: View) -> int:
 
 def save(view: View, record: Mapping[str, Any]) -> Table:
     """Write the record of a new or changed table."""
+    if view.format_version >= stored_form.SINCE_FORMAT:
+        record = stored_form.normalized(record)
     raw = orjson.dumps(record)
     view.put(CATALOG + record["TableName"].encode(), raw)
     _changed(view)

@@ -14,6 +14,13 @@ from elastickv.dynamodb_api.model.errors import ValidationException
 
 Record = dict[str, Any]
 
+NO_CAPACITY: Final[Mapping[str, int]] = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
+
+
+def provisioned_throughput_of(record: Mapping[str, Any]) -> Record:
+    """Return ProvisionedThroughput from the record of a table or global index. An on-demand index need not have it."""
+    return dict(record.get("ProvisionedThroughput", NO_CAPACITY))
+
 
 def changed_throughput(before: Record, after: Record, what: str, now: float, *, switched: bool = False) -> Record:
     """Return the new ProvisionedThroughput, with the times of the last increase and decrease. `switched` is True if the
@@ -57,14 +64,22 @@ _SEE: Final = (
 )
 
 
+def implied_warm_throughput(record: Mapping[str, Any]) -> dict[str, int]:
+    """Return the WarmThroughput that a table or index has through its billing mode and capacity alone."""
+    provisioned = provisioned_throughput_of(record)
+    return {member: provisioned[units] or INITIAL[member] for member, units in _UNITS.items()}
+
+
 def warm_throughput_of(record: Mapping[str, Any]) -> dict[str, int]:
     """Return the present WarmThroughput from the record of a table or index."""
-    provisioned = record.get("ProvisionedThroughput", {})
     requested = record.get("WarmThroughput", {})
-    return {
-        member: max(requested.get(member, 0), provisioned.get(units) or INITIAL[member])
-        for member, units in _UNITS.items()
-    }
+    return {member: max(requested.get(member, 0), value) for member, value in implied_warm_throughput(record).items()}
+
+
+def set_capacity(record: Record, provisioned: Mapping[str, Any]) -> None:
+    """Replace ProvisionedThroughput in the record of a table or index, whose WarmThroughput never decreases."""
+    record["WarmThroughput"] = warm_throughput_of(record)
+    record["ProvisionedThroughput"] = dict(provisioned)
 
 
 def check_new(requested: Mapping[str, int] | None, provisioned: Mapping[str, int] | None, what: str) -> None:

@@ -24,7 +24,8 @@ _ALONE: Final = {
 }
 
 
-def check_combination(request: Mapping[str, Any]) -> None:
+def check_combination(request: Mapping[str, Any], *, may_combine: bool = False) -> None:
+    """With `may_combine`, only a request without any change is refused."""
     requested = {
         member
         for member, value in request.items()
@@ -37,7 +38,7 @@ def check_combination(request: Mapping[str, Any]) -> None:
     if not requested - {_CONSISTENCY}:
         # If the request only has MultiRegionConsistency, the message does not list it.
         raise ValidationException(_NO_CHANGE.replace(f" {_CONSISTENCY},", "") if requested else _NO_CHANGE)
-    if len(requested) == 1:
+    if len(requested) == 1 or may_combine:
         return
     if "WarmThroughput" in requested and any(
         "Create" in update for update in request.get("GlobalSecondaryIndexUpdates", ())
