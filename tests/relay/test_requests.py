@@ -30,9 +30,13 @@ class Service(list):
 class Caller:
     def __init__(self, relay, write, body):
         self.results, self.after_answer = [], lambda: None
+        self.is_gone = False
         self.request = Request(self)
         self.request.write = write
         relay.submit(self.request, frames.GRPC, b"", body)
+
+    def has_left(self):
+        return self.is_gone
 
     def answered(self, head, parts):
         self.results.append(b"".join(parts))
@@ -111,6 +115,40 @@ async def test_a_defect_on_either_node_concerns_only_its_own_request(nodes, capl
     await until_idle()
     assert [one.results for one in callers] == [[Fault.OUTCOME_UNKNOWN], [b"first"], [b"second"]]
     assert [record.exc_info[0] for record in caplog.records if record.exc_info] == [ZeroDivisionError] * 2
+
+
+@pytest.mark.parametrize("body", [b"", LARGE], ids=["small", "in pieces"])
+async def test_of_a_late_packet_only_the_writes_whose_clients_wait_are_executed(nodes, body):
+    nodes.store("n1").clock.advance(1)
+    gone, withdrawn, waiting = (Caller(nodes.relay, True, body) for _ in range(3))
+    reader = Caller(nodes.relay, False, b"")
+    gone.is_gone = reader.is_gone = True
+    nodes.relay.withdraw(withdrawn.request)
+    await eventually(lambda: gone.results and len(nodes.arrived) == 2)
+    await until_idle()
+    assert {incoming.id for incoming in nodes.arrived} == {waiting.request.id, reader.request.id}
+    assert gone.results == [Fault.NO_QUORUM]
+
+
+async def test_a_write_is_late_when_its_own_deadline_has_passed(nodes):
+    caller = await nodes.submit()
+    nodes.relay.withdraw(caller.request)
+    nodes.store("n1").clock.advance(0.2)
+    caller.request.write, caller.request.expires_at = True, 0.1
+    nodes.relay.submit(caller.request, frames.GRPC, b"", b"expired")
+    nodes.relay.withdraw(caller.request)
+    await nodes.submit(write=True, body=b"wanted")
+    await eventually(lambda: nodes.arrived[-1].body == b"wanted")
+    assert [incoming.body for incoming in nodes.arrived] == [b"", b"wanted"]
+
+
+async def test_a_link_that_is_always_slow_still_carries_writes(nodes):
+    clock, questions = nodes.store("n1").clock, []
+    clock.advance(1)
+    caller = Caller(nodes.relay, True, b"slow")
+    caller.has_left = lambda: questions.append(clock.advance(1))
+    await eventually(lambda: nodes.arrived)
+    assert len(questions) == 3  # the leader waits for 0.4, 0.8 and 1.6 s
 
 
 @pytest.mark.parametrize("name", ["n1", "n2"])
