@@ -229,7 +229,7 @@ PROVISIONED = {
 
 
 def as_provider(request: Any, **_: object) -> None:
-    request.headers.replace_header("User-Agent", "APN/1.0 HashiCorp/1.0 Terraform/1.11.5 terraform-provider-aws/6.46.0")
+    request.headers["User-Agent"] = "APN/1.0 HashiCorp/1.0 Terraform/1.11.5 terraform-provider-aws/6.46.0"
 
 
 @pytest.mark.parametrize(
@@ -267,7 +267,7 @@ def test_changes_that_aws_refuses_are_accepted_from_the_provider_alone(
     dynamodb = boto3.client("dynamodb", "us-east-1", endpoint_url=node.url, config=UNCHECKED, **CREDENTIALS)
     with pytest.raises(ClientError, match="ValidationException"):
         getattr(dynamodb, operation)(TableName="orders", **request_)
-    dynamodb.meta.events.register("before-sign", as_provider)
+    dynamodb.meta.events.register("before-send", as_provider)
     getattr(dynamodb, operation)(TableName="orders", **request_)
     dynamodb.close()
     assert arguments.items() <= orders.read().items()
