@@ -33,8 +33,8 @@ MARKS = {
 
 def test_the_seeds_pass_and_reach_the_paths_of_a_busy_node():
     """In seed 992, a long read makes the database file grow into the reserve. In 1065 and 1828, a full cache
-    needs space for new segments."""
-    results = [run_seed(seed, "pressure") for seed in (*range(20), 992, 1065, 1828)]
+    needs space for new segments. In 493, the leader changes during FT.DROPINDEX with DD."""
+    results = [run_seed(seed, "pressure") for seed in (*range(20), 493, 992, 1065, 1828)]
     assert [str(result) for result in results if isinstance(result, Failure)] == []
     assert MARKS.difference(*(result.marks for result in results)) == set()
 
