@@ -65,6 +65,7 @@ FORMATS: Final = {
     6: Format(
         "0.6.0",
         "The members compare their data range by range. "
+        "A DynamoDB table is stored in one form. "
         "Packets of the relay have a deadline, after which the leader asks which writes are still wanted. "
         "Search indexes have the spellings of synonyms, and shapes of more than 128 KB. "
         "Snapshots are sent in one pass, and their receivers check them.",
@@ -130,6 +131,8 @@ class Since:
     SYNONYM_SPELLINGS: Final = 6
     LONG_SHAPES: Final = 6
     """A search of an earlier release fails if it reads a shape of more than 128 KB."""
+    DYNAMODB_STORED_FORM: Final = 6
+    """Earlier releases can give provisioned capacity only to an index that has the member ProvisionedThroughput."""
     RELAY_DEADLINES: Final = 6
     """Nodes need not wait for it: older leaders ignore a deadline, and older followers send none."""
     ONE_PASS_SNAPSHOTS: Final = 6

@@ -271,3 +271,31 @@ def test_changes_that_aws_refuses_are_accepted_from_the_provider_alone(
     getattr(dynamodb, operation)(TableName="orders", **request_)
     dynamodb.close()
     assert arguments.items() <= orders.read().items()
+
+
+def test_the_provider_reads_back_that_it_has_lifted_both_limits(node: DynamoNode) -> None:
+    unlimited = {"MaxReadRequestUnits": -1, "MaxWriteRequestUnits": -1}
+    Orders(node).call(
+        "CreateTable",
+        AttributeDefinitions=definitions(id="S"),
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        BillingMode="PAY_PER_REQUEST",
+        OnDemandThroughput={"MaxReadRequestUnits": 3},
+        GlobalSecondaryIndexes=[index("one", "id", ALL)],
+    )
+    dynamodb = boto3.client("dynamodb", "us-east-1", endpoint_url=node.url, config=UNCHECKED, **CREDENTIALS)
+    dynamodb.meta.events.register("before-send", as_provider)
+
+    def limits(name: str) -> list[Any]:
+        table = dynamodb.describe_table(TableName=name)["Table"]
+        return [owner.get("OnDemandThroughput") for owner in (table, *table["GlobalSecondaryIndexes"])]
+
+    update = {"Update": {"IndexName": "one", "OnDemandThroughput": unlimited}}
+    dynamodb.update_table(TableName="orders", OnDemandThroughput=unlimited, GlobalSecondaryIndexUpdates=[update])
+    assert limits("orders") == [unlimited, unlimited]
+    backup = dynamodb.create_backup(TableName="orders", BackupName="backup")["BackupDetails"]["BackupArn"]
+    dynamodb.restore_table_from_backup(TargetTableName="restored", BackupArn=backup)
+    assert limits("restored") == [None, None]
+    dynamodb.update_table(TableName="orders")
+    assert limits("orders") == [None, unlimited]
+    dynamodb.close()

@@ -153,7 +153,7 @@ def test_the_keys_are_blamed_only_if_access_is_denied(place):
 )
 def test_the_cause_is_named_when_a_lock_keeps_the_mode_governance(place, code, cause):
     set_retention(place, "GOVERNANCE")
-    place.store().prepare()
+    place.store().protect()
     set_retention(place)
     place.proxy.provider = lambda _, __, headers: (403, code) if "bypass" in " ".join(headers).lower() else None
     assert f"older objects have the mode GOVERNANCE; the {cause}" in place.store().protect().replace("access ", "")

@@ -26,6 +26,7 @@ from elastickv.dynamodb_api.tables import backups, stored_form, table_rules, tab
 from elastickv.dynamodb_api.tables.backups import Backup
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.index_updates import used_definitions
+from elastickv.dynamodb_api.tables.throughput import UNLIMITED
 from elastickv.kv.hybrid_clock import earliest
 
 _OVERRIDES: Final[dict[str, Kind]] = {
@@ -127,12 +128,14 @@ def _same_index(wanted: Mapping[str, Any], existing: Mapping[str, Any]) -> bool:
 
 def as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> dict[str, Any]:
     """Return the request of CreateTable for a table with the settings of `source` and the overrides of the request."""
-    source = stored_form.normalized(source)  # earlier formats can have a limit of -1, which CreateTable refuses
+    source = stored_form.normalized(source)
     billing = request.get("BillingModeOverride", source["BillingMode"])
     unused = "OnDemandThroughput" if billing == "PROVISIONED" else "ProvisionedThroughput"
 
     def settings(record: Mapping[str, Any], *members: str) -> dict[str, Any]:
         found = {member: record[member] for member in members if member in record and member != unused}
+        if found.get("OnDemandThroughput") == UNLIMITED:  # CreateTable refuses -1
+            del found["OnDemandThroughput"]
         throughput = found.pop("ProvisionedThroughput", None)
         if throughput is not None and throughput["ReadCapacityUnits"]:  # 0 with the billing mode PAY_PER_REQUEST
             found["ProvisionedThroughput"] = {unit: throughput[unit] for unit in _UNITS}

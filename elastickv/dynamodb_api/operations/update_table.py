@@ -27,6 +27,7 @@ from elastickv.dynamodb_api.tables.index_updates import (
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.dynamodb_api.tables.throughput import (
     NO_CAPACITY,
+    UNLIMITED,
     Record,
     changed_throughput,
     check_change,
@@ -77,9 +78,10 @@ _SIMPLE: Final = ("TableClass", "DeletionProtectionEnabled")
 def update_table(call: Call) -> dict[str, Any]:
     """Change the throughput, billing mode, indexes, stream, deletion protection or class of a table."""
     request = call.request
-    if call.is_from_terraform and set(request) == {"TableName"}:
-        # The provider sends nothing else when the block on_demand_throughput was removed.
-        request["OnDemandThroughput"] = dict.fromkeys(table_rules.ON_DEMAND.members, -1)
+    # The provider sends nothing else when the block on_demand_throughput was removed.
+    removes_limits = call.is_from_terraform and set(request) == {"TableName"}
+    if removes_limits:
+        request["OnDemandThroughput"] = dict(UNLIMITED)
     _check(request, may_combine=call.is_from_terraform)
     check_account(request["TableName"], "UpdateTable")
     table = tables.described_table(call.view, request["TableName"])
@@ -94,7 +96,7 @@ def update_table(call: Call) -> dict[str, Any]:
     _stream(call, table, record)
     _encryption(call, record)
     check_change(request.get("WarmThroughput"), record, "table")
-    merge_limits(record, request)
+    merge_limits(record, request, shows_unlimited=call.is_from_terraform and not removes_limits)
     for member in _SIMPLE:
         if member in request:
             record[member] = request[member]

@@ -112,7 +112,7 @@ def change_index(call: Call, table: Table, record: Record, update: Record) -> No
         set_capacity(index_record, changed)
     table_rules.check_on_demand(requested.get("OnDemandThroughput"), pay_per_request, name)
     check_change(requested.get("WarmThroughput"), index_record, f"index {name}")
-    merge_limits(index_record, requested)
+    merge_limits(index_record, requested, shows_unlimited=call.is_from_terraform)
 
 
 def _create(call: Call, record: Record, requested: Record) -> None:
@@ -145,10 +145,9 @@ def _create(call: Call, record: Record, requested: Record) -> None:
         table_rules.check_throughput(throughput)
     table_rules.check_on_demand(requested.get("OnDemandThroughput"), pay_per_request, name)
     check_new(requested.get("WarmThroughput"), throughput, f"index {name}")
-    indexes = [
-        *record.get("GlobalSecondaryIndexes", ()),
-        {**requested, "Id": tables.fresh_id(call.view), "IndexStatus": "CREATING"},
-    ]
+    created = {**requested, "Id": tables.fresh_id(call.view), "IndexStatus": "CREATING"}
+    merge_limits(created, requested, shows_unlimited=call.is_from_terraform)
+    indexes = [*record.get("GlobalSecondaryIndexes", ()), created]
     if len(indexes) > table_rules.MAX_GLOBAL:
         raise LimitExceededException(
             "Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit of "

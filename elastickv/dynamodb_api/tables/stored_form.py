@@ -9,10 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from elastickv.dynamodb_api.tables.throughput import NO_CAPACITY, Record, implied_warm_throughput
+from elastickv.dynamodb_api.tables.throughput import NO_CAPACITY, UNLIMITED, Record, implied_warm_throughput
 
-SINCE_FORMAT: Final = 6
-"""Earlier releases can give provisioned capacity only to an index that has the member ProvisionedThroughput."""
 DEFAULT_KEY: Final = "alias/aws/dynamodb"
 _INDEXES: Final = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes")
 
@@ -44,9 +42,12 @@ def _index(record: Mapping[str, Any]) -> Record:
 
 
 def _with_plain_limits(record: Mapping[str, Any]) -> Record:
-    """Copy a table or index, with only those values of OnDemandThroughput and WarmThroughput that have an effect."""
+    """Copy a table or index, with only those values of OnDemandThroughput and WarmThroughput that have an effect,
+    or with UNLIMITED."""
     copy, implied = dict(record), implied_warm_throughput(record)
     limits = {name: value for name, value in record.get("OnDemandThroughput", {}).items() if value != -1}
+    if not limits and record.get("OnDemandThroughput"):
+        limits = dict(UNLIMITED)
     warm = {name: value for name, value in record.get("WarmThroughput", {}).items() if value > implied[name]}
     for member, values in (("OnDemandThroughput", limits), ("WarmThroughput", warm)):
         if values:

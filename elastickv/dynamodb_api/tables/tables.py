@@ -30,6 +30,7 @@ from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import ResourceNotFoundException, ValidationException
 from elastickv.dynamodb_api.tables import steps, stored_form
+from elastickv.formats import Since
 from elastickv.kv.keyspace import DYNAMO, META, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
@@ -284,7 +285,7 @@ def fresh_id(view: View) -> int:
 
 def save(view: View, record: Mapping[str, Any]) -> Table:
     """Write the record of a new or changed table."""
-    if view.format_version >= stored_form.SINCE_FORMAT:
+    if view.format_version >= Since.DYNAMODB_STORED_FORM:
         record = stored_form.normalized(record)
     raw = orjson.dumps(record)
     view.put(CATALOG + record["TableName"].encode(), raw)

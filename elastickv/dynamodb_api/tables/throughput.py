@@ -15,6 +15,8 @@ from elastickv.dynamodb_api.model.errors import ValidationException
 Record = dict[str, Any]
 
 NO_CAPACITY: Final[Mapping[str, int]] = {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}
+UNLIMITED: Final[Mapping[str, int]] = {"MaxReadRequestUnits": -1, "MaxWriteRequestUnits": -1}
+"""The OnDemandThroughput that Terraform must read back after it has set it. Otherwise its plan is never empty."""
 
 
 def provisioned_throughput_of(record: Mapping[str, Any]) -> Record:
@@ -45,14 +47,17 @@ def changed_throughput(before: Record, after: Record, what: str, now: float, *, 
     return changed
 
 
-def merge_limits(record: Record, requested: Record) -> None:
-    """Apply the members of OnDemandThroughput and WarmThroughput. The value -1 removes a limit."""
+def merge_limits(record: Record, requested: Record, *, shows_unlimited: bool = False) -> None:
+    """Apply the members of OnDemandThroughput and WarmThroughput. The value -1 removes a limit. With
+    `shows_unlimited`, removing the last one leaves UNLIMITED."""
     for member in ("OnDemandThroughput", "WarmThroughput"):
         if requested.get(member):
             merged = {**record.get(member, {}), **requested[member]}
             record[member] = {name: value for name, value in merged.items() if value != -1}
             if not record[member]:
                 del record[member]
+    if shows_unlimited and requested.get("OnDemandThroughput"):
+        record.setdefault("OnDemandThroughput", dict(UNLIMITED))
 
 
 INITIAL: Final = {"ReadUnitsPerSecond": 12_000, "WriteUnitsPerSecond": 4_000}
