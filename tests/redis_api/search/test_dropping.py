@@ -9,6 +9,7 @@ from elastickv.formats import Since
 from elastickv.kv.batch import Batch
 from elastickv.kv.replicator import ReadRound
 from elastickv.redis_api.search.schema.syntax import MAX_BYTES
+from elastickv.redis_api.search.upkeep import dropping
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.event_loop import pass_time, until_idle
@@ -255,3 +256,11 @@ async def test_a_follower_passes_on_the_reply_at_the_end(cluster):
     async with cluster.client("n2") as peer:
         peer.send("SET a 1", "FT.DROPINDEX index DD", "DBSIZE")
         await peer.expect_only(b"+OK\r\n+OK\r\n:2\r\n")
+
+
+async def test_a_step_has_time_to_delete_although_finding_its_keys_has_taken_a_slice(client, monkeypatch):
+    THRESHOLDS.slice_ns, THRESHOLDS.background_step_ns, physical_of = 1_000_000, 10**12, dropping.physical_of
+    monkeypatch.setattr(dropping, "physical_of", lambda *key: client.store.clock.advance(0.002) or physical_of(*key))
+    steps_before = client.store.executions
+    assert (client.ask("FT.DROPINDEX", "index", "DD") or await client.later()) == b"+OK\r\n"
+    assert client.store.executions - steps_before < DOCUMENTS / 4

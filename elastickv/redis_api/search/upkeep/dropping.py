@@ -115,9 +115,10 @@ class IndexDropping:
 def delete_for_a_slice(state: ServerState, db: Database, index: Index, after: bytes) -> tuple[int, bytes]:
     """Return the number of deleted documents, and the `after` of the next step, which is b"" at the end."""
     view, prefix, deleted = db.view, index.prefix + KEY, 0
-    step, after, end_ns = Step(view), after or prefix, state.stopwatch_ns() + THRESHOLDS.slice_ns
+    step, after = Step(view), after or prefix
     pairs = islice(step.scan(after + b"\0", prefix_end(prefix)), THRESHOLDS.cleared_records)
     physical_keys = [physical_of(db, index, record_key) for record_key, _ in pairs]
+    end_ns = state.stopwatch_ns() + THRESHOLDS.slice_ns  # finding the keys must not use up the slice
     for physical in step.while_cached(physical_keys, state.indexes.with_records):
         keys = step.try_read(partial(document_keys, db, index, physical))
         if keys is None:
