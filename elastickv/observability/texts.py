@@ -48,10 +48,7 @@ def work_text(progress: Progress) -> str:
 def figures_text(progress: Progress) -> str:
     """Say how far the present step is, such as "1.2 GB of 5 GB (24 %), 110 MB/s, 35 s left"."""
     done, total = progress.done_bytes, progress.total_bytes
-    if total:
-        parts = [f"{size_text(done)} of {size_text(total)} ({100 * done // total} %)"]
-    else:
-        parts = [size_text(done) if done else "in progress"]
+    parts = [f"{size_text(done)} of {size_text(total)} ({100 * done // total} %)" if total else size_text(done)]
     if progress.idle_seconds >= IDLE_SECONDS:
         parts.append(f"no progress for {age_text(progress.idle_seconds)}")
     elif progress.bytes_per_second:
