@@ -12,6 +12,7 @@ short_description: Fail unless the hosts of the play wait for each other after e
 description:
   - Accepts the strategy C(linear), and the strategies that extend it, such as C(debug).
   - Runs on the controller, and changes nothing.
+options: {}
 author: The Elastickv authors (!UNKNOWN)
 """
 
@@ -20,7 +21,9 @@ EXAMPLES = r"""
   elastickv.cluster.elastickv_strategy:
 """
 
-RETURN = r""
+RETURN = r"""
+msg: {description: Why the strategy is refused., type: str, returned: failure}
+"""
 
 from ansible.module_utils.basic import AnsibleModule
 
