@@ -10,6 +10,7 @@ Decision: docs/decisions/0030-forwarding.md#writes-whose-client-has-left
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 from collections.abc import Callable
 from typing import Final
@@ -19,18 +20,15 @@ from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
 from elastickv.network.tcp_state import peer_state
 
+_log = logging.getLogger(__name__)
+
 LATE_SECONDS: Final = 0.4
 """A longer delay is an outage. A hand-over of the leadership takes less, and so do the turns of a busy node."""
 _DRAIN_SECONDS = 0.25
 """After a pause, what the clients have sent meanwhile arrives and is read within this time."""
 _BACKED_UP_BYTES: Final = 32 << 10
 """A read of this size may have emptied a full socket, behind which more input has waited at the client's machine."""
-
-
-def client_has_left() -> KvError:
-    return KvError(
-        Fault.NO_QUORUM, "this node was paused or cut off, and the client has left meanwhile; nothing was changed"
-    )
+_LOG_SECONDS: Final = 10.0
 
 
 class Outages:
@@ -43,7 +41,7 @@ class Outages:
         self.resumed_at = -math.inf
         """When the last pause of this process ended."""
         self._monotonic = clock.monotonic
-        self._last_at = -math.inf
+        self._last_at = self._logged_at = -math.inf
         self._look_at = math.inf
         self._looked_at = self._contact_at = self._limit_seconds = 0.0
         self._last_contact: Callable[[], float] = clock.monotonic
@@ -77,6 +75,16 @@ class Outages:
         if now - since > LATE_SECONDS:
             self._last_at = now
 
+    def refuse_write(self) -> KvError:
+        """Return the error for a write whose client has left. The client hardly reads it, so the log has it, too."""
+        now = self._monotonic()
+        if now >= self._logged_at + _LOG_SECONDS:
+            self._logged_at = now
+            _log.warning("writes are dropped, because their clients have left while a node was paused or cut off")
+        return KvError(
+            Fault.NO_QUORUM, "this node was paused or cut off, and the client has left meanwhile; nothing was changed"
+        )
+
     def draining_seconds(self) -> float:
         """Return for how much longer input may be from the time of a pause."""
         self.last_at()
@@ -92,9 +100,14 @@ class Presence:
         self._heard_at = -math.inf
         """When the client was last known to send. The kernel is asked only if an outage is newer."""
         self._is_backed_up = False
+        """Whether the input may have waited at the client's machine since a pause, however new it is here."""
+        self._request_bytes = 0
+        self._continues_request = False
 
-    def note_input(self, size_bytes: int) -> None:
-        """Call this for each read of the socket."""
+    def note_input(self, size_bytes: int, unfinished_bytes: int) -> None:
+        """Call this for each read of the socket. `unfinished_bytes` of an incomplete request have come before."""
+        self._continues_request = unfinished_bytes >= self._request_bytes > 0
+        self._request_bytes = unfinished_bytes + size_bytes
         if size_bytes >= _BACKED_UP_BYTES and self._outages.draining_seconds():
             self._is_backed_up = True
 
@@ -106,7 +119,8 @@ class Presence:
             return False
         peer = peer_state(self.transport)
         heard_at = outages.checked_at - peer.silent_seconds
-        self._is_backed_up = self._is_backed_up and heard_at < outages.resumed_at + _DRAIN_SECONDS
+        is_draining = self._continues_request or heard_at < outages.resumed_at + _DRAIN_SECONDS
+        self._is_backed_up = self._is_backed_up and is_draining
         if heard_at > outage_at and not self._is_backed_up:
             self._heard_at = heard_at
             return False

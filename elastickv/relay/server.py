@@ -19,7 +19,7 @@ from typing import Final, Protocol
 from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
-from elastickv.kv.outages import LATE_SECONDS, client_has_left
+from elastickv.kv.outages import LATE_SECONDS
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.view import View
 from elastickv.marks import reached
@@ -145,7 +145,7 @@ class Follower:
             self.server.queue.append(incoming)
         else:
             reached("the leader refuses a write whose client has left")
-            incoming.fail(client_has_left())
+            incoming.fail(self.server.store.outages.refuse_write())
 
     def _ask(self, patience_seconds: float) -> None:
         self._asked_at, self._patience_seconds = self.server.clock.monotonic(), patience_seconds

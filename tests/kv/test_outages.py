@@ -92,12 +92,26 @@ def test_a_new_client_may_close_at_once_after_an_outage(node):
     assert not presence.has_left()
 
 
-def test_the_rest_of_a_large_request_does_not_show_that_its_client_is_still_there(node, monkeypatch):
-    monkeypatch.setattr("elastickv.kv.outages._DRAIN_SECONDS", 60)
+@pytest.mark.parametrize(
+    ("drain_seconds", "unfinished_bytes", "has_left"), [(60, 0, True), (0.001, 1 << 18, True), (0.001, 100, False)]
+)
+def test_the_rest_of_a_large_request_does_not_show_that_its_client_is_still_there(
+    node, monkeypatch, drain_seconds, unfinished_bytes, has_left
+):
+    monkeypatch.setattr("elastickv.kv.outages._DRAIN_SECONDS", drain_seconds)
     client, presence = node.connect()
     node.pause()
-    presence.note_input(256 << 10)
+    presence.note_input(1 << 18, 0)
     time.sleep(KERNEL_TICKS)
     client.sendall(b"what had to wait at the client")
     close(client, presence)
-    assert presence.has_left()
+    presence.note_input(30, unfinished_bytes)
+    assert presence.has_left() == has_left
+
+
+def test_the_log_says_now_and_then_that_writes_are_dropped(node, caplog):
+    for _ in range(2):
+        node.outages.refuse_write()
+        node.outages.refuse_write()
+        node.pause()
+    assert caplog.text.count("writes are dropped") == 2

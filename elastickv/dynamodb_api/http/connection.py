@@ -40,7 +40,7 @@ from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestR
 from elastickv.dynamodb_api.http.relaying import RelayedRequest
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
-from elastickv.kv.outages import Presence, client_has_left
+from elastickv.kv.outages import Presence
 from elastickv.kv.ports import Ticket
 from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
@@ -292,7 +292,7 @@ class Connection(asyncio.Protocol):
             if self._discarded > MAX_DISCARDED:
                 self.abort()
             return
-        self._presence.note_input(len(data))
+        self._presence.note_input(len(data), self._reader.buffered_bytes)
         self.last_active = self._context.loop.time()
         if self._congested or self.held.size:
             self.receiving_since = 0.0
@@ -420,7 +420,7 @@ class Connection(asyncio.Protocol):
     def refuses_outlived(self, exchange: Exchange) -> bool:
         if exchange.route is None or not exchange.route.write or not self._presence.has_left():
             return False
-        set_error(exchange, client_has_left())
+        set_error(exchange, self._context.store.outages.refuse_write())
         return True
 
     def _read_here(

@@ -24,7 +24,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final, cast
 
-from elastickv.kv.outages import Presence, client_has_left
+from elastickv.kv.outages import Presence
 from elastickv.network.closing import end_output
 from elastickv.process.budget import connection_bytes
 from elastickv.process.descriptors import are_scarce
@@ -192,7 +192,7 @@ class Connection(asyncio.Protocol):
         self._stats.bytes_in += size
         self.session.bytes_in += size
         parser = self.input.parser
-        self._presence.note_input(size)
+        self._presence.note_input(size, self.input.unfinished)
         fast = self._fast_path and self._store.serving and not (self._state.some_wait or self._presence.has_left())
         if fast and size <= self._state.single_command_bytes:
             argv = parser.parse_single(data)
@@ -325,7 +325,7 @@ class Connection(asyncio.Protocol):
         if harmless < len(backlog):
             while len(backlog) > harmless:
                 backlog.pop()
-            error = from_fault(client_has_left())
+            error = from_fault(self._store.outages.refuse_write())
             self._stats.error(error.text)
             backlog.append(Answered(encode(error), last=True))
 
