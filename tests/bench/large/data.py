@@ -117,6 +117,23 @@ def padded_state(directory: Path, state: State, size_bytes: int) -> State:
     return State(file, state.counts, used_bytes, _requests_in_key_order(directory))
 
 
+def growth_by_overwrites(directory: Path, state: State, writes: int) -> float:
+    """Return by which share the pages in use grow when so many values get another size, without any node. Leaves are
+    split for larger values, but seldom joined again."""
+    directory.mkdir()
+    shutil.copyfile(state.file, directory / DATA_FILE)
+    rng = Random(4)
+
+    def overwrites(db: Database) -> Iterator[tuple[bytes, bytes]]:
+        for _ in range(writes):
+            key = value_key(rng.randrange(state.counts.lasting_values))
+            yield db.physical(key), build(key, RecordType.STRING, large_value(rng), 0)
+
+    used_bytes = _write_records(directory, overwrites)
+    shutil.rmtree(directory)
+    return used_bytes / state.used_bytes - 1
+
+
 def _padding(db: Database, counts: Counts, count: int) -> Iterator[tuple[bytes, bytes]]:
     rng = Random(3)
     noise = rng.randbytes(1 << 20)

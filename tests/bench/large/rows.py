@@ -142,6 +142,9 @@ class Measurements:
                 lambda: running.reports.get(running.leader, {}).get("data_agreed", before) != before
             )
         yield "Growth of a file during a comparison", f"{observed.growth:.1%} ({observed.seconds:.0f} s)"
+        writes = round(observed.seconds * self._setup.writes_per_second)
+        growth = data.growth_by_overwrites(self._setup.root / "overwritten", self._state, writes)
+        yield "Growth of the data through as many writes alone", f"{growth:.1%}"
 
     def _with_cluster(self, *arguments: str | Path) -> Observed:
         with scene(self._setup, self._state, self._nodes(1)) as running:
