@@ -110,6 +110,7 @@ class Keys:
     @cached_property
     def _printed(self) -> str:
         words, where = boot.with_timeout(self.command), ""
+        code, output, error = 0, "", ""
         if boot.has_systemd():
             code, output, error = boot.run_as_at_boot(self._module, words, self._directories)
             where = AT_BOOT
