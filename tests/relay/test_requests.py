@@ -146,7 +146,7 @@ async def test_a_link_that_is_always_slow_still_carries_writes(nodes):
     clock, questions = nodes.store("n1").clock, []
     clock.advance(1)
     caller = Caller(nodes.relay, True, b"slow")
-    caller.has_left = lambda: questions.append(clock.advance(1))
+    caller.has_left = lambda: bool(questions.append(clock.advance(1)))
     await eventually(lambda: nodes.arrived)
     assert len(questions) == 3  # the leader waits for 0.4, 0.8 and 1.6 s
 
