@@ -152,7 +152,7 @@ class LeaderCalls:
             deadline = loop.time() + timeout
             await asyncio.sleep(seconds)
             timeout = deadline - loop.time()
-            self._store.outages.last_at()
+            self._store.outages.last_at()  # renews `checked_at`, from which a forwarded write's deadline counts
         if timeout <= 0:
             raise KvError(Fault.NO_QUORUM, "the deadline has passed before the write began; nothing was changed")
         return timeout

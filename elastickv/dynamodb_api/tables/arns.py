@@ -64,7 +64,7 @@ def find_resource(call: Call, operation: str) -> Table | Stream:
     if parts is None:
         raise ValidationException(f"Invalid TableArn: Invalid ResourceArn provided as input {arn}")
     check_account(arn, operation)
-    found = find_stream(call.view, parts[1], parts[2]) if parts[2] else find(call.view, parts[1])
-    if found is None:
+    resource = find_stream(call.view, parts[1], parts[2]) if parts[2] else find(call.view, parts[1])
+    if resource is None:
         raise ResourceNotFoundException(f"Requested resource not found: ResourcArn: {arn} not found")
-    return found
+    return resource

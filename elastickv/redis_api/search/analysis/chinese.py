@@ -29,5 +29,5 @@ def split_chinese(text: bytes) -> Iterator[list[bytes]]:
 
 def unfinished_words(text: bytes) -> list[bytes]:
     """Return the ends of a text that may be the beginning of a longer word, the longest first."""
-    found = _LAST_CHARACTERS.search(text[-4 * LONGEST_WORD :].decode(errors="surrogateescape"))
-    return [] if found is None else [found[0][start:].encode() for start in range(len(found[0]))]
+    ending = _LAST_CHARACTERS.search(text[-4 * LONGEST_WORD :].decode(errors="surrogateescape"))
+    return [] if ending is None else [ending[0][start:].encode() for start in range(len(ending[0]))]

@@ -25,11 +25,11 @@ def suggestions_for(
     if any(_similar_terms(context, excluded, Pattern(PatternKind.FUZZY, text, 0))):
         return None
     pattern = Pattern(PatternKind.FUZZY, text, distance)
-    found = doc_freqs(context, word.fields, pattern)
-    spelled = spellings(context, word.fields, found.first_documents)
-    counts = {spelled[term]: count for term, count in context.view.paced(found.counts.items())}
+    similar = doc_freqs(context, word.fields, pattern)
+    spelled = spellings(context, word.fields, similar.first_documents)
+    counts = {spelled[term]: count for term, count in context.view.paced(similar.counts.items())}
     for term in _similar_terms(context, included, pattern):
-        if folded(lowered(term)) not in found.counts:
+        if folded(lowered(term)) not in similar.counts:
             counts[term] = 0
     return paced_sorted(context.view, list(context.view.paced(counts.items())), lambda pair: (-pair[1], pair[0]))
 

@@ -75,7 +75,7 @@ def live_terms(context: SearchContext, segment: Segment, dictionary: TermDiction
 
 def doc_freqs(context: SearchContext, fields: list[Field], pattern: Pattern) -> FoundWords:
     """Return the words that a prefix, a fuzzy term or a similar pattern selects, and count their documents."""
-    found = FoundWords(Counter(), {})
+    words = FoundWords(Counter(), {})
     for segment in context.segments:
         postings: defaultdict[bytes, list[Array]] = defaultdict(list)
         for field in fields:
@@ -85,9 +85,9 @@ def doc_freqs(context: SearchContext, fields: list[Field], pattern: Pattern) -> 
             doc_ids = segment.live(arrays[0] if len(arrays) == 1 else np.unique(np.concatenate(arrays)))
             context.work(2 * steps_for(doc_ids))
             if len(doc_ids):
-                found.counts[term] += len(doc_ids)
-                found.first_documents.setdefault(term, (segment, int(doc_ids[0])))
-    return found
+                words.counts[term] += len(doc_ids)
+                words.first_documents.setdefault(term, (segment, int(doc_ids[0])))
+    return words
 
 
 def spellings(context: SearchContext, fields: list[Field], documents: dict[bytes, DocAddress]) -> dict[bytes, bytes]:
@@ -112,7 +112,7 @@ def spellings(context: SearchContext, fields: list[Field], documents: dict[bytes
 def _spellings_in(
     context: SearchContext, content: Content, fields: list[Field], terms: set[bytes]
 ) -> dict[bytes, bytes]:
-    found: dict[bytes, bytes] = {}
+    spelled: dict[bytes, bytes] = {}
     for field in fields:
         part = content.part(field) or b""
         context.work(1 + (len(part) >> 10))
@@ -121,8 +121,8 @@ def _spellings_in(
                 context.work(1 + len(words) // 4)
                 for term, word in zip(folded(b"\0".join(words)).split(b"\0"), words, strict=False):
                     if term in terms:
-                        found.setdefault(term, word)
-    return found
+                        spelled.setdefault(term, word)
+    return spelled
 
 
 def _terms_in(context: SearchContext, field: Field, text: bytes, language: bytes) -> Iterator[list[bytes]]:

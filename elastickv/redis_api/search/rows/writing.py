@@ -110,7 +110,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
 
 
 def _stays_in_dropped_index(view: View, index: Index, physical: bytes) -> bool:
-    """Only the write of a client saves a document from its deletion, and not the expiry of a field."""
+    """A document that a client writes leaves a dropped index, and so is kept. One whose field expires does not."""
     return view.step_limits is not None and view.get(key_record(index, physical)) is not None
 
 
