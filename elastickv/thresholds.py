@@ -427,6 +427,8 @@ class Thresholds:
     """A reader in the order of the file keeps the places of this many pages in memory, and others in a scratch file."""
     sort_memory_bytes: int = _threshold(48 << 20, least=1)
     """More records than this are sorted in a scratch file."""
+    sorting_process_bytes: int = _threshold(32 << 20, least=32 << 10)
+    """The records of a larger state are sorted by a child process, whose start takes a fifth of a second."""
     cold_state_percent: int = _threshold(10, least=0)
     """If this much of the file is not cached, a backup or a digest reads it in the order of its pages, and sorts."""
     reader_growth_percent: int = _threshold(10, least=0)

@@ -31,7 +31,7 @@ from elastickv.thresholds import THRESHOLDS
 MAGIC: Final = b"elastickv backup\n"
 _LENGTH: Final = Struct(">Q")
 _LENGTHS: Final = Struct(">QQ")
-_LENGTHS_BYTES: Final = _LENGTHS.size
+LENGTHS_BYTES: Final = _LENGTHS.size
 _LONGEST_HEADER: Final = 1 << 20
 
 
@@ -153,7 +153,7 @@ class BackupReader:
         total, keys, block, unpack = xxhash.xxh3_128(), 0, b"", _LENGTHS.unpack_from
         while True:
             records, at, size = [], 0, len(block)
-            while (end := (key := at + _LENGTHS_BYTES)) <= size:
+            while (end := (key := at + LENGTHS_BYTES)) <= size:
                 key_bytes, value_bytes = unpack(block, at)
                 end = key + key_bytes + value_bytes
                 if end > size or not 0 < key_bytes <= MAX_KEY_BYTES:

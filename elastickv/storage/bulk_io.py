@@ -47,9 +47,10 @@ class Stopped(KvError):
 class Pace:
     """Makes a thread pause, so that it uses at most four fifths of the disk's time, and half of the interpreter's."""
 
-    def __init__(self, stop: threading.Event) -> None:
+    def __init__(self, stop: threading.Event, *, shares_interpreter: bool = True) -> None:
         self.stop = stop
         """Setting this, on any thread, makes `pause` raise Stopped."""
+        self._processor_factor = 2 if shares_interpreter else 0
         self._has_ended = False
         self._disk_seconds = 0.0
         self._began = time.perf_counter()
@@ -67,7 +68,7 @@ class Pace:
         if self._has_ended or self.stop.is_set():
             raise Stopped
         processor_seconds = time.thread_time() - self._processor_began if self._thread == threading.get_ident() else 0
-        due = max(self._disk_seconds / _DISK_SHARE, 2 * processor_seconds)
+        due = max(self._disk_seconds / _DISK_SHARE, self._processor_factor * processor_seconds)
         if due < _SHORTEST_PAUSE_SECONDS:
             return
         if (seconds := due - (time.perf_counter() - self._began)) > 0 and self.stop.wait(seconds):

@@ -117,7 +117,7 @@ class LmdbEnvironment:
         self._copies: set[LmdbCopy] = set()
         self._cached_file: CachedFile | None = None
         self._closed = False
-        self._inode = 0
+        self.inode = 0
         with disk_faults("to create the database"):
             make_directory(directory)
             self._allocate_reader_table()
@@ -194,7 +194,7 @@ class LmdbEnvironment:
     def bulk_reader(self, pace: Pace) -> BulkReader:
         """Open the file of the present environment. Raises OSError, and KvError if it has been replaced."""
         reader = BulkReader(self.directory / DATA_FILE, pace)
-        if reader.inode() != self._inode:
+        if reader.inode() != self.inode:
             reader.close()
             raise KvError(Fault.OVERLOAD, "the database is being replaced; repeat the request")
         return reader
@@ -333,7 +333,7 @@ class LmdbEnvironment:
             handles = {b"": environment.open_db(None)}
             for name in self._databases:
                 handles[name] = environment.open_db(name)
-            self._inode = file.stat().st_ino
+            self.inode = file.stat().st_ino
             return environment, handles
         except lmdb.Error as error:
             environment.close()

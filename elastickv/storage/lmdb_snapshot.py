@@ -7,8 +7,8 @@ few snapshots, for a short time. A snapshot becomes invalid when the environment
 from __future__ import annotations
 
 import threading
-from collections.abc import Generator, Iterator, Mapping
-from contextlib import AbstractContextManager, closing
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager, closing, contextmanager
 from itertools import islice
 from typing import Final, cast
 
@@ -19,11 +19,11 @@ from elastickv.long_work import Work
 from elastickv.storage.bulk_io import Pace
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_cold_pages import ColdPages
-from elastickv.storage.lmdb_env import LmdbEnvironment
-from elastickv.storage.lmdb_file_order import FileOrder
+from elastickv.storage.lmdb_env import DATA_FILE, LmdbEnvironment
 from elastickv.storage.lmdb_pages import DATABASE_BYTES, Database
 from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
 from elastickv.storage.lmdb_records import Records
+from elastickv.storage.lmdb_tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
 
 _RECORD_OVERHEAD_BYTES: Final = 14
@@ -100,13 +100,9 @@ class LmdbSnapshot:
             if work is not None:
                 work.advance(size)
 
-    def used_bytes(self) -> int:
-        """Return the size of the pages with records. Needs `in_use` on other threads than the event loop's."""
-        figures = self._figures()
-        return figures["psize"] * (figures["branch_pages"] + figures["leaf_pages"] + figures["overflow_pages"])
-
     def estimate_record_bytes(self) -> int:
-        """Like `used_bytes`, for the keys and values alone. Writes leave the pages between half full and full."""
+        """Return about the size of the keys and values; writes leave the pages between half full and full. Needs
+        `in_use` on other threads than the event loop's."""
         figures = self._figures()
         page_bytes = figures["psize"] * (figures["leaf_pages"] + figures["overflow_pages"])
         return max(page_bytes * 2 // 3 - _RECORD_OVERHEAD_BYTES * figures["entries"], 0)
@@ -124,17 +120,17 @@ class LmdbSnapshot:
             return reader.cold_percent()
 
     def has_file_order(self) -> bool:
-        """Whether `in_file_order` knows the layout of the file."""
+        """Whether `tree_in_file` knows the layout of the file."""
         return len(self._tree()[0]) == DATABASE_BYTES
 
-    def in_file_order(self, pace: Pace, work: Work) -> Generator[list[tuple[bytes, bytes]], None, None]:
-        """See `FileOrder.records`. The records are only right if the iteration ends without an error."""
+    @contextmanager
+    def tree_in_file(self) -> Iterator[TreeInFile]:
+        """Return where the records are. What is read from there is only right if the block ends without an error."""
         environment = self._environment
         record, page_bytes = self._tree()
+        file = environment.directory / DATA_FILE
         try:
-            with closing(environment.bulk_reader(pace)) as reader:
-                pages = FileOrder(reader, page_bytes, Database.of(record), self._records.bound, work)
-                yield from pages.records(environment.directory)
+            yield TreeInFile(file, environment.inode, page_bytes, Database.of(record), self._records.bound)
         except Corruption as error:
             self._require_valid()  # otherwise LMDB may have used the pages again
             raise environment.translated(error, "a read") from error

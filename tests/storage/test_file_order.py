@@ -13,13 +13,15 @@ from lmdb.verify import verify
 from elastickv.errors import KvError
 from elastickv.long_work import Kind, Work
 from elastickv.raft.types import ConfState, Member
+from elastickv.runtime.copies.sorted_records import SortedRecords
+from elastickv.storage.backup_file import encode_pairs
 from elastickv.storage.bulk_io import BulkReader, Pace, Scratch
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_arriving import ArrivingFile
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_file import check_compact_file
-from elastickv.storage.lmdb_whole_state import WholeState
+from elastickv.storage.lmdb_snapshot import LmdbSnapshot
 from elastickv.storage.sorting import Sorter
 from tests.kit.clusters.damage import KINDS, StateFile
 from tests.kit.soak import in_soak
@@ -55,24 +57,24 @@ def receive(content: bytes, file: Path, rng: Random) -> Applied:
         return check_compact_file(file, GO, Work(Kind.VERIFY), arriving.checked)
 
 
-def whole_state(engine: LmdbEngine) -> WholeState:
-    return WholeState(engine.snapshot(), engine.directory, GO, Work(Kind.BACKUP), "sending")
+def sorted_records(snapshot: LmdbSnapshot) -> bytes:
+    with closing(SortedRecords(Pace(GO))) as records:
+        with snapshot.tree_in_file() as tree:
+            records.read(tree, b"", Work(Kind.BACKUP))
+        return b"".join([step.data for step in records.steps([])])
 
 
 @pytest.mark.parametrize("seed", range(in_soak(16)))
 def test_a_copy_and_the_sorted_records_are_what_lmdb_reads(tmp_path: Path, seed: int) -> None:
     rng = Random(seed)
-    with (
-        closing(LmdbEngine(tmp_path / "state")) as engine,
-        thresholds(cold_state_percent=0, **SMALL if seed % 2 else {}),
-    ):
+    with closing(LmdbEngine(tmp_path / "state")) as engine, thresholds(**SMALL if seed % 2 else {}):
         records = {}
         for round_number in range(5):
-            applied, state = engine.applied(), whole_state(engine)
+            applied, state = engine.applied(), engine.snapshot()
             with closing(engine.copy()) as copy, closing(state):
                 later = [change(engine, rng, rng.choice([0, 3, 400])) for _ in range(3)][-1]
                 copy.check(GO, Work(Kind.VERIFY), tmp_path)
-                assert list(state.pairs(may_sort=True)) == list(records.items())
+                assert sorted_records(state) == encode_pairs(list(records.items()))
                 content = copy.read(0, ALL, GO)
                 offset = rng.randrange(len(content))
                 assert (copy.size_bytes(GO), copy.read(offset, 5000, GO)) == (len(content), content[offset:][:5000])
@@ -97,29 +99,10 @@ def test_the_mark_of_a_large_cluster_is_not_taken_for_a_record(tmp_path: Path) -
         assert receive(content, tmp_path / "data.mdb", Random(seed)).conf_state.members == members
 
 
-def test_a_scan_changes_to_sorting_and_lets_the_file_reuse_its_pages(tmp_path: Path) -> None:
-    rng = Random(1)
-    with closing(LmdbEngine(tmp_path)) as engine, thresholds(**SMALL):
-        records = change(engine, rng, 1000)
-        with closing(whole_state(engine)) as state:
-            pairs = state.pairs(may_sort=False)
-            first = [next(pairs) for _ in range(100)]
-            state.sort_the_rest()
-            assert state.scratch_bytes
-            sizes = []
-            for _ in range(12):
-                engine.write(WriteBatch(Applied(2, 1), dict.fromkeys(records, bytes(3000))))
-                engine.refresh()
-                sizes.append(engine.size_bytes())
-            assert sizes[-1] < 1.1 * sizes[4]
-            assert [*first, *pairs] == list(records.items())
-    assert sorted(os.listdir(tmp_path)) == ["data.mdb", "lock.mdb"]
-
-
 def test_a_scattered_state_is_read_once_in_large_requests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rng, requests, request = Random(1), [], BulkReader._request
     monkeypatch.setattr(BulkReader, "_request", lambda *call: requests.append(call[2]) or request(*call))
-    with closing(LmdbEngine(tmp_path)) as engine, thresholds(cold_state_percent=0):
+    with closing(LmdbEngine(tmp_path)) as engine:
         for index in range(1, 100):
             puts = {rng.randbytes(8): bytes(rng.randrange(1000, 4000)) for _ in range(50)}
             engine.write(WriteBatch(Applied(index, 1), puts, format_version=3))
@@ -136,8 +119,8 @@ def test_a_scattered_state_is_read_once_in_large_requests(tmp_path: Path, monkey
         check_compact_file(tmp_path / "copy", GO, Work(Kind.VERIFY), arriving.checked)
         assert len(content) * 1.1 > sum(requests)
         requests.clear()
-        with closing(whole_state(engine)) as state:
-            assert len(list(state.pairs(may_sort=True))) == 99 * 50
+        with closing(engine.snapshot()) as state:
+            assert sorted_records(state) == encode_pairs(list(engine.scan(b"", b"")))
             assert len(requests) < pages / 50
 
 
@@ -171,8 +154,12 @@ def test_pages_that_a_new_environment_has_used_again_are_not_taken_for_damage(tm
     reasons = []
     with closing(LmdbEngine(tmp_path, on_damage=reasons.append)) as engine, thresholds(**SMALL):
         change(engine, Random(1))
-        snapshot = engine.snapshot()
-        pages = snapshot.in_file_order(whole_state(engine)._pace, Work(Kind.BACKUP))
+
+        def read_pages():
+            with engine.snapshot().tree_in_file() as tree:
+                yield from tree.records(Pace(GO), Work(Kind.BACKUP))
+
+        pages = read_pages()
         next(pages)
         engine._environment._replace(1 << 30, fallback=None)
         for seed in range(2, 8):
@@ -182,12 +169,10 @@ def test_pages_that_a_new_environment_has_used_again_are_not_taken_for_damage(tm
     assert not reasons
 
 
-def test_a_file_of_lmdb_1_is_copied_by_lmdb_and_scanned(tmp_path: Path) -> None:
+def test_a_file_of_lmdb_1_is_copied_by_lmdb(tmp_path: Path) -> None:
     lmdb.Environment(str(tmp_path), lib_version=1).close()
-    with closing(LmdbEngine(tmp_path)) as engine, thresholds(cold_state_percent=0):
+    with closing(LmdbEngine(tmp_path)) as engine:
         records = change(engine, Random(1))
-        with closing(whole_state(engine)) as state:
-            assert dict(state.pairs(may_sort=True)) == records
         with closing(engine.copy()) as copy:
             assert not copy.is_in_file_order
             assert copy.read(0, ALL, GO)[9000:9100] == copy.read(9000, 100, GO)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import AsyncGenerator, Iterator
 from typing import Final
 
@@ -15,12 +16,14 @@ from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.long_work import Kind
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.storage import Compacted
+from elastickv.runtime.copies.encoded import joined
 from elastickv.runtime.copies.past_state import PastState, on_disk
-from elastickv.runtime.copies.whole_state import reading_all
+from elastickv.runtime.copies.space_guard import reading_all
+from elastickv.runtime.copies.whole_state import WholeState
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
-from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pairs
+from elastickv.storage.backup_file import End, Header, encode_end, encode_header
 from elastickv.storage.log_archive import encode_entries
 from elastickv.thresholds import THRESHOLDS
 
@@ -30,11 +33,13 @@ _LOG_PART_BYTES: Final = 128 << 10
 async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> AsyncGenerator[bytes, None]:
     """Yield a backup of the present state in parts. Raises the errors of `PastState`, and KvError(DISK_FULL)."""
     state = PastState(replica, flushing, replica.machine.index)
-    async with reading_all(replica, reserve, state, Kind.BACKUP):
+    async with reading_all(replica, reserve, state, Kind.BACKUP) as whole:
         header = _header(replica)  # before any await, so that the header has the index of the state
         await on_disk(replica, header.index)
         ready: asyncio.Queue[bytes | Exception] = asyncio.Queue(1)
-        preparing = replica.loop.create_task(_prepare(header, state, ready), name="parts of a backup")
+        preparing = replica.loop.create_task(
+            _prepare(_parts(header, whole), state.stop, ready), name="parts of a backup"
+        )
         try:
             while part := await ready.get():
                 if isinstance(part, Exception):
@@ -45,11 +50,10 @@ async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> Async
             await cancel(preparing)
 
 
-async def _prepare(header: Header, state: PastState, ready: asyncio.Queue[bytes | Exception]) -> None:
+async def _prepare(parts: Iterator[bytes], stop: threading.Event, ready: asyncio.Queue[bytes | Exception]) -> None:
     """Encode parts while earlier ones are sent. An empty part or an error is the last."""
-    parts = _parts(header, state)
     try:
-        while part := await on_thread(state.stop, next, parts, b""):
+        while part := await on_thread(stop, next, parts, b""):
             await ready.put(part)
     except Exception as error:
         await ready.put(error)
@@ -73,28 +77,17 @@ def _header(replica: Replica) -> Header:
     )
 
 
-def _parts(header: Header, state: PastState) -> Iterator[bytes]:
+def _parts(header: Header, whole: WholeState) -> Iterator[bytes]:
     total = xxhash.xxh3_128()
-    keys = size = 0
+    keys = 0
     beginning = encode_header(header)
-    steps: list[bytes] = []
-
-    def take_steps() -> bytes:
-        """Hashing gives up the interpreter lock, and getting it back takes milliseconds. So it is done once a part."""
-        data = b"".join(steps)
-        steps.clear()
-        total.update(data)
-        return data
-
-    for step in state.steps():
-        keys += len(step)
-        data = encode_pairs(step)
-        if steps and size + len(data) > THRESHOLDS.backup_part_bytes:
-            yield beginning + take_steps()
-            beginning, size = b"", 0
-        steps.append(data)
-        size += len(data)
-    yield beginning + take_steps() + encode_end(header, End(keys, total.hexdigest()))
+    # Hashing gives up the interpreter lock, and getting it back takes milliseconds. So it is done once a part.
+    for part in joined(whole.steps(), THRESHOLDS.backup_part_bytes):
+        total.update(part.data)
+        keys += part.keys
+        yield beginning + part.data
+        beginning = b""
+    yield beginning + encode_end(header, End(keys, total.hexdigest()))
 
 
 async def entries_after(replica: Replica, after: int) -> tuple[bytes, int]:

@@ -6,33 +6,35 @@ from collections.abc import Iterable
 
 import xxhash
 
-from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
 from elastickv.kv.ports import Digest
 from elastickv.long_work import Kind
 from elastickv.process.tasks import on_thread
+from elastickv.runtime.copies.encoded import Encoded, encode
 from elastickv.runtime.copies.past_state import PastState, on_disk
-from elastickv.runtime.copies.whole_state import reading_all
+from elastickv.runtime.copies.space_guard import reading_all
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
-from elastickv.storage.backup_file import encode_pairs
 
 
 async def digest_at(replica: Replica, flushing: Flusher, reserve: Reserve, index: int) -> Digest:
     """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`, and
     KvError(DISK_FULL)."""
     state = PastState(replica, flushing, index)
-    async with reading_all(replica, reserve, state, Kind.DIGEST):
+    async with reading_all(replica, reserve, state, Kind.DIGEST) as whole:
         await on_disk(replica, index)
-        return await on_thread(state.stop, digest_of_pairs, index, state.steps())
+        return await on_thread(state.stop, _digest_of, index, whole.steps())
 
 
 def digest_of_pairs(index: int, steps: Iterable[list[tuple[bytes, bytes]]]) -> Digest:
+    return _digest_of(index, map(encode, steps))
+
+
+def _digest_of(index: int, steps: Iterable[Encoded]) -> Digest:
     total = xxhash.xxh3_128()
     keys = redis_keys = 0
     for step in steps:
-        keys += len(step)
-        total.update(encode_pairs(step))
-        if step and step[0][0] < AFTER_META and step[-1][0] >= SIZE_PREFIX:
-            redis_keys += sum(read_u64(value) for key, value in step if key.startswith(SIZE_PREFIX))
+        total.update(step.data)
+        keys += step.keys
+        redis_keys += step.redis_keys
     return Digest(index, total.hexdigest(), keys, redis_keys)

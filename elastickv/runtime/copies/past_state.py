@@ -14,22 +14,21 @@ import asyncio
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import AbstractContextManager
+from itertools import islice
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Layer
+from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.merging import Pair, merged
 from elastickv.kv.state_machine import merge_entries
-from elastickv.long_work import Work
 from elastickv.problems import Code
 from elastickv.raft.storage import StorageError
+from elastickv.runtime.copies.encoded import take_step
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
-from elastickv.storage.lmdb_whole_state import WholeState
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.thresholds import THRESHOLDS
 
@@ -71,43 +70,44 @@ class PastState:
         self.step_pairs = THRESHOLDS.past_step_pairs
         self.stop = threading.Event()
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""
-        self._flushed = replica.engine.snapshot()
+        self.flushed = replica.engine.snapshot()
+        """The state on disk, which lacks the `changes`."""
         self._log = replica.log
-        self._buffer = replica.view.buffer.copy(self._flushed)
+        self._buffer = replica.view.buffer.copy(self.flushed)
         self._first = flushing.buffering.end.mark.index + 1
-        self._directory = replica.data_dir.state_dir
-        self._whole: WholeState | None = None
-        self._may_sort = False
-        self._reading: AbstractContextManager[object] = self._flushed.in_use
+        self._logged: Layer | None = None
 
-    def read_as_a_whole(self, work: Work, step: str, *, may_sort: bool) -> WholeState:
-        """Let `steps`, which must then be called without arguments, read through a `WholeState`."""
-        self._whole = WholeState(self._flushed, self._directory, self.stop, work, step)
-        self._may_sort = may_sort
-        self._reading = threading.Lock()  # a step may take hours, and `WholeState` takes `in_use` when it needs it
-        self.pauses = 0  # it has its own
-        return self._whole
+    # The methods must be called on a worker thread, after `on_disk`. They raise KvError: COMPACTED, or OVERLOAD when
+    # the database was replaced meanwhile.
+
+    def read_log(self) -> Layer:
+        """Return the changes that are newer than the write buffer."""
+        if self._logged is None:
+            self._logged = _changes(self._log, self._first, self.index, self.stop)
+        return self._logged
+
+    def changes(self) -> Iterator[tuple[Puts, list[tuple[bytes, bytes]]]]:
+        """Yield what `flushed` lacks in small parts, the oldest first: written keys, and ranges that were deleted."""
+        for block in self._buffer.blocks:
+            yield block.puts, []
+        logged = self.read_log()
+        yield {}, logged.ranges
+        puts = iter(logged.puts.items())
+        while some := dict(islice(puts, THRESHOLDS.past_step_pairs)):
+            yield some, []
 
     def steps(
         self, *, look_up: bool = False, start: bytes = b"", ahead_bytes: int = WINDOW_BYTES
     ) -> Iterator[list[Pair]]:
-        """Yield all pairs from the key `start` on, some at a time, in the order of the keys. Call this on a worker
-        thread, after `on_disk`.
-
-        For `look_up` and `ahead_bytes`, see `LmdbSnapshot.everything`.
-        Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
-        """
-        newer = _changes(self._log, self._first, self.index, self.stop)
-        if self._whole is None:
-            flushed = self._flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
-        else:
-            with self._reading:
-                flushed = self._whole.pairs(may_sort=self._may_sort)
-        pairs = merged([newer], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
+        """Yield all pairs from the key `start` on, some at a time, in the order of the keys. For `look_up` and
+        `ahead_bytes`, see `LmdbSnapshot.everything`."""
+        flushed = self.flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
+        pairs = merged([self.read_log()], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
         while True:
             # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
             began = time.thread_time()
-            step = self._next(pairs)
+            with self.flushed.in_use:
+                step = take_step(pairs, self.step_pairs)
             used = time.thread_time() - began
             if not step:
                 break
@@ -117,25 +117,11 @@ class PastState:
         if self.stop.is_set():  # the state may have been closed before its end
             raise KvError(Fault.SHUTTING_DOWN)
 
-    def _next(self, pairs: Iterator[Pair]) -> list[Pair]:
-        step: list[Pair] = []
-        size = 0
-        with self._reading:
-            for pair in pairs:
-                step.append(pair)
-                size += len(pair[1])
-                if len(step) >= self.step_pairs or size >= THRESHOLDS.past_step_bytes:
-                    break
-        return step
-
     def close(self) -> None:
-        if self._whole is not None:
-            self.stop.set()
-            with self._reading:
-                self._whole.close()
-        with self._flushed.in_use:
+        with self.flushed.in_use:
             self._buffer.close()
-            self._flushed.close()
+            self.flushed.close()
+        self._logged = None
 
 
 def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Layer:

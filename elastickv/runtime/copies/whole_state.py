@@ -1,87 +1,121 @@
-"""Watches the disk space while a backup or a digest reads the whole state."""
+"""All records of a past state in the order of their keys, for backups and digests.
+
+A cached state is scanned. A cold one is read in the order of its file and sorted, which needs a scratch file of the
+size of its keys and values. The transaction then ends before the first record is returned, so a slow receiver does not
+make the file of the state grow. For the same reason, a scan can change to sorting at any time.
+"""
 
 from __future__ import annotations
 
-import asyncio
 import logging
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
-from typing import Final
+import threading
+from collections.abc import Iterator
 
-from elastickv.errors import Fault, KvError
-from elastickv.long_work import Kind
-from elastickv.process.tasks import cancel, on_thread
+from elastickv.kv.merging import Pair
+from elastickv.long_work import Work
+from elastickv.marks import reached
+from elastickv.runtime.copies.encoded import Encoded, encode
 from elastickv.runtime.copies.past_state import PastState
-from elastickv.runtime.disk.reserve import Reader, Reserve
-from elastickv.runtime.replica import Replica
-from elastickv.storage.lmdb_whole_state import WholeState
+from elastickv.runtime.copies.sorted_records import SortedRecords, Sorting
+from elastickv.runtime.copies.sorting_process import SortingProcess
+from elastickv.storage.bulk_io import Pace
+from elastickv.storage.durable import disk_faults
+from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
-_GUARD_SECONDS: Final = 0.1
 
+class WholeState:
+    """The methods may be called on any thread but the event loop's. They raise KvError."""
 
-@asynccontextmanager
-async def reading_all(replica: Replica, reserve: Reserve, state: PastState, kind: Kind) -> AsyncIterator[None]:
-    """Let `state.steps` read in large requests, report its progress, and bound the growth of the file. Closes the
-    state. Raises KvError(DISK_FULL) if the node needs the space."""
-    with replica.long_work.begin(kind) as work:
-        step = "sending" if kind is Kind.BACKUP else "hashing"
-        whole = state.read_as_a_whole(work, step, may_sort=reserve.has_room_to_sort())
-        guard = _Guard(replica, reserve, state, whole, kind)
-        task = replica.loop.create_task(guard.run(), name=f"{kind} guard")
-        try:
-            yield
-        except KvError:
-            if guard.failure is not None:
-                raise guard.failure from None
-            raise
-        finally:
-            state.stop.set()
-            try:
-                await cancel(task)
-            finally:
-                await asyncio.to_thread(state.close)
-
-
-class _Guard:
-    """Runs as a task of its own, so that it also works while the receiver is stalled."""
-
-    def __init__(self, replica: Replica, reserve: Reserve, state: PastState, whole: WholeState, kind: Kind) -> None:
-        self.failure: KvError | None = None
-        self._replica = replica
-        self._reserve = reserve
+    def __init__(self, state: PastState, work: Work, step: str, *, may_sort: bool) -> None:
+        """`step` names what the caller does with the records, for `work`. `may_sort` says whether the disk has room for
+        the scratch file."""
+        self.has_begun_to_sort = False
         self._state = state
-        self._whole = whole
-        self._kind = kind
-        self._size_before = reserve.size_of_state()
+        self._work = work
+        self._step = step
+        self._may_sort = may_sort
+        self._pace = Pace(state.stop)
+        self._lock = threading.Lock()
+        self._scan: Iterator[list[Pair]] | None = None
+        self._sorting: Sorting | None = None
+        self._has_read_all = False
+        self._sorted: Iterator[Encoded] | None = None
+        self._next_key = b""
+        self._returned_bytes = 0
+        state.pauses = 0  # `_pace` makes them
 
-    async def run(self) -> None:
-        replica, reserve, whole = self._replica, self._reserve, self._whole
-        sorting: asyncio.Task[None] | None = None
-        try:
-            while not reserve.why_reader_must_end(Reader.COPY, self._size_before, whole.scratch_bytes):
-                await asyncio.sleep(_GUARD_SECONDS)
-                is_scanning = sorting is None and not whole.has_begun_to_sort
-                if is_scanning and reserve.has_grown_much(self._size_before) and reserve.has_room_to_sort():
-                    sorting = replica.loop.create_task(self._sort(), name="sorting")
-            reason = (
-                f"{replica.settings.node_id} has ended the {self._kind}, because it needs the disk space that the "
-                f"{self._kind} holds"
-            )
-            _log.warning("%s; is the receiver stalled?", reason)
-            self._fail(KvError(Fault.DISK_FULL, reason))
-        finally:
-            await cancel(sorting)
+    @property
+    def scratch_bytes(self) -> int:
+        return 0 if self._sorting is None else self._sorting.scratch_bytes
 
-    async def _sort(self) -> None:
-        try:
-            await on_thread(self._state.stop, self._whole.sort_the_rest)
-        except KvError as error:
-            self._fail(error)
+    def steps(self) -> Iterator[Encoded]:
+        """Yield the records, some at a time. The first step takes long if they must be sorted. Call this after
+        `on_disk`."""
+        self._state.read_log()  # before the log is truncated
+        with disk_faults("to read the state"):
+            is_cold = self._may_sort and self._state.flushed.cold_percent(self._pace) >= THRESHOLDS.cold_state_percent
+        if is_cold:
+            self.sort_the_rest()
+        yield from iter(self._next_step, None)
 
-    def _fail(self, error: KvError) -> None:
-        if not self._state.stop.is_set():
-            self.failure = error
-            self._state.stop.set()
-            self._replica.loop.run_in_executor(None, self._state.close)
+    def _next_step(self) -> Encoded | None:
+        with self._lock, disk_faults("to read a temporary file"):
+            self._pace.pause()
+            step = self._next_sorted(self._sorting) if self._sorting and self._has_read_all else self._next_scanned()
+            if step is not None:
+                self._returned_bytes += step.record_bytes
+                self._work.advance(step.record_bytes)
+            return step
+
+    def _next_scanned(self) -> Encoded | None:
+        if self._scan is None:
+            with self._state.flushed.in_use:
+                self._work.begin_step(self._step, self._state.flushed.estimate_record_bytes())
+            self._scan = self._state.steps(look_up=True)
+        if (pairs := next(self._scan, None)) is None:
+            return None
+        self._next_key = pairs[-1][0] + b"\0"
+        return encode(pairs)
+
+    def _next_sorted(self, sorting: Sorting) -> Encoded | None:
+        if self._sorted is None:
+            self._sorted = sorting.steps(self._state.changes())
+            self._state.close()
+        return next(self._sorted, None)
+
+    def sort_the_rest(self) -> None:
+        """Read the records that have not been returned yet, and end the transaction."""
+        snapshot, self.has_begun_to_sort = self._state.flushed, True
+        with self._lock, disk_faults("to sort the records in a temporary file"):
+            self._pace.pause()
+            if self._sorting is not None or not snapshot.has_file_order():
+                return
+            if self._next_key:
+                reached("the rest of a backup or digest is sorted")
+            with snapshot.tree_in_file() as tree:
+                self._work.begin_step("reading", tree.used_bytes)
+                self._sorting = self._begin_sorting(tree.used_bytes)
+                size_bytes = self._sorting.read(tree, self._next_key, self._work)
+            with snapshot.in_use:
+                self._scan, self._has_read_all = None, True
+                snapshot.close()
+            self._work.begin_step(self._step, self._returned_bytes + size_bytes, self._returned_bytes)
+
+    def _begin_sorting(self, used_bytes: int) -> Sorting:
+        if used_bytes >= THRESHOLDS.sorting_process_bytes:
+            reached("a child process sorts the records")
+            try:
+                return SortingProcess(self._state.stop)
+            except OSError as error:
+                _log.warning("the node sorts the records itself, because it cannot start a process: %s", error)
+        return SortedRecords(self._pace)
+
+    def close(self) -> None:
+        self._state.stop.set()
+        with self._lock:
+            self._scan = self._sorted = None
+            if self._sorting is not None:
+                self._sorting.close()
+        self._state.close()

@@ -1,0 +1,75 @@
+"""Reads the records of a database file in the order of its pages, and returns them in the order of their keys."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import closing
+from typing import Protocol
+
+from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.merging import Pair, merged
+from elastickv.long_work import Work
+from elastickv.runtime.copies.encoded import Encoded, encode, take_step
+from elastickv.storage.bulk_io import Pace, Scratch
+from elastickv.storage.lmdb_tree_in_file import TreeInFile
+from elastickv.storage.sorting import Sorter
+from elastickv.thresholds import THRESHOLDS
+
+Changes = tuple[Puts, list[tuple[bytes, bytes]]]
+"""Written keys, and the ranges that were deleted before them."""
+
+
+class Sorting(Protocol):
+    """The methods raise Corruption, OSError and KvError."""
+
+    @property
+    def scratch_bytes(self) -> int: ...
+
+    def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
+        """Read the records from the key `start` on, and return their size. Afterwards, the file is not needed."""
+
+    def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
+        """Return those records as they are after the changes, which begin with the oldest, and are taken at once."""
+
+    def close(self) -> None: ...
+
+
+class SortedRecords:
+    """Implements `Sorting` on the caller's thread."""
+
+    def __init__(self, pace: Pace) -> None:
+        self._pace = pace
+        self._scratch: Scratch | None = None
+        self._start = b""
+        self._pairs: Iterator[Pair] = iter(())
+
+    @property
+    def scratch_bytes(self) -> int:
+        return 0 if self._scratch is None else self._scratch.size_bytes
+
+    def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
+        self._scratch, self._start = Scratch(tree.file.parent, self._pace), start
+        sorter = Sorter(self._scratch, tree.used_bytes)
+        with closing(tree.records(self._pace, work)) as pages:
+            for pairs in pages:
+                sorter.add([pair for pair in pairs if pair[0] >= start] if start else pairs)
+        self._pairs = sorter.sorted()
+        return sorter.size_bytes
+
+    def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
+        newer = Layer()
+        for puts, ranges in changes:
+            self._pace.pause()
+            newer.merge_parts(puts, ranges)
+            newer.keys()  # sorts the new keys; sorting all of them at the end would block the event loop
+        return self._encoded(merged([newer], self._pairs, self._start, b"", lambda _: None, reverse=False))
+
+    def _encoded(self, pairs: Iterator[Pair]) -> Iterator[Encoded]:
+        while step := take_step(pairs, THRESHOLDS.past_step_pairs):
+            yield encode(step)
+            self._pace.pause()
+
+    def close(self) -> None:
+        self._pairs = iter(())
+        if self._scratch is not None:
+            self._scratch.close()

@@ -1,0 +1,87 @@
+"""Watches the disk space while a backup or a digest reads the whole state."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from typing import Final
+
+from elastickv.errors import Fault, KvError
+from elastickv.long_work import Kind
+from elastickv.process.tasks import cancel, on_thread
+from elastickv.runtime.copies.past_state import PastState
+from elastickv.runtime.copies.whole_state import WholeState
+from elastickv.runtime.disk.reserve import Reader, Reserve
+from elastickv.runtime.replica import Replica
+
+_log = logging.getLogger(__name__)
+
+_GUARD_SECONDS: Final = 0.1
+
+
+@asynccontextmanager
+async def reading_all(replica: Replica, reserve: Reserve, state: PastState, kind: Kind) -> AsyncIterator[WholeState]:
+    """Return a reader of the state, report its progress, and bound the growth of the file meanwhile. Closes the
+    state. Raises KvError(DISK_FULL) if the node needs the space."""
+    with replica.long_work.begin(kind) as work:
+        step = "sending" if kind is Kind.BACKUP else "hashing"
+        whole = WholeState(state, work, step, may_sort=reserve.has_room_to_sort())
+        guard = _Guard(replica, reserve, state, whole, kind)
+        task = replica.loop.create_task(guard.run(), name=f"{kind} guard")
+        try:
+            yield whole
+        except KvError:
+            if guard.failure is not None:
+                raise guard.failure from None
+            raise
+        finally:
+            state.stop.set()
+            try:
+                await cancel(task)
+            finally:
+                await asyncio.to_thread(whole.close)
+
+
+class _Guard:
+    """Runs as a task of its own, so that it also works while the receiver is stalled."""
+
+    def __init__(self, replica: Replica, reserve: Reserve, state: PastState, whole: WholeState, kind: Kind) -> None:
+        self.failure: KvError | None = None
+        self._replica = replica
+        self._reserve = reserve
+        self._state = state
+        self._whole = whole
+        self._kind = kind
+        self._size_before = reserve.size_of_state()
+
+    async def run(self) -> None:
+        replica, reserve, whole = self._replica, self._reserve, self._whole
+        sorting: asyncio.Task[None] | None = None
+        try:
+            while not reserve.why_reader_must_end(Reader.COPY, self._size_before, whole.scratch_bytes):
+                await asyncio.sleep(_GUARD_SECONDS)
+                is_scanning = sorting is None and not whole.has_begun_to_sort
+                if is_scanning and reserve.has_grown_much(self._size_before) and reserve.has_room_to_sort():
+                    sorting = replica.loop.create_task(self._sort(), name="sorting")
+            reason = (
+                f"{replica.settings.node_id} has ended the {self._kind}, because it needs the disk space that the "
+                f"{self._kind} holds"
+            )
+            _log.warning("%s; is the receiver stalled?", reason)
+            self._fail(KvError(Fault.DISK_FULL, reason))
+        finally:
+            await cancel(sorting)
+
+    async def _sort(self) -> None:
+        try:
+            await on_thread(self._state.stop, self._whole.sort_the_rest)
+        except KvError as error:
+            self._fail(error)
+
+    def _fail(self, error: KvError) -> None:
+        if not self._state.stop.is_set():
+            self.failure = error
+            self._state.stop.set()
+            self._replica.loop.run_in_executor(None, self._whole.close)

@@ -1,0 +1,34 @@
+"""Where the records of a snapshot are in the database file, so that any process can read them without LMDB."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import closing
+from pathlib import Path
+from typing import NamedTuple
+
+from elastickv.errors import Fault, KvError
+from elastickv.long_work import Work
+from elastickv.storage.bulk_io import BulkReader, Pace
+from elastickv.storage.lmdb_file_order import FileOrder, Pair
+from elastickv.storage.lmdb_pages import Database
+
+
+class TreeInFile(NamedTuple):
+    file: Path
+    inode: int
+    page_bytes: int
+    database: Database
+    bound: bytes
+    """The records before this key have checksums."""
+
+    @property
+    def used_bytes(self) -> int:
+        return self.page_bytes * self.database.pages
+
+    def records(self, pace: Pace, work: Work) -> Generator[list[Pair], None, None]:
+        """See `FileOrder.records`. Also raises KvError if the file has been replaced."""
+        with closing(BulkReader(self.file, pace)) as reader:
+            if reader.inode() != self.inode:
+                raise KvError(Fault.OVERLOAD, "the database is being replaced; repeat the request")
+            yield from FileOrder(reader, self.page_bytes, self.database, self.bound, work).records(self.file.parent)

@@ -1,0 +1,139 @@
+"""Backups and digests get the same records from a scan, from sorting, and from sorting in a child process."""
+
+import os
+import signal
+import subprocess
+from contextlib import closing, contextmanager
+from random import Random
+from types import SimpleNamespace
+
+import lmdb
+import pytest
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.layers import Layer
+from elastickv.kv.write_buffer import WriteBuffer
+from elastickv.long_work import Kind, Work
+from elastickv.runtime.copies import past_state
+from elastickv.runtime.copies.past_state import PastState
+from elastickv.runtime.copies.whole_state import WholeState
+from elastickv.storage.backup_file import encode_pairs
+from elastickv.storage.codec import DamagedState
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.thresholds import thresholds
+from tests.storage.test_file_order import SMALL, change
+
+IN_THE_NODE = SMALL | {"cold_state_percent": 0}
+IN_A_CHILD = IN_THE_NODE | {"sorting_process_bytes": 0, "backup_block_bytes": 50_000}
+
+
+@pytest.fixture
+def engine(tmp_path):
+    with closing(LmdbEngine(tmp_path)) as engine:
+        change(engine, Random(1), 1000)
+        yield engine
+
+
+@pytest.fixture
+def whole_state(monkeypatch):
+    """Opens a state that has further changes in its write buffer and its log. Also returns the right backup of it."""
+
+    @contextmanager
+    def open_state(engine, *, may_sort=True):
+        rng, records = Random(2), dict(engine.scan(b"", b""))
+        keys = sorted(records)
+        buffer, logged = WriteBuffer(engine), Layer()
+        buffered, written = (
+            {key + rng.choice([b"", b"+"]): rng.choice([None, rng.randbytes(9)]) for key in rng.sample(keys, 100)}
+            for _ in range(2)
+        )
+        list(buffer.add(buffered, 0, 20))
+        logged.merge_parts(written, [(keys[200], keys[300])])
+        records = {key: value for key, value in (records | buffered).items() if not keys[200] <= key < keys[300]}
+        right = sorted((key, value) for key, value in (records | written).items() if value is not None)
+        monkeypatch.setattr(past_state, "_changes", lambda *_: logged)
+        healthy = dict.fromkeys(["condition", "awaits_snapshot", "paused", "replaced_at", "log"], 0)
+        replica = SimpleNamespace(
+            engine=engine, view=SimpleNamespace(buffer=buffer), data_dir=SimpleNamespace(lost=False), **healthy
+        )
+        flushing = SimpleNamespace(written_index=1, buffering=SimpleNamespace(end=SimpleNamespace(mark=Applied(1, 1))))
+        work = Work(Kind.BACKUP)
+        with closing(WholeState(PastState(replica, flushing, 1), work, "sending", may_sort=may_sort)) as state:
+            yield state, encode_pairs(right)
+
+    return open_state
+
+
+def data_of(steps):
+    return b"".join([step.data for step in steps])
+
+
+@pytest.mark.parametrize("limits", [{}, IN_THE_NODE, IN_A_CHILD])
+def test_each_way_returns_the_records_with_their_later_changes(engine, whole_state, limits):
+    with thresholds(**limits), whole_state(engine) as (state, right):
+        assert data_of(state.steps()) == right
+        assert bool(state.scratch_bytes) == bool(limits)
+
+
+@pytest.mark.parametrize("limits", [IN_THE_NODE, IN_A_CHILD])
+def test_a_scan_changes_to_sorting_and_lets_the_file_reuse_its_pages(engine, whole_state, limits):
+    keys = [key for key, _ in engine.scan(b"", b"")]
+    with thresholds(**limits), whole_state(engine, may_sort=False) as (state, right):
+        steps = state.steps()
+        first = [next(steps) for _ in range(3)]
+        state.sort_the_rest()
+        assert state.scratch_bytes
+        sizes = []
+        for _ in range(12):
+            engine.write(WriteBatch(Applied(2, 1), dict.fromkeys(keys, bytes(3000))))
+            engine.refresh()
+            sizes.append(engine.size_bytes())
+        assert sizes[-1] < 1.1 * sizes[4]
+        assert data_of([*first, *steps]) == right
+    assert sorted(os.listdir(engine.directory)) == ["data.mdb", "lock.mdb"]
+
+
+def test_a_file_of_lmdb_1_is_scanned(tmp_path, whole_state):
+    lmdb.Environment(str(tmp_path), lib_version=1).close()
+    with closing(LmdbEngine(tmp_path)) as engine, thresholds(**IN_A_CHILD):
+        change(engine, Random(1), 1000)
+        with whole_state(engine) as (state, right):
+            assert data_of(state.steps()) == right
+
+
+def test_a_child_that_is_killed_fails_the_backup(engine, whole_state):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
+        steps = state.steps()
+        next(steps)
+        state._sorting._child.send_signal(signal.SIGKILL)
+        with pytest.raises(KvError, match="sorts the records has ended with the signal 'Killed'") as failure:
+            list(steps)
+    assert failure.value.fault is Fault.OVERLOAD
+
+
+def test_a_child_ends_with_its_node(engine, whole_state):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
+        next(state.steps())
+        state._sorting._channel.close()  # as the kernel does when the node is killed
+        assert state._sorting._child.wait(30) == 0
+
+
+def test_damage_that_a_child_finds_is_that_of_the_state(engine, whole_state):
+    engine.write(WriteBatch(Applied(2, 1), {b"key": b"an intact value"}, format_version=3))
+    engine.refresh()
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
+        with (engine.directory / "data.mdb").open("r+b") as file:
+            file.seek(file.read().index(b"an intact value"))
+            file.write(b"no")
+        with pytest.raises(DamagedState):
+            list(state.steps())
+
+
+def test_a_node_that_cannot_start_a_process_sorts_by_itself(engine, whole_state, monkeypatch):
+    def refuse(*_, **__):
+        raise BlockingIOError("too many processes")
+
+    monkeypatch.setattr(subprocess, "Popen", refuse)
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, right):
+        assert data_of(state.steps()) == right
