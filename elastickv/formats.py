@@ -68,6 +68,7 @@ FORMATS: Final = {
         "A DynamoDB table is stored in one form. "
         "Packets of the relay have a deadline, after which the leader asks which writes are still wanted. "
         "Search indexes have the spellings of synonyms, and shapes of more than 128 KB. "
+        "They have all deadlines beside their rows, and the setting search-erase-delay. "
         "Snapshots are sent in one pass, and their receivers check them.",
     ),
 }
@@ -131,6 +132,10 @@ class Since:
     SYNONYM_SPELLINGS: Final = 6
     LONG_SHAPES: Final = 6
     """A search of an earlier release fails if it reads a shape of more than 128 KB."""
+    ALL_DEADLINES_BESIDE_ROWS: Final = 6
+    """Also those of small documents and of hash fields, so that no change of a TTL writes a row."""
+    ERASE_DELAY: Final = 6
+    """A leader of an earlier release would ignore the setting search-erase-delay."""
     DYNAMODB_STORED_FORM: Final = 6
     """Earlier releases can give provisioned capacity only to an index that has the member ProvisionedThroughput."""
     RELAY_DEADLINES: Final = 6

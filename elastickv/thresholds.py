@@ -230,9 +230,11 @@ class Thresholds:
     open_block_ns: int = _threshold(10_000_000_000, least=1_000_000)
     """A block is also closed this long after its first row. With over 100 indexes, the time grows with them."""
     deleted_data_ns: int = _threshold(60_000_000_000, least=10_000_000)
-    """A segment with deleted documents is written again at this age, and this much later for each MiB of its size."""
+    """With the default search-erase-delay, a segment with deleted documents is written again at this age, and this much
+    later for each MiB of its size."""
     large_row_bytes: int = _threshold(4096, least=1)
-    """A row of this size has the deadline of its key beside it. Each document stores where its deadline is."""
+    """For a row of this size, even the first EXPIRE does not read the document. In format 5, only such a row has the
+    deadline of its key beside it."""
     recent_rows: int = _threshold(32, least=1)
     """A query inverts fewer than this many rows again after each write."""
     scanned_terms: int = _threshold(32, least=0)
