@@ -94,6 +94,7 @@ class Code(StrEnum):
     DATA_DISPUTED = auto()
     MANY_REPAIRS = auto()
     LITTLE_SPACE = auto()
+    MAXMEMORY_REACHED = auto()
     LAGGING = auto()
     CERTIFICATE_EXPIRES = auto()
     AUTHORITY_EXPIRES = auto()
