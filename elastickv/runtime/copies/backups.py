@@ -28,6 +28,7 @@ from elastickv.storage.log_archive import encode_entries
 from elastickv.thresholds import THRESHOLDS
 
 _LOG_PART_BYTES: Final = 128 << 10
+_MESSAGES_PER_PART: Final = 2
 
 
 async def backup(replica: Replica, flushing: Flusher, reserve: Reserve) -> AsyncGenerator[bytes, None]:
@@ -81,8 +82,8 @@ def _parts(header: Header, whole: WholeState) -> Iterator[bytes]:
     total = xxhash.xxh3_128()
     keys = 0
     beginning = encode_header(header)
-    # Hashing gives up the interpreter lock, and getting it back takes milliseconds. So it is done once a part.
-    for part in joined(whole.steps(), THRESHOLDS.backup_part_bytes):
+    # Hashing a part and passing it to the event loop take several turns, whatever its size.
+    for part in joined(whole.steps(), _MESSAGES_PER_PART * THRESHOLDS.backup_part_bytes):
         total.update(part.data)
         keys += part.keys
         yield beginning + part.data

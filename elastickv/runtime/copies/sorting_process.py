@@ -9,6 +9,7 @@ closes the socket, so it never outlives the node.
 
 from __future__ import annotations
 
+import gc
 import os
 import pickle
 import signal
@@ -17,7 +18,9 @@ import subprocess
 import sys
 import threading
 import time
+from collections import deque
 from collections.abc import Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import asdict
 from pathlib import Path
@@ -36,6 +39,9 @@ from elastickv.thresholds import THRESHOLDS
 
 _LENGTH: Final = Struct(">Q")
 _PROGRESS_SECONDS: Final = 0.05
+_BLOCKS_AHEAD: Final = 6
+_SWITCH_SECONDS: Final = 0.0005
+"""How long the child's threads for the disk and the socket wait for the interpreter lock."""
 
 
 class _Progress(NamedTuple):
@@ -59,8 +65,7 @@ class _Channel:
     def send(self, message: object) -> None:
         data = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
         try:
-            self._socket.sendall(_LENGTH.pack(len(data)))
-            self._socket.sendall(data)
+            self._socket.sendall(_LENGTH.pack(len(data)) + data)
         except ConnectionError as error:
             raise EOFError from error
 
@@ -167,6 +172,8 @@ class _ReportedWork(Work):
 def serve() -> None:
     """The main function of the child."""
     allocator.configure()
+    gc.disable()  # the records are millions of tuples without cycles
+    sys.setswitchinterval(_SWITCH_SECONDS)
     with suppress(OSError):  # if memory runs out, the kernel ends this process, and not the node
         Path("/proc/self/oom_score_adj").write_text("1000")
     with closing(_Channel(socket.socket(fileno=sys.stdin.fileno()))) as channel, suppress(EOFError):
@@ -187,6 +194,15 @@ def _sort(channel: _Channel) -> None:
         size_bytes = records.read(tree, start, work)
         work.report()
         channel.send(size_bytes)
-        for block in joined(records.steps(iter(channel.receive, None)), THRESHOLDS.backup_block_bytes):
-            channel.send(block)
+        _send_all(channel, joined(records.steps(iter(channel.receive, None)), THRESHOLDS.backup_block_bytes))
     channel.send(None)
+
+
+def _send_all(channel: _Channel, blocks: Iterator[Encoded]) -> None:
+    """Prepare further blocks while the node sends a part of the backup, and takes none."""
+    with ThreadPoolExecutor(1) as sender:
+        unsent: deque[Future[None]] = deque()
+        for block in blocks:
+            unsent.append(sender.submit(channel.send, block))
+            if len(unsent) > _BLOCKS_AHEAD:
+                unsent.popleft().result()
