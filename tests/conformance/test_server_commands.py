@@ -64,7 +64,7 @@ OTHER_DEFAULTS = {
 OF_THE_MACHINE = {"bind", "dir", "port", "maxmemory-clients"}
 SET_BY_THE_TESTS = {"save": "3600 1 300 100 60 10000", "enable-debug-command": "no"}
 """Valkey's defaults, which `running_redis_server` changes."""
-ONLY_HERE = {"json-and-search", "raft-max-entry-bytes", "rdb-dialect"}
+ONLY_HERE = {"json-and-search", "raft-max-entry-bytes", "rdb-dialect", "search-erase-delay"}
 OF_REDIS = {
     "search-default-dialect",
     "search-timeout",

@@ -170,6 +170,12 @@ def _query_default(name: str, attribute: str, parse: Callable[[str], object]) ->
     return replace(parameter, format_version=Since.EXTENDED_SEARCH)
 
 
+def _offer_modules(state: ServerState, value: object) -> None:
+    if value and not state.routes.has_modules:
+        state.indexes.restart_idle_times()  # nobody could search the TEMPORARY indexes until now
+    state.routes.offer_modules(cast(bool, value))
+
+
 def _fixed(name: str, value: object) -> Parameter:
     return Parameter(name, lambda _: value)
 
@@ -345,12 +351,20 @@ PARAMETERS: Final[dict[str, Parameter]] = {
             modules.SETTING,
             lambda state: "yes" if state.routes.has_modules else "no",
             _yes_or_no,
-            lambda state, value: state.routes.offer_modules(cast(bool, value)),
+            _offer_modules,
             shared=True,
             format_version=Since.JSON,
         ),
         _query_default("search-default-dialect", "dialect", _integer(1, 4)),
         _query_default("search-timeout", "timeout_ms", _integer(0, _INT_MAX)),
+        Parameter(
+            "search-erase-delay",
+            lambda state: state.indexes.erase_delay,
+            _integer(1, _INT_MAX),
+            lambda state, value: state.indexes.set_erase_delay(cast(int, value)),
+            shared=True,
+            format_version=Since.ERASE_DELAY,
+        ),
         _fixed("aclfile", ""),
         Parameter(
             "notify-keyspace-events",

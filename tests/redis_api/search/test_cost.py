@@ -6,7 +6,7 @@ import json
 import pytest
 
 from elastickv.formats import Since
-from elastickv.redis_api.search.rows import backfill, writing
+from elastickv.redis_api.search.rows import backfill, layout, writing
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.event_loop import pass_time
@@ -21,6 +21,11 @@ async def client(node):
 def next_row(client):
     [tally] = client.state.indexes.tallies.by_prefix.values()
     return tally.head.next_number
+
+
+def deleted_in_segments(client):
+    [tally] = client.state.indexes.tallies.by_prefix.values()
+    return [entry.deleted for entry in tally.manifest.segments]
 
 
 def advance(client, seconds):
@@ -58,6 +63,28 @@ async def test_deleted_values_leave_the_index_in_time(node, client, is_sealed):
     await eventually(lambda: b"hidden" not in stored(client))
     [tally] = client.state.indexes.tallies.by_prefix.values()
     assert ([entry.size for entry in tally.manifest.segments], len(client.keys("common").split())) == ([9], 9)
+
+
+async def test_the_operator_chooses_how_soon_deleted_values_leave(client):
+    THRESHOLDS.block_rows = 9
+    client.do("CONFIG SET search-erase-delay 3600", "FT.CREATE index SCHEMA n NUMERIC")
+    client.do(*(f"HSET k{n} n 1" for n in range(9)))
+    await client.upkeep()
+    THRESHOLDS.block_rows = 1
+    advance(client, 3000)
+    client.do("DEL k0")
+    await client.upkeep()
+    assert deleted_in_segments(client) == [1]
+    client.do("CONFIG SET search-erase-delay 2000")
+    await eventually(lambda: deleted_in_segments(client) == [0])
+
+
+def test_the_erase_delay_is_a_number_of_seconds_and_needs_finalize(client):
+    assert "between 1 and" in client.refusal("CONFIG SET search-erase-delay 0")
+    assert "integer" in client.refusal("CONFIG SET search-erase-delay 1h")
+    client.store.view.format_version = Since.ERASE_DELAY - 1
+    assert "elastickv finalize" in client.refusal("CONFIG SET search-erase-delay 600")
+    assert client.do("CONFIG GET search-erase-delay") == {b"search-erase-delay": b"60"}
 
 
 async def test_a_cache_with_an_index_for_each_tenant_keeps_its_keys(client):
@@ -113,19 +140,51 @@ def test_a_key_that_replaces_an_expired_one_is_not_taken_for_an_edit(client, wri
 
 
 @pytest.mark.parametrize("is_sealed", [False, True])
-async def test_the_deadline_of_a_large_document_changes_without_a_new_row(client, is_sealed):
-    THRESHOLDS.block_rows = 1 if is_sealed else 100
+@pytest.mark.parametrize(
+    ("version", "words", "expire", "persist"),
+    [
+        (5, 1000, "PEXPIRE {} {}", "PERSIST {}"),
+        (6, 1000, "PEXPIRE {} {}", "PERSIST {}"),
+        (6, 1, "PEXPIRE {} {}", "PERSIST {}"),
+        (6, 1, "HPEXPIRE {} {} FIELDS 1 text", "HPERSIST {} FIELDS 1 text"),
+        (6, 1000, "HPEXPIRE {} {} FIELDS 1 text", "HPERSIST {} FIELDS 1 text"),
+        (6, 1, "HPEXPIRE {} {} FIELDS 2 text other", "HPERSIST {} FIELDS 1 text"),
+    ],
+)
+async def test_a_deadline_changes_without_a_new_row(client, is_sealed, version, words, expire, persist):
+    THRESHOLDS.block_rows, client.store.view.format_version = 1 if is_sealed else 100, version
     client.do("FT.CREATE index SCHEMA text TEXT")
     for key in "abc":
-        client.run("HSET", key, "text", "shoe " * 1000)
+        client.run("HSET", key, "text", "shoe " * words, "other", 1)
     await client.upkeep()
-    client.do("PEXPIRE a 100", "PEXPIRE b 100", "PEXPIRE b 2000", "PEXPIRE c 100", "PERSIST c")
+    client.do(*(expire.format(key, 100) for key in "abc"), expire.format("b", 2000), persist.format("c"))
     assert next_row(client) == 4
     found = [client.keys("shoe")]
     for _ in range(2):
         advance(client, 1)
         found.append(client.keys("shoe"))
     assert found == ["a b c", "b c", "c"]
+
+
+def test_the_deadlines_of_a_document_leave_with_it(client):
+    client.do("FT.CREATE index SCHEMA text TEXT", "HSET k text shoe other 1", "PEXPIRE k 100")
+    client.do("HPEXPIRE k 100 FIELDS 1 text", "PEXPIRE k 200", "HSETEX k PX 50 FIELDS 1 text hat")
+    prefix = client.state.indexes.all[0].prefix + layout.DEADLINE
+    assert sum(key.startswith(prefix) for key in client.store.engine.data) == 2
+    client.do("DEL k")
+    assert not any(key.startswith(prefix) for key in client.store.engine.data)
+
+
+@pytest.mark.parametrize("expire", ["PEXPIRE {} {}", "HPEXPIRE {} {} FIELDS 1 text"])
+def test_a_small_row_of_format_5_has_its_deadline_and_keeps_it_until_it_changes(client, expire):
+    client.store.view.format_version = Since.ALL_DEADLINES_BESIDE_ROWS - 1
+    client.do("FT.CREATE index SCHEMA text TEXT", *(f"HSET {key} text shoe other 1" for key in "abc"))
+    client.do(expire.format("a", 100), expire.format("b", 100))
+    assert next_row(client) == 6
+    client.store.view.format_version += 1
+    client.do(expire.format("b", 5000), expire.format("b", 6000), expire.format("c", 100))
+    advance(client, 1)
+    assert (next_row(client), client.keys("shoe")) == (7, "b")
 
 
 def test_a_row_of_format_4_has_its_deadline_and_keeps_it_until_it_changes(client):

@@ -156,6 +156,23 @@ async def test_a_new_leader_begins_the_idle_time_again(node):
     assert client.do("FT._LIST") == []
 
 
+@pytest.mark.parametrize("is_noticed", [True, False])
+async def test_a_temporary_index_does_not_expire_while_search_is_off_and_then_begins_again(node, is_noticed):
+    client = SearchClient(node)
+    client.do("FT.CREATE index TEMPORARY 10 SCHEMA n NUMERIC", "HSET k n 1")
+    await idle(client, 9)
+    client.do("CONFIG SET json-and-search no")
+    client.store.clock.advance(100)
+    if is_noticed:
+        await idle(client, 100)
+    client.do("CONFIG SET json-and-search yes")
+    await idle(client, 9)
+    assert (client.do("FT._LIST"), client.do("KEYS *")) == ([b"index"], [b"k"])
+    client.do("CONFIG SET maxmemory 0")
+    await idle(client, 1)
+    assert (client.do("FT._LIST"), client.do("KEYS *")) == ([], [])
+
+
 async def test_a_key_that_is_written_after_its_index_has_expired_stays(node):
     client = SearchClient(node)
     client.do("FT.CREATE index TEMPORARY 10 SCHEMA n NUMERIC", *(f"HSET k{number} n 1" for number in range(20)))

@@ -44,7 +44,8 @@ _STILL_DELETING: Final = RedisError(
 def _check_new_name(call: Call, name: bytes) -> None:
     if not 0 < len(name) <= MAX_NAME_BYTES:
         raise RedisError(b"ERR the name of an index or alias must have 1 to %d bytes" % MAX_NAME_BYTES)
-    if sum([1 + len(listing.aliases) for listing in read_catalog(call.view).listings]) >= MAX_NAMES:
+    catalog = read_catalog(call.view)
+    if len(catalog) + catalog.alias_count >= MAX_NAMES:
         raise RedisError(b"ERR a cluster may have %d indexes and aliases at most" % MAX_NAMES)
 
 
@@ -75,7 +76,7 @@ def ft_create(call: Call) -> Reply:
         raise _EXISTS
     definition = parse_definition(call.argv[2:])
     check_permissions(call, definition.prefixes, READ | WRITE)
-    if len(catalog.listings) >= MAX_INDEXES:
+    if len(catalog) >= MAX_INDEXES:
         raise RedisError(b"ERR a cluster may have %d indexes at most" % MAX_INDEXES)
     _check_new_name(call, name)
     _check_extensions(call, definition)

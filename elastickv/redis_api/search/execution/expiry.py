@@ -1,4 +1,4 @@
-"""Hides what has expired, but is not removed yet. Segments have the deadlines of their documents for this."""
+"""Hides what has expired, but is not removed yet. The deadlines are beside the rows, or in older segments."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from elastickv.redis_api.search.execution.context import Matches, SearchContext
 from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, NotIndexable
 from elastickv.redis_api.search.rows.layout import segment_version
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
-from elastickv.redis_api.search.rows.writing import body_of, expired_large_rows
-from elastickv.redis_api.search.segments.arrays import Array, steps_for
+from elastickv.redis_api.search.rows.writing import body_of, due_rows
+from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.redis_api.search.segments.unsealed import Rows, UnsealedSegment
 
@@ -23,32 +23,37 @@ def hide_expired(context: SearchContext) -> Matches:
     A hash with an expired field is deleted, too, and appears in a further segment with the fields that are left."""
     expired: Matches = []
     changed: list[Row] = []
-    large_rows = expired_large_rows(context.view, context.index)
-    numbers = np.sort(np.array(large_rows, np.intp)) if large_rows else None
+    expired_rows, changed_rows = due_rows(context.view, context.index)
+    expired_numbers, changed_numbers = _ascending(expired_rows), _ascending(changed_rows)
     for segment in context.segments:
-        if numbers is not None and len(doc_ids := segment.live(segment.doc_ids_of(numbers))):
-            reached("a search hides a large row whose key has expired")
-            segment.delete(doc_ids)
+        if not (expired_rows or changed_rows or 0 < segment.first_deadline <= context.view.now_ms):
+            continue
+        if len(doc_ids := _delete_due(context, segment, expired_numbers, Component.EXPIRES)):
+            reached("a search hides a key that has expired")
             expired.append((segment, doc_ids))
-        if 0 < segment.first_deadline <= context.view.now_ms:
-            if len(doc_ids := _delete_due(context, segment, Component.EXPIRES)):
-                reached("a search hides a key that has expired")
-                expired.append((segment, doc_ids))
-            if len(doc_ids := _delete_due(context, segment, Component.CHANGES)):
-                reached("a search reads a hash again, because a field has expired")
-                context.view.confirm_expiry()
-                changed += _present_rows(context, segment, doc_ids)
+        if len(doc_ids := _delete_due(context, segment, changed_numbers, Component.CHANGES)):
+            reached("a search reads a hash again, because a field has expired")
+            context.view.confirm_expiry()
+            changed += _present_rows(context, segment, doc_ids)
     if changed:
         rows = Rows(changed, [], 0, segment_version(context.view))
         context.segments.append(UnsealedSegment(context.view, context.definition, rows))
     return expired
 
 
-def _delete_due(context: SearchContext, segment: Segment, component: Component) -> Array:
-    deadlines = segment.column(component)
-    doc_ids = segment.live(deadlines.doc_ids[deadlines.values <= context.view.now_ms])
+def _ascending(numbers: list[int]) -> Array:
+    return np.sort(np.array(numbers, np.intp)) if numbers else EMPTY_ARRAY
+
+
+def _delete_due(context: SearchContext, segment: Segment, numbers: Array, component: Component) -> Array:
+    """Delete the rows with these numbers, and those whose deadline in this column has passed."""
+    doc_ids = segment.doc_ids_of(numbers)
+    if 0 < segment.first_deadline <= context.view.now_ms:
+        deadlines = segment.column(component)
+        doc_ids = np.sort(np.concatenate([doc_ids, deadlines.doc_ids[deadlines.values <= context.view.now_ms]]))
+        context.work(steps_for(deadlines.values))
+    doc_ids = segment.live(doc_ids)
     segment.delete(doc_ids)
-    context.work(steps_for(deadlines.values))
     return doc_ids
 
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import lru_cache
 from typing import Final, NamedTuple
 
 import orjson
@@ -19,6 +19,9 @@ from elastickv.thresholds import THRESHOLDS
 CATALOG_KEY: Final = META + b"redis-indexes"
 _DEFINITIONS: Final[dict[int, Definition]] = {}
 """Parsed definitions by their digests."""
+_CATALOGS: Final[dict[bytes, Catalog]] = {}
+"""The latest catalogs by their records."""
+_CACHED_CATALOGS: Final = 8
 
 
 class CatalogEntry(NamedTuple):
@@ -44,52 +47,85 @@ class Index:
 
 
 class Catalog:
-    def __init__(self, listings: list[CatalogEntry]) -> None:
-        self.listings = listings
-        self._named = {
-            (listing.generation, name): listing
-            for listing in listings
-            for name in (listing.name, *listing.aliases)
-            if name
-        }
+    """A catalog never changes. The next one is a copy, for which only the changed entries are encoded."""
+
+    def __init__(self) -> None:
+        self._listings: dict[int, CatalogEntry] = {}
+        self._encoded: dict[int, bytes] = {}
+        """Both by the incarnation."""
+        self._named: dict[tuple[int, bytes], CatalogEntry] = {}
+        self.alias_count = 0
+
+    def __len__(self) -> int:
+        return len(self._listings)
+
+    @property
+    def listings(self) -> list[CatalogEntry]:
+        return list(self._listings.values())
 
     def find(self, generation: int, name: bytes) -> CatalogEntry | None:
         """Return the index with this name or alias."""
         return self._named.get((generation, name))
 
     def of_generation(self, generation: int) -> list[CatalogEntry]:
-        return [listing for listing in self.listings if listing.generation == generation]
+        return [listing for listing in self._listings.values() if listing.generation == generation]
+
+    def changed(self, stored: Sequence[CatalogEntry], dropped: Sequence[CatalogEntry] = ()) -> Catalog:
+        """A `stored` entry takes the place of the one with its incarnation, or else the last place."""
+        new = Catalog()
+        new._listings, new._encoded, new._named = self._listings.copy(), self._encoded.copy(), self._named.copy()
+        new.alias_count = self.alias_count
+        for listing in (*stored, *dropped):
+            if (former := self._listings.get(listing.incarnation)) is not None:
+                new.alias_count -= len(former.aliases)
+                for name in _names_of(former):
+                    del new._named[name]
+        for listing in dropped:
+            del new._listings[listing.incarnation], new._encoded[listing.incarnation]
+        for listing in stored:
+            new._listings[listing.incarnation] = listing
+            new._encoded[listing.incarnation] = _encode(listing)
+            new._named.update(dict.fromkeys(_names_of(listing), listing))
+            new.alias_count += len(listing.aliases)
+        return new
+
+    def encode(self) -> bytes:
+        return b"[%b]" % b",".join(self._encoded.values())
+
+
+def _names_of(listing: CatalogEntry) -> list[tuple[int, bytes]]:
+    return [(listing.generation, name) for name in (listing.name, *listing.aliases) if name]
+
+
+def _encode(listing: CatalogEntry) -> bytes:
+    generation, name, incarnation, digest, aliases = listing
+    return orjson.dumps((generation, name.decode("latin-1"), incarnation, digest, _as_text(list(aliases))))
 
 
 def read_catalog(view: View) -> Catalog:
-    return _catalog_in(view.get_often(CATALOG_KEY) or b"[]")
-
-
-@lru_cache(8)
-def _catalog_in(record: bytes) -> Catalog:
-    return Catalog(
-        [
+    record = view.get_often(CATALOG_KEY) or b"[]"
+    catalog = _CATALOGS.get(record)
+    if catalog is None:
+        listings = [
             CatalogEntry(generation, name.encode("latin-1"), incarnation, digest, tuple(_as_bytes(aliases)))
             for generation, name, incarnation, digest, aliases in orjson.loads(record)
         ]
-    )
+        _remember(record, catalog := Catalog().changed(listings))
+    return catalog
 
 
-def write_catalog(view: View, listings: list[CatalogEntry]) -> None:
-    rows = [
-        (
-            listing.generation,
-            listing.name.decode("latin-1"),
-            listing.incarnation,
-            listing.digest,
-            _as_text(list(listing.aliases)),
-        )
-        for listing in listings
-    ]
-    if rows:
-        view.put(CATALOG_KEY, orjson.dumps(rows))
+def write_catalog(view: View, catalog: Catalog) -> None:
+    if len(catalog):
+        view.put(CATALOG_KEY, record := catalog.encode())
+        _remember(record, catalog)
     else:
         view.delete(CATALOG_KEY)
+
+
+def _remember(record: bytes, catalog: Catalog) -> None:
+    _CATALOGS[record] = catalog
+    if len(_CATALOGS) > _CACHED_CATALOGS:
+        del _CATALOGS[next(iter(_CATALOGS))]
 
 
 def write_definition(view: View, incarnation: int, definition: Definition) -> int:

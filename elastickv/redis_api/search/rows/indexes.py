@@ -34,6 +34,7 @@ from elastickv.thresholds import THRESHOLDS
 
 MAX_ATOMIC_DROP: Final = 4096
 """FT.DROPINDEX with DD deletes more documents than this in steps (`upkeep.dropping`)."""
+DEFAULT_ERASE_DELAY: Final = 60
 _MAX_GROWTH: Final = 4
 """A field of a row is at most this many times as large as its document: `1,` in JSON becomes eight bytes."""
 
@@ -47,8 +48,9 @@ class Indexes(Indexing):
         super().__init__()
         self._databases = databases
         self._view = databases.view
-        self.all: list[Index] = []
         self.by_prefix: dict[bytes, Index] = {}
+        self.dropped: dict[bytes, Index] = {}
+        """The indexes whose documents are being deleted, by their prefixes."""
         self._by_generation: dict[int, Prefixes] = {}
         self._of_all = Prefixes([])
         self._with_shapes: set[bytes] = set()
@@ -62,30 +64,81 @@ class Indexes(Indexing):
         """What has been written of the incomplete segments."""
         self.used: set[bytes] = set()
         """The prefixes of the TEMPORARY indexes that were used since `upkeep.temporary` has last looked."""
+        self.erase_delay = DEFAULT_ERASE_DELAY
+        """The setting search-erase-delay, in seconds."""
         databases.indexing = self
 
+    @property
+    def all(self) -> list[Index]:
+        return list(self.by_prefix.values())
+
     def reload(self) -> None:
-        """Read the catalog again, because it has changed, writes were dropped, or the leader has changed."""
-        self._databases.unindexed.clear()
+        """Read the catalog again, because writes were dropped, or the leader has changed."""
         view = self._view
-        known = {index.listing: index for index in self.all}
+        self._databases.unindexed.clear()
         listings = read_catalog(view).listings if view.writable else []
-        self.all = [known.get(listing) or open_index(view, listing) for listing in listings]
-        self.by_prefix = {index.prefix: index for index in self.all}
-        self.tallies.reset(self.by_prefix)
-        grouped: dict[int, list[Index]] = {}
-        for index in self.all:
-            grouped.setdefault(index.listing.generation, []).append(index)
-            if index.definition.max_idle_seconds and index.listing not in known:
-                self.used.add(index.prefix)  # a new leader does not know when the index was last searched
-        self._by_generation = {generation: Prefixes(indexes) for generation, indexes in grouped.items()}
-        self._of_all = Prefixes(self.all)
-        self._with_shapes = {index.prefix for index in self.all if index.definition.has_shapes}
-        self.prefixes = {generation: prefixes.few for generation, prefixes in self._by_generation.items()}
+        known, present = {index.listing for index in self.all}, {listing.incarnation for listing in listings}
+        self._follow(
+            [open_index(view, listing) for listing in listings if listing not in known],
+            [index.listing for index in self.all if index.listing.incarnation not in present],
+        )
+        for prefix in self.by_prefix:
+            self.tallies.forget(prefix)
+            self.note_change(prefix)
+            self.on_work(prefix)
+
+    def _follow(self, stored: list[Index], dropped: list[CatalogEntry]) -> None:
+        """Apply a change of the catalog to this copy. The other indexes cost no time."""
+        listings = [*[index.listing for index in stored], *dropped]
+        for listing in listings:
+            if (former := self.by_prefix.get(prefix_of(listing.incarnation))) is not None:
+                self._remove(former)
+        for listing in dropped:
+            del self.by_prefix[prefix_of(listing.incarnation)]
+        for index in stored:
+            self._add(index)
+        generations = {listing.generation for listing in listings}
+        for generation in generations:
+            if few := self._by_generation[generation].few:
+                self.prefixes[generation] = few
+            else:
+                del self.prefixes[generation], self._by_generation[generation]
         for database in self._databases.numbered:
-            database.use_indexed_prefixes()
-        for index in (*known.values(), *self.all):
-            self.on_work(index.prefix)
+            if database.generation in generations:
+                database.use_indexed_prefixes()
+        for listing in listings:
+            self.on_work(prefix_of(listing.incarnation))
+
+    def _add(self, index: Index) -> None:
+        self.by_prefix[index.prefix] = index
+        self._by_generation.setdefault(index.listing.generation, Prefixes([])).add(index)
+        self._of_all.add(index)
+        self.note_change(index.prefix)
+        if index.is_dropped:
+            self.dropped[index.prefix] = index
+        if index.definition.has_shapes:
+            self._with_shapes.add(index.prefix)
+        if index.definition.max_idle_seconds:
+            self.used.add(index.prefix)  # a new leader does not know when the index was last searched
+
+    def _remove(self, index: Index) -> None:
+        """This leaves `by_prefix` to the caller, so that a changed index keeps its place."""
+        self._by_generation[index.listing.generation].remove(index)
+        self._of_all.remove(index)
+        self.tallies.forget(index.prefix)
+        self.dropped.pop(index.prefix, None)
+        self._with_shapes.discard(index.prefix)
+
+    # settings
+
+    def restart_idle_times(self) -> None:
+        self.used.update([index.prefix for index in self.all if index.definition.max_idle_seconds])
+
+    def set_erase_delay(self, seconds: int) -> None:
+        if seconds != self.erase_delay:
+            self.erase_delay = seconds
+            for prefix in self.by_prefix:
+                self.on_work(prefix)
 
     # changes of keys
 
@@ -161,16 +214,17 @@ class Indexes(Indexing):
         listing = CatalogEntry(db.generation, name, incarnation, write_definition(view, incarnation, definition))
         view.put(prefix_of(incarnation) + HEAD, HEAD_FORMAT.pack(*Head()))
         Manifest().store(view, prefix_of(incarnation))
-        self._change([*read_catalog(view).listings, listing])
-        return open_index(view, listing)
+        self._change([listing], [])
+        return self.by_prefix[prefix_of(incarnation)]
 
     def redefine(self, listing: CatalogEntry, definition: Definition) -> Index:
         changed = listing._replace(digest=write_definition(self._view, listing.incarnation, definition))
         self.replace(listing, changed)
-        return open_index(self._view, changed)
+        return self.by_prefix[prefix_of(listing.incarnation)]
 
     def replace(self, listing: CatalogEntry, changed: CatalogEntry) -> None:
-        self._change([changed if other == listing else other for other in read_catalog(self._view).listings])
+        assert changed.incarnation == listing.incarnation
+        self._change([changed], [])
 
     def drop_in_steps(self, index: Index) -> bool:
         """Take the names of an index, and leave its documents to `upkeep.dropping`. Return False if that is impossible.
@@ -188,14 +242,16 @@ class Indexes(Indexing):
         for listing in listings:
             for incarnation in incarnations_of(self._view, listing):
                 self._databases.clearing.drop(u64(incarnation))
-        dropped = set(listings)
-        self._change([kept for kept in read_catalog(self._view).listings if kept not in dropped])
+        self._change([], listings)
 
     def drop_generation(self, generation: int) -> None:
         drop_dictionaries(self._databases, generation)
         if generation in self.prefixes:
             self.drop(read_catalog(self._view).of_generation(generation))
 
-    def _change(self, listings: list[CatalogEntry]) -> None:
-        write_catalog(self._view, listings)
-        self.reload()
+    def _change(self, stored: list[CatalogEntry], dropped: list[CatalogEntry]) -> None:
+        view = self._view
+        opened = [open_index(view, listing) for listing in stored]
+        write_catalog(view, read_catalog(view).changed(stored, dropped))
+        self._databases.unindexed.clear()
+        self._follow(opened, dropped)

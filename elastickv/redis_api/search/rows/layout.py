@@ -5,8 +5,9 @@
     E <index:8> m             the `Manifest`
     E <index:8> f             the last document that could not be indexed, and the reason
     E <index:8> r <number:8>  a `row` that is not sealed yet
-    E <index:8> k <key>       the number of the document's row, a digest of that row, and for a large row the deadline
-    E <index:8> t <deadline:8> <number:8>   empty; a large row whose key has a deadline
+    E <index:8> k <key>       the number of the document's row, a digest of that row, and maybe `expires` and `changes`
+    E <index:8> t <expires:8> <number:8>     empty; a row whose document has a deadline
+    E <index:8> t <changes:8> <number:8> f   empty; a row that has a field with a deadline
     E <index:8> a             empty; exists once the index has had a `t` record
     E <index:8> s <term>      the IDs of the synonym groups that have the term (`synonyms`)
     E <index:8> g <ID>        the terms of a synonym group
@@ -16,7 +17,8 @@
 
 Rows are numbered from 1. Successive rows form *blocks*. The newest block is open; the leader seals the others.
 
-A large row does not contain the deadline of its key, so that EXPIRE need not write the row again.
+The deadlines of a document are beside its row, so that a new TTL writes no row, and leaves nothing to erase from a
+segment. Format 5 does this only for the key of a large row. Other rows of older formats contain their deadlines.
 """
 
 from __future__ import annotations
@@ -40,6 +42,7 @@ FAILURE: Final = b"f"
 ROW: Final = b"r"
 KEY: Final = b"k"
 DEADLINE: Final = b"t"
+OF_FIELD: Final = b"f"
 HAS_DEADLINES: Final = b"a"
 SYNONYM: Final = b"s"
 SYNONYM_GROUP: Final = b"g"

@@ -3,8 +3,9 @@
     stamp:8  replaced:8  expires:8  changes:8  count:2  length:4 …  part …
 
 `replaced` is the number of the document's former row, or 0. The stamp is a digest of this row and all before it, so a
-cache can tell whether its rows are still the right ones. `expires` is the deadline of the key, unless the row is large
-(`layout`), and `changes` the first deadline of an indexed field of a hash. A removal ends after `replaced`.
+cache can tell whether its rows are still the right ones. `expires` is the deadline of the document, and `changes` the
+first deadline of an indexed field of a hash; both are 0 if they are beside the row (`layout`). A removal ends after
+`replaced`.
 
 The first part is the key, and each field has one of the others (`content.Content.part`). Missing fields at the end are
 left out. Numbers are little-endian.
@@ -20,6 +21,7 @@ LINK: Final = Struct("<QQ")
 _BODY: Final = Struct("<QQH")
 _LENGTHS_AT: Final = LINK.size + _BODY.size
 _MISSING: Final = 0xFFFFFFFF
+_NO_DEADLINES: Final = bytes(16)
 
 
 class Row:
@@ -45,8 +47,12 @@ def encode_body(expires: int, changes: int, parts: list[bytes | None]) -> bytes:
     return pack(f"<QQH{count}I", expires, changes, count, *lengths[:count]) + b"".join(present)
 
 
-def without_deadline(body: bytes) -> bytes:
-    return bytes(8) + body[8:]
+def split_deadlines(body: bytes) -> tuple[int, int, bytes]:
+    """Return `expires`, `changes`, and the body with 0 for both."""
+    if body.startswith(_NO_DEADLINES):
+        return 0, 0, body
+    expires, changes, _ = _BODY.unpack_from(body)
+    return expires, changes, _NO_DEADLINES + body[len(_NO_DEADLINES) :]
 
 
 def decode_row(number: int, record: bytes, fields: int) -> Row | None:

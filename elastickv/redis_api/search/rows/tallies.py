@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from elastickv.kv.view import View
@@ -47,11 +47,15 @@ class Tallies:
         self._databases = databases
         self._by_prefix: dict[bytes, Tally] = {}
         self._garbage_bytes = 0
+        self._with_blocks: dict[bytes, Manifest] = {}
         self.changed: dict[bytes, None] = {}
         """The prefixes of the indexes that must be read again."""
 
-    def reset(self, prefixes: Collection[bytes]) -> None:
-        self._by_prefix, self._garbage_bytes, self.changed = {}, 0, dict.fromkeys(prefixes)
+    def forget(self, prefix: bytes) -> None:
+        self.changed.pop(prefix, None)
+        self._with_blocks.pop(prefix, None)
+        if (former := self._by_prefix.pop(prefix, None)) is not None:
+            self._garbage_bytes -= former.garbage_bytes
 
     @property
     def by_prefix(self) -> dict[bytes, Tally]:
@@ -64,6 +68,11 @@ class Tallies:
     def garbage_bytes(self) -> int:
         return self._garbage_bytes if self.by_prefix else 0
 
+    @property
+    def with_blocks(self) -> dict[bytes, Manifest]:
+        """The manifests of the indexes that have closed blocks."""
+        return self._with_blocks if self.by_prefix else {}
+
     def _read_changed(self, view: View) -> None:
         if view.cold.is_active:
             view.expect(size_records(list(self.changed)))
@@ -71,4 +80,8 @@ class Tallies:
             tally, former = _tally(view, prefix), self._by_prefix.get(prefix)
             self._by_prefix[prefix] = tally
             self._garbage_bytes += tally.garbage_bytes - (0 if former is None else former.garbage_bytes)
+            if tally.manifest.blocks:
+                self._with_blocks[prefix] = tally.manifest
+            else:
+                self._with_blocks.pop(prefix, None)
         self.changed.clear()

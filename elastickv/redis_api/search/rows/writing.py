@@ -21,12 +21,13 @@ from elastickv.redis_api.search.rows.layout import (
     HEAD_FORMAT,
     KEY,
     KEY_FORMAT,
+    OF_FIELD,
     ROW,
     existing,
     read_head,
     read_manifest,
 )
-from elastickv.redis_api.search.rows.row import LINK, encode_body, without_deadline
+from elastickv.redis_api.search.rows.row import LINK, encode_body, split_deadlines
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.indexing import ONLY_DEADLINE
 from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, key_of, parse
@@ -88,9 +89,8 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
                 body = body_of(content, key, min(MAX_ROW_BYTES, view.most_bytes // (2 * sharers)))
         except NotIndexable as unfit:
             _count_failure(view, index, key, unfit.reason)
-        if len(body) >= THRESHOLDS.large_row_bytes and _may_keep_deadline_beside(view, content.record.raw):
-            beside = u64(content.record.deadline)
-            body = without_deadline(body) if content.record.deadline else body
+        if body:
+            body, beside = _with_deadlines_beside(view, body, content.record.raw)
     record_key = key_record(index, physical)
     known = view.get(record_key)
     if known is None and not body:
@@ -119,8 +119,19 @@ def _is_indexed(view: View, index: Index, physical: bytes) -> bool:
     return view.get(key_record(index, physical)) is not None and read_manifest(view, index.prefix).backfill_from is None
 
 
-def _may_keep_deadline_beside(view: View, raw: bytes) -> bool:
-    return view.format_version >= Since.DEADLINES_BESIDE_ROWS and not raw[0] & FIELD_DEADLINES
+def _with_deadlines_beside(view: View, body: bytes, raw: bytes) -> tuple[bytes, bytes]:
+    """Return the row, and the deadlines that its KEY record gets instead, as far as the cluster's format allows.
+
+    A large row gets a deadline of 0, too. That tells `index_edit` that EXPIRE need not read the document."""
+    is_large = len(body) >= THRESHOLDS.large_row_bytes
+    if view.format_version < Since.ALL_DEADLINES_BESIDE_ROWS and (
+        view.format_version < Since.DEADLINES_BESIDE_ROWS or not is_large or raw[0] & FIELD_DEADLINES
+    ):
+        return body, b""
+    expires, changes, timeless = split_deadlines(body)
+    if changes:
+        return timeless, u64(expires) + u64(changes)
+    return timeless, u64(expires) if expires or is_large else b""
 
 
 def index_edit(db: Database, index: Index, physical: bytes, edited: object) -> bool:
@@ -146,34 +157,43 @@ def index_edit(db: Database, index: Index, physical: bytes, edited: object) -> b
 
 
 def _store_key(view: View, index: Index, record_key: bytes, old: bytes | None, new: bytes | None) -> None:
-    """Replace the KEY record of a document, and with it the DEADLINE record."""
+    """Replace the KEY record of a document, and with it the DEADLINE records."""
     if new == old:
         return
-    if old is not None and (deadline_key := _deadline_key(index, old)):
+    old_keys, new_keys = _deadline_keys(index, old), _deadline_keys(index, new)
+    for deadline_key in old_keys:
         view.delete(deadline_key)
     if new is None:
         view.delete(record_key)
-        return
-    view.put(record_key, new)
-    if deadline_key := _deadline_key(index, new):
+    else:
+        view.put(record_key, new)
+    for deadline_key in new_keys:
         view.put(deadline_key, b"")
-        if view.get(index.prefix + HAS_DEADLINES) is None:
-            view.put(index.prefix + HAS_DEADLINES, b"")
+    if new_keys and not old_keys and view.get(index.prefix + HAS_DEADLINES) is None:
+        view.put(index.prefix + HAS_DEADLINES, b"")
 
 
-def _deadline_key(index: Index, known: bytes) -> bytes:
-    """Return b"" if the KEY record has no deadline."""
-    if len(known) == KEY_FORMAT.size or not read_u64(known, KEY_FORMAT.size):
-        return b""
-    return index.prefix + DEADLINE + known[KEY_FORMAT.size :] + known[:8]
-
-
-def expired_large_rows(view: View, index: Index) -> list[int]:
-    """Return the numbers of the rows whose DEADLINE has passed."""
-    if view.get(index.prefix + HAS_DEADLINES) is None:
+def _deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
+    """Return the keys of the DEADLINE records for a KEY record."""
+    if known is None or len(known) == KEY_FORMAT.size:
         return []
-    prefix = index.prefix + DEADLINE
-    return [read_u64(key, len(prefix) + 8) for key, _ in view.scan(prefix, prefix + u64(view.now_ms + 1))]
+    prefix, number, changes_at = index.prefix + DEADLINE, known[:8], KEY_FORMAT.size + 8
+    keys = [prefix + known[KEY_FORMAT.size : changes_at] + number] if read_u64(known, KEY_FORMAT.size) else []
+    if len(known) > changes_at:
+        keys.append(prefix + known[changes_at:] + number + OF_FIELD)
+    return keys
+
+
+def due_rows(view: View, index: Index) -> tuple[list[int], list[int]]:
+    """Return the numbers of the rows whose DEADLINE has passed: that of the document, and that of a field."""
+    expired: list[int] = []
+    changed: list[int] = []
+    if view.get(index.prefix + HAS_DEADLINES) is not None:
+        prefix = index.prefix + DEADLINE
+        number_at = len(prefix) + 8
+        for key, _ in view.scan(prefix, prefix + u64(view.now_ms + 1)):
+            (expired if len(key) == number_at + 8 else changed).append(read_u64(key, number_at))
+    return expired, changed
 
 
 def _append(db: Database, index: Index, body: bytes, digest: int, replaced: int) -> tuple[int, bool]:

@@ -129,7 +129,8 @@ class Compaction:
             return False
         if self._must_seal_to_reclaim(prefix, manifest):
             return True
-        lifetime = THRESHOLDS.open_block_ns / 1e9 * max(1.0, len(self._state.indexes.all) / _INDEXES_PER_LIFETIME)
+        index_count = len(self._state.indexes.by_prefix)
+        lifetime = THRESHOLDS.open_block_ns / 1e9 * max(1.0, index_count / _INDEXES_PER_LIFETIME)
         seconds_left = lifetime - self._open_blocks.seconds(prefix, manifest.first_unsealed)
         if seconds_left > 0:
             self.sealing.add_later(prefix, seconds_left)
@@ -141,12 +142,12 @@ class Compaction:
         """Writes wait if one index has too many closed blocks, or all together have so many more than one each.
 
         A backfill makes many blocks on purpose. Indexes that fail do not count, so that writes get their own errors."""
-        tallies = self._tallies.by_prefix
-        failing = self.sealing.failures.among(tallies)
-        manifests = [tally.manifest for prefix, tally in tallies.items() if prefix not in failing]
+        with_blocks = self._tallies.with_blocks
+        failing = self.sealing.failures.among(with_blocks)
+        manifests = [manifest for prefix, manifest in with_blocks.items() if prefix not in failing]
         most = max([len(manifest.blocks) for manifest in manifests], default=0)
         complete = [manifest for manifest in manifests if manifest.backfill_from is None]
-        further = sum([len(manifest.blocks) - 1 for manifest in complete if manifest.blocks])
+        further = sum([len(manifest.blocks) - 1 for manifest in complete])
         self.sealing.chore.report_behind(max(most, further) > THRESHOLDS.unsealed_blocks)
 
     # merging
@@ -194,7 +195,8 @@ class Compaction:
             idle_seconds = self._last_sealings.seconds(prefix, manifest.first_unsealed)
             later.append((THRESHOLDS.idle_index_ns / 1e9 - idle_seconds, entries))
         steady_ms = self._state.clock.wall_ms() + view.corrections.lead_ms
-        later += [(seconds_until_rewrite(entry, steady_ms), (entry,)) for entry in with_garbage]
+        erase_delay = self._state.indexes.erase_delay
+        later += [(seconds_until_rewrite(entry, steady_ms, erase_delay), (entry,)) for entry in with_garbage]
         if not later:
             return ()
         seconds, entries = min(later)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.redis_api.search.rows.indexes import DEFAULT_ERASE_DELAY
 from elastickv.redis_api.search.rows.layout import SegmentEntry
 from elastickv.thresholds import THRESHOLDS
 
@@ -32,10 +33,10 @@ def is_half_deleted(entry: SegmentEntry) -> bool:
     return 2 * entry.deleted >= entry.size
 
 
-def seconds_until_rewrite(entry: SegmentEntry, steady_ms: int) -> float:
+def seconds_until_rewrite(entry: SegmentEntry, steady_ms: int, erase_delay: int) -> float:
     """Return when a segment is written again only to remove its deleted documents. The time counts from its creation,
     which its incarnation tells. So no change of the leader delays it, and it happens at most once in that time."""
-    lifetime = THRESHOLDS.deleted_data_ns / 1e9 * (1 + entry.size_bytes / (1 << 20))
+    lifetime = THRESHOLDS.deleted_data_ns / 1e9 * erase_delay / DEFAULT_ERASE_DELAY * (1 + entry.size_bytes / (1 << 20))
     return lifetime - (steady_ms - milliseconds(entry.incarnation)) / 1000
 
 

@@ -1,11 +1,13 @@
 """Drops each TEMPORARY index that has been neither searched nor written for its time. `dropping` deletes its documents.
 
 Only the leader searches such an index, and a new leader begins the time again, so no index expires early.
+While json-and-search is off, nobody can search, so nothing expires, and the time begins again afterwards.
 """
 
 from __future__ import annotations
 
 from functools import partial
+from math import inf
 from typing import Final
 
 from elastickv.kv.scheduler import WHEN_WOKEN, Chore
@@ -24,15 +26,21 @@ _POLL_SECONDS: Final = 0.25
 class TemporaryIndexes:
     def __init__(self, state: ServerState) -> None:
         self._state = state
-        self._used_at: dict[bytes, float] = {}
-        """The monotonic time of the last use of each index, by its prefix."""
+        self._idle_from: dict[bytes, float] = {}
+        """The monotonic time at which each index has been unused for long enough, by its prefix."""
         self._due: Index | None = None
         self._chore = state.scheduler.add(Chore("index_expiry", self._step, self._backlog, "documents"))
 
     def notice(self, prefix: bytes) -> None:
-        """Call this for each index after a change of the catalog."""
-        if prefix in self._state.indexes.used and prefix not in self._used_at:
+        """Call this for each index that is created, changed or dropped."""
+        if self._temporary(prefix) is None:
+            self._idle_from.pop(prefix, None)
+        elif prefix not in self._idle_from:
             self._chore.wake()
+
+    def _temporary(self, prefix: bytes) -> Index | None:
+        index = self._state.indexes.by_prefix.get(prefix)
+        return index if index is not None and index.definition.max_idle_seconds and not index.is_dropped else None
 
     def _backlog(self) -> int:
         tally = None if self._due is None else self._state.indexes.tallies.by_prefix.get(self._due.prefix)
@@ -40,16 +48,16 @@ class TemporaryIndexes:
 
     def _next_due(self) -> Index | None:
         indexes, now = self._state.indexes, self._state.clock.monotonic()
-        generations = {db.generation for db in self._state.databases.numbered}
-        temporary = [index for index in indexes.all if index.definition.max_idle_seconds and not index.is_dropped]
-        self._used_at = {
-            index.prefix: now if index.prefix in indexes.used else self._used_at.get(index.prefix, now)
-            for index in temporary
-        }
+        for prefix in sorted(indexes.used):
+            if (index := self._temporary(prefix)) is not None:
+                self._idle_from[prefix] = now + index.definition.max_idle_seconds
         indexes.used.clear()
-        for index in temporary:
-            is_idle = now - self._used_at[index.prefix] >= index.definition.max_idle_seconds
-            if is_idle and not self._is_being_searched(index) and index.listing.generation in generations:
+        if not self._state.routes.has_modules or now < min(self._idle_from.values(), default=inf):
+            return None
+        generations = {db.generation for db in self._state.databases.numbered}
+        idle = (indexes.by_prefix[prefix] for prefix, idle_from in self._idle_from.items() if idle_from <= now)
+        for index in idle:
+            if not self._is_being_searched(index) and index.listing.generation in generations:
                 return index
         return None
 
@@ -68,15 +76,13 @@ class TemporaryIndexes:
     async def _step(self) -> float:
         state, self._due = self._state, self._next_due()
         if self._due is None or state.pause.active:
-            return _POLL_SECONDS if self._used_at else WHEN_WOKEN
+            return _POLL_SECONDS if self._idle_from else WHEN_WOKEN
         await state.scheduler.execute(self._expire)
         return 0
 
     def _expire(self, view: View) -> None:
-        indexes, index = (
-            self._state.indexes,
-            self._next_due(),
-        )  # it may have been used while this step has waited
+        indexes = self._state.indexes
+        index = self._next_due()  # it may have been used while this step has waited
         manifest = None if index is None else Step(view).try_read(partial(read_manifest, view, index.prefix))
         if index is None or manifest is None:
             return
