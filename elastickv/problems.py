@@ -112,6 +112,7 @@ class Code(StrEnum):
     SEARCH_UPKEEP_FAILS = auto()
     SEARCH_UNAVAILABLE = auto()
     BACKLOG_GROWS = auto()
+    WORK_LACKS_ROOM = auto()
 
     # warnings of `doctor`
     RESTORE_UNFINISHED = auto()

@@ -43,6 +43,14 @@ class Thresholds:
     """When background work has been busy for this long, writers may only add less than it removes (`kv.scheduler`)."""
     debt_records: int = _threshold(1000, least=0)
     """Writers wait while a lagging chore must remove more records than this to make up for their writes."""
+    debt_wait_ns: int = _threshold(100_000_000, least=0)
+    """After a short write, they wait at most this long for that."""
+    longest_wait_ns: int = _threshold(1_000_000_000, least=10_000_000)
+    """No single wait of writers for a chore takes longer."""
+    room_retry_ns: int = _threshold(1_000_000_000, least=10_000_000)
+    """Work that waits for room asks again after this time. While space is short, work that frees it does, too."""
+    least_history_ns: int = _threshold(5_000_000_000, least=0)
+    """When space becomes short, RawKV keeps this much history. It keeps none when writes are about to be refused."""
     bulk_writes: int = _threshold(24, least=1)
     precedence_ns: int = _threshold(40_000_000, least=0)
     """A search that depends on a batch of at least `bulk_writes` writes delays further writes for at most this long."""

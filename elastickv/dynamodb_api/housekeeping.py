@@ -19,9 +19,10 @@ from elastickv.dynamodb_api.items.versions import Trim
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.dynamodb_api.tables.tables import Purge
 from elastickv.kv import atomic_steps
-from elastickv.kv.keyspace import DYNAMO, prefix_end
+from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
+from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.ports import Store
-from elastickv.kv.scheduler import WHEN_WOKEN, Chore, Scheduler, is_temporary
+from elastickv.kv.scheduler import Scheduler, is_temporary
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 
@@ -49,7 +50,9 @@ class Housekeeping:
         self._purged_version = self._filled_version = (-1, 0)
         """The versions of the catalog and of the format for which there is nothing left to purge, or to fill."""
         self._add("dynamodb_purge", self._purge_some, self._dropped_tables, "tables")
-        self._add("dynamodb_backfill", self._fill_some, partial(count_unfinished, store.view), "indexes")
+        unfinished = partial(count_unfinished, store.view)
+        filling = self._add("dynamodb_backfill", self._fill_some, unfinished, "indexes", Space.FILLS)
+        self._claim_room: Callable[[], int] = partial(scheduler.claim, filling)
         self._streams: Chore = self._add(
             "dynamodb_streams", self._trim_streams, lambda: self._streams.busy_seconds, "seconds"
         )
@@ -57,18 +60,26 @@ class Housekeeping:
             "dynamodb_versions", self._trim_versions, lambda: self._trim.busy_seconds, "seconds"
         )
         self._expiry = self._add("dynamodb_expiry", self._expire, lambda: self.expiry.overdue_seconds, "seconds")
-        for chore in (self._streams, self._trim, self._expiry):
-            chore.fed_by = (DYNAMO,)
+        self._streams.fed_by = (streams.RECORDS,)
 
-    def _add(self, name: str, step: Callable[[View], float], backlog: Callable[[], float], unit: str) -> Chore:
+    def _add(
+        self,
+        name: str,
+        step: Callable[[View], float],
+        backlog: Callable[[], float],
+        unit: str,
+        space: Space = Space.FREES,
+    ) -> Chore:
         """Register a chore with the scheduler. `step` returns the seconds until the next step."""
-        return self._scheduler.add(Chore(name, partial(self._execute, step), backlog, unit))
+        return self._scheduler.add(Chore(name, partial(self._execute, step), backlog, unit, space=space))
 
     async def _execute(self, step: Callable[[View], float]) -> float:
         if not self._store.serving:
             return WHEN_WOKEN
         try:
             return await self._scheduler.execute(partial(atomic_steps.attempt, work=step)) or 0
+        except NoRoom:
+            return THRESHOLDS.room_retry_ns / 1e9
         except Exception as error:
             if not is_temporary(error):
                 self._forget_progress()  # the writes of the step were undone
@@ -101,10 +112,9 @@ class Housekeeping:
 
     def _fill_some(self, view: View) -> float:
         version = (tables.version(view), view.format_version)
-        if version != self._filled_version and self._backfill.step(view):
+        if version != self._filled_version and self._backfill.step(view, self._claim_room):
             return 0
-        if not view.full:
-            self._filled_version = version
+        self._filled_version = version
         return self._idle_seconds
 
     # old records
@@ -117,12 +127,14 @@ class Housekeeping:
     def _trim_versions(self, view: View) -> float:
         is_finished, deleted = self._versions.step(view, THRESHOLDS.housekeeping_records)
         self._trim.report_removed(deleted)
+        self._trim.fed_by = self._versions.fed_by
         return TRIM_SECONDS if is_finished else 0 if deleted else self._pause_of_search(view)
 
     def _expire(self, view: View) -> float:
         began, expired = thread_time(), self.expiry.expired
         finished = self.expiry.step(view, THRESHOLDS.housekeeping_records)
         self._expiry.report_removed(self.expiry.expired - expired)
+        self._expiry.fed_by = self.expiry.fed_by
         wait = 0.0
         if self.expiry.searching:
             wait = max(self._pause_of_search(view), (thread_time() - began) / SCAN_SHARE)

@@ -1,12 +1,16 @@
 """Runs the background work of an API on the leader, and slows down the API's writers when that work falls behind.
 
-Each kind of work, such as expiry or sealing, is a *chore* that proceeds in short steps (`kv.steps`).
+Each kind of work, such as expiry or sealing, is a *chore* (`kv.chores`) that proceeds in short steps
+(`kv.steps`).
 
 - **Turns.** A step cannot run while a job writes (`kv.jobs`). It then runs right after that job, before the writes that
   have waited for the same job. So a chore gets a step between any two long transactions.
 - **Backpressure.** Writers wait while a chore reports that it is behind. Reads never wait.
 - **Debt.** A chore whose backlog may jump, as when a million keys expire in the same second, must not stop all writers.
-  Once it has been busy for a while, writers may add one record for every two that it removes.
+  Once it has been busy for a while, writers may add one record of that backlog for every two that it removes.
+- **Bounded waits.** Writers wait for a debt about as long as the write has taken that caused it; the rest is forgiven.
+  They pass a chore that stays behind once a second.
+- **Space.** Each chore declares what it does with the disk and with maxmemory (`Space`), and `kv.room` has the rule.
 - **Precedence.** Writers and chores wait briefly for a search that a bulk load would delay (`kv.precedence`).
 - **Short slices.** A new request waits for the slices of the present turn. So while searches arrive during a bulk load,
   pipelines and the steps that write segments get shorter slices.
@@ -20,14 +24,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from functools import partial
-from math import inf
 from typing import Any, Final, TypeVar
 from weakref import WeakKeyDictionary
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
 from elastickv.kv.fetching import Span
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.jobs import Jobs
@@ -44,16 +47,11 @@ log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-WHEN_WOKEN: Final = inf
-"""The pause of a chore that has nothing to do until `Chore.wake`."""
 SAMPLE_SECONDS: Final = 10.0
 """How often the backlogs are measured, to find those that keep growing."""
 _DEBT_PER_RECORD: Final = 2
 _SHORT_SLICE_DIVISOR: Final = 4
 _SHORT_SLICES_SECONDS: Final = 1.0
-_SAMPLES: Final = 12
-_NEW_PEAKS: Final = 9
-"""A backlog keeps growing if this many of its last `_SAMPLES` samples were the highest since it was last empty."""
 _TEMPORARY: Final = frozenset(
     {Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.DISK_FULL, Fault.SHUTTING_DOWN}
 )
@@ -62,72 +60,6 @@ _TEMPORARY: Final = frozenset(
 def is_temporary(error: Exception) -> bool:
     """Whether a step has failed for a reason such as an election, which is not logged as an error."""
     return isinstance(error, KvError) and error.fault in _TEMPORARY
-
-
-class Chore:
-    """One kind of background work."""
-
-    def __init__(
-        self,
-        name: str,
-        step: Callable[[], Awaitable[float]],
-        backlog: Callable[[], float],
-        unit: str,
-        *,
-        fed_by: tuple[bytes, ...] = (),
-        retry_seconds: float = 0.2,
-    ) -> None:
-        """`step` returns the seconds until the next step, and 0 if more work is left. `backlog` measures that work in
-        the `unit`. `fed_by` has the prefixes of the records that add to the backlog, if the chore uses debt."""
-        self.name = name
-        self.step = step
-        self.backlog = backlog
-        self.unit = unit
-        self.fed_by = fed_by
-        self.retry_seconds = retry_seconds
-        self.on_change: Callable[[], None] = lambda: None
-        """Called when `holds_writers` may have changed."""
-        self.due = asyncio.Event()
-        self.is_behind = False
-        self.is_failing = False
-        self.busy_since: float | None = None
-        """Since when each step has left more work, by the clock of the event loop."""
-        self.debt = 0
-        self.last_backlog: float = 0
-        """The last result of `backlog`, which stands in while a new one would need the disk."""
-        self._peak = 0.0
-        self._new_peaks: deque[bool] = deque(maxlen=_SAMPLES)
-
-    def wake(self) -> None:
-        self.due.set()
-
-    def report_behind(self, is_behind: bool) -> None:
-        if is_behind != self.is_behind:
-            self.is_behind = is_behind
-            self.on_change()
-
-    def report_removed(self, records: int) -> None:
-        self.debt = max(0, self.debt - records)
-
-    @property
-    def busy_seconds(self) -> float:
-        return 0 if self.busy_since is None else asyncio.get_running_loop().time() - self.busy_since
-
-    @property
-    def holds_writers(self) -> bool:
-        return not self.is_failing and (self.is_behind or self.debt > THRESHOLDS.debt_records)
-
-    def note_backlog(self, backlog: float) -> None:
-        if backlog:
-            self._new_peaks.append(backlog > self._peak)
-            self._peak = max(self._peak, backlog)
-        else:
-            self._new_peaks.clear()
-            self._peak = 0.0
-
-    @property
-    def keeps_growing(self) -> bool:
-        return len(self._new_peaks) == _SAMPLES and sum(self._new_peaks) >= _NEW_PEAKS
 
 
 class Scheduler:
@@ -153,6 +85,7 @@ class Scheduler:
         self._slices_timer: asyncio.TimerHandle | None = None
         jobs.on_writer_ended = self._give_turns
         store.hooks.on_overload.append(self._load_changed)
+        store.view.room.on_shorter.append(self._hurry)
 
     def add(self, chore: Chore) -> Chore:
         self.chores.append(chore)
@@ -168,6 +101,8 @@ class Scheduler:
         tasks, self._tasks = self._tasks, []
         self._restore_slices()
         await cancel(*tasks)
+        for chore in self.chores:
+            chore.cancel_timer()
         self._update_writes_wait()
 
     # steps
@@ -244,6 +179,10 @@ class Scheduler:
             if not pause or chore.is_failing or chore.due.is_set():
                 await asyncio.sleep(pause if chore.is_failing else 0)
                 continue
+            if chore.claims and not self.backlog_of(chore):
+                chore.claims.clear()
+            if pause != WHEN_WOKEN and self._is_urgent(chore):
+                pause = min(pause, THRESHOLDS.room_retry_ns / 1e9)
             timer = None if pause == WHEN_WOKEN else loop.call_later(pause, chore.wake)
             try:
                 await chore.due.wait()
@@ -267,6 +206,27 @@ class Scheduler:
         chore.is_failing = False
         unfinished = self._unfinished.get(task)
         return pause if unfinished is None or unfinished is unfinished_before else 0
+
+    # space
+
+    def claim(self, chore: Chore, size_bytes: int = 0) -> int:
+        """Ask whether the chore may add records of this size, in one or more steps. Return how many bytes
+        its next step may add; a step that is running ends after them. Raises NoRoom; the chore must then ask again
+        after `THRESHOLDS.room_retry_ns`."""
+        view = self._store.view
+        disk = view.room.disk.exhausted() if view.full else view.room.disk
+        step_bytes = chore.claim(disk, view.room.memory(), size_bytes)
+        if view.step_limits is not None:
+            view.step_limits.full_at = view.forming.size_bytes + step_bytes
+        return step_bytes
+
+    def _is_urgent(self, chore: Chore) -> bool:
+        return self._store.view.room.shortage > 0 and chore.space in (Space.FREES, Space.BORROWS)
+
+    def _hurry(self) -> None:
+        reached("work that frees space hurries")
+        for chore in filter(self._is_urgent, self.chores):
+            chore.wake()
 
     # backpressure
 
@@ -298,12 +258,13 @@ class Scheduler:
         self.slice_divisor, self._slices_timer = 1, None
 
     def _note_progress(self, chore: Chore, *, is_busy: bool) -> None:
+        chore.stepped_at = asyncio.get_running_loop().time()
         if not is_busy:
             chore.busy_since, chore.debt = None, 0
             self._lagging.pop(chore, None)
         elif chore.busy_since is None:
-            chore.busy_since = asyncio.get_running_loop().time()
-        elif chore.fed_by and chore.busy_seconds * 1e9 >= THRESHOLDS.lagging_ns:
+            chore.busy_since = chore.stepped_at
+        elif chore.fed_by and (chore.busy_seconds * 1e9 >= THRESHOLDS.lagging_ns or self._is_urgent(chore)):
             self._lagging[chore] = None
         # Without debts, a batch does not pay for the hook.
         hooks = self._store.hooks.before_proposal
@@ -322,7 +283,10 @@ class Scheduler:
         self._update_writes_wait()
 
     def _update_writes_wait(self) -> None:
-        is_behind = bool(self._tasks) and any(chore.holds_writers for chore in self.chores)
+        is_behind = False
+        for chore in self.chores if self._tasks else ():
+            chore.bound_wait()
+            is_behind = is_behind or chore.holds_writers
         if is_behind:
             reached("writes wait for background work")
         must_wait = is_behind or bool(self._turns) or self._store.view.overloaded or self._precedence.is_given
@@ -357,8 +321,11 @@ class Scheduler:
             self.sample_backlogs()
 
     def warnings(self) -> list[Problem]:
-        return [
-            Problem(Code.BACKLOG_GROWS, f"the backlog of {chore.name} keeps growing: {backlog:.0f} {chore.unit}")
-            for chore in self.chores
-            if chore.keeps_growing and (backlog := self.backlog_of(chore))
-        ]
+        problems = []
+        for chore in self.chores:
+            if chore.lack and self._store.serving:
+                problems.append(Problem(Code.WORK_LACKS_ROOM, f"the background work {chore.name} waits: {chore.lack}"))
+            elif chore.keeps_growing and (backlog := self.backlog_of(chore)):
+                text = f"the backlog of {chore.name} keeps growing: {backlog:.0f} {chore.unit}"
+                problems.append(Problem(Code.BACKLOG_GROWS, text))
+        return problems

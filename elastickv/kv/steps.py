@@ -72,7 +72,11 @@ class Step:
 
     def is_over(self) -> bool:
         """Whether the step must end now. Ask after a piece of work, so that each step makes progress."""
-        return self._limits is not None and self._ends_at(self._limits.end_ns)
+        limits = self._limits
+        if limits is not None and self._view.forming.size_bytes > limits.full_at:
+            self.is_cut_short = limits.is_cut_short = True
+            return True
+        return limits is not None and self._ends_at(limits.end_ns)
 
     def _ends_at(self, end_ns: int) -> bool:
         assert self._limits is not None

@@ -27,7 +27,6 @@ happens before a read of the engine that would wait for the disk (`cold_reads`).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from functools import partial
 from itertools import islice
 from typing import Final, Protocol, TypeVar
@@ -43,6 +42,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.interruptions import Cold, TooLong
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
+from elastickv.kv.room import Room
 from elastickv.kv.time_corrections import Corrections
 from elastickv.kv.write_buffer import EngineReader, WriteBuffer
 from elastickv.marks import reached
@@ -55,6 +55,8 @@ MAX_BUFFERED = 1 << 40
 USUAL_KEY_BYTES: Final = 64
 BATCH_SIZE_DIVISOR: Final = 8
 """A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
+
+_REMEMBERED_RANGES: Final = 256
 
 NO_ATTEMPT: Final = 0
 READ_ATTEMPT: Final = 1
@@ -74,6 +76,8 @@ class StepLimits:
 
     def __init__(self, end_ns: int) -> None:
         self.end_ns = end_ns
+        self.full_at = MAX_BUFFERED
+        """The step also ends when the forming batch is larger than this (`Scheduler.claim`)."""
         self.may_block = False
         """The step goes on at a cold record, and ends only with its time."""
         self.is_cut_short = False
@@ -95,6 +99,7 @@ class View:
         "_flushed_get",
         "_later_steps",
         "_pause",
+        "_range_bytes",
         "applied",
         "attempt",
         "buffer",
@@ -117,6 +122,7 @@ class View:
         "overloaded",
         "pinned",
         "reserve_is_low",
+        "room",
         "sleeper",
         "spare_bytes",
         "step_limits",
@@ -128,6 +134,8 @@ class View:
         self.writable = True
         """False while this node does not serve as the leader; the executor sets it. Writes then raise NotServing: they
         would never be committed or dropped, and would hide the replicated values."""
+        self._range_bytes: dict[tuple[bytes, bytes], int] = {}
+        """The sizes that were given for the latest deleted ranges."""
         self.most_bytes = MAX_BYTES
         """How many bytes one request may write, because all its writes are in one log entry."""
         self.most_buffered = MAX_BUFFERED
@@ -141,8 +149,9 @@ class View:
         self.reserve_is_low = False
         """The disk is `full`, and the writes that were still permitted have used up their part of the reserve. Now only
         requests that remove data are accepted."""
+        self.room = Room()
         self.spare_bytes = MAX_BUFFERED
-        """The disk space that background work may take for a while, such as a segment beside its sources."""
+        """The disk space that work which frees more may take for a while, such as a segment beside its sources."""
         self.overloaded = False
         """Writes of Redis and DynamoDB clients must wait, because too many bytes are not committed or not flushed yet.
         Reads do not wait."""
@@ -352,7 +361,9 @@ class View:
 
     def growth(self, most: int) -> int:
         """By how many bytes the forming batch makes the keys and values larger; negative when they become smaller. Of
-        each deleted range, at most `most` records are counted. Records that would need the disk are estimated."""
+        each deleted range, at most `most` records are read, and none that would need the disk; for a range with further
+        records, the size counts that `delete_range` was given. Single records that would need the disk are estimated.
+        """
         self.write_out()
         forming, dependency, self.forming = self.forming, self.dependency, Batch()
         try:
@@ -368,8 +379,16 @@ class View:
                     grown += len(key) + len(value)
             emptied: dict[bytes, bytes] = {}
             for start, end in forming.ranges:
-                with suppress(Cold):
-                    self.repeatably(partial(emptied.update, islice(self.scan(start, end), most)))
+                records: dict[bytes, bytes] = {}
+                try:
+                    self.repeatably(partial(records.update, islice(self.scan(start, end), most)))
+                    is_complete = len(records) < most
+                except Cold:
+                    is_complete = False
+                if is_complete or (start, end) not in self._range_bytes:
+                    emptied.update(records)
+                else:
+                    grown -= self._range_bytes[start, end]
             grown -= sum(len(key) + len(old) for key, old in emptied.items() if key not in forming.puts)
             return grown
         finally:
@@ -621,9 +640,15 @@ class View:
         if self._pause is not None:
             self.step(1)
 
-    def delete_range(self, start: bytes, end: bytes) -> None:
-        """Delete all keys with start <= key < end (end b"": no upper bound). The log entry only has the bounds."""
+    def delete_range(self, start: bytes, end: bytes, size_bytes: int = 0) -> None:
+        """Delete all keys with start <= key < end (end b"": no upper bound). The log entry only has the bounds.
+
+        A caller that deletes thousands of records, or has not read them, gives their `size_bytes` for `growth`."""
         self._check_writable()
+        if size_bytes:
+            if len(self._range_bytes) >= _REMEMBERED_RANGES:
+                del self._range_bytes[next(iter(self._range_bytes))]
+            self._range_bytes[start, end] = size_bytes
         self.write_out()
         self.forming.delete_range(start, end)
         self.dependency = self.forming

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from elastickv.kv.keyspace import ELEMENT, EXPIRY, FIELD_EXPIRY, REDIS
-from elastickv.kv.scheduler import WHEN_WOKEN, Chore
+from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.keyspace import EXPIRY, FIELD_EXPIRY
 from elastickv.kv.view import View
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
@@ -25,13 +25,14 @@ class Housekeeping:
         self._state = state
         self.idle_seconds = 0.1
         clearing, add = state.databases.clearing, state.scheduler.add
+        freeing = partial(Chore, space=Space.FREES)
         self.expiry = add(
-            Chore("expiry", self._expire, self._overdue_seconds, "seconds", fed_by=(EXPIRY, FIELD_EXPIRY))
+            freeing("expiry", self._expire, self._overdue_seconds, "seconds", fed_by=(EXPIRY, FIELD_EXPIRY))
         )
         waiting_drops = partial(clearing.waiting_for_purge, _MAX_COUNTED_DROPS)
-        self.purge = add(Chore("purge", self._purge, waiting_drops, "collections", fed_by=(REDIS, ELEMENT)))
+        self.purge = add(freeing("purge", self._purge, waiting_drops, "collections"))
         self.eviction = add(
-            Chore("eviction", self._evict, state.memory.excess, "bytes", retry_seconds=_EVICTION_RETRY_SECONDS)
+            freeing("eviction", self._evict, state.memory.excess, "bytes", retry_seconds=_EVICTION_RETRY_SECONDS)
         )
         state.memory.evict_soon = self.eviction.wake
         state.memory.report_behind = self.eviction.report_behind
@@ -45,6 +46,7 @@ class Housekeeping:
     async def _expire(self) -> float:
         state = self._state
         clearing = state.databases.clearing
+        clearing.retry_skipped_fields(state.clock.wall_ms())
         if state.pause.active or not (state.store.accepts_writes and clearing.may_be_due(state.clock.wall_ms())):
             return self.idle_seconds
         expired = await self.expire(THRESHOLDS.cleared_records)
@@ -76,14 +78,17 @@ class Housekeeping:
         if state.pause.active or state.databases.in_job:  # a suspended transaction still uses its earlier time
             return False
         after_commit.append(partial(state.pubsub.publish_all, self._cycle(THRESHOLDS.cleared_records)[1]))
-        return not state.databases.clearing.overdue
+        return not (state.databases.clearing.overdue or state.databases.clearing.first_skipped)
 
     # the purge
 
     async def _purge(self) -> float:
-        state = self._state
-        if not (state.store.accepts_writes and state.databases.clearing.purgeable):
+        state, clearing = self._state, self._state.databases.clearing
+        if not (state.store.accepts_writes and clearing.purgeable):
             return self.idle_seconds
+        if self.purge.busy_since is None:  # a single deletion is no reason to slow down later writes
+            clearing.refilled_by = ()
+        self.purge.fed_by = clearing.refilled_by
         purged = await state.scheduler.execute(lambda _: state.databases.purge(THRESHOLDS.cleared_records))
         self.purge.report_removed(purged)
         return 0 if purged else self.idle_seconds

@@ -175,6 +175,18 @@ def test_items_expire_on_a_full_disk_without_an_index(store: DynamoStore) -> Non
     assert count(store) == 0
 
 
+@pytest.mark.parametrize(("shape", "left"), [("KEYS_ONLY", 2), ("NEW_IMAGE", 2), ("OLD_IMAGE", 5)])
+def test_items_expire_on_a_full_disk_if_their_stream_records_are_smaller(store, shape: str, left: int) -> None:
+    store.call("UpdateTable", TableName="abc", StreamSpecification={"StreamEnabled": True, "StreamViewType": shape})
+    switch(store)
+    put(store, range(2), NOW - 1)
+    put(store, range(2, 5), NOW, "x" * 1000)
+    store.view.full, store.view.reserve_is_low = "disk full", True
+    store.view.run(lambda view: Expiry().step(view, THRESHOLDS.housekeeping_records))
+    assert count(store) == left
+    check_index(store)
+
+
 def serving(store: DynamoStore) -> FakeStore:
     server = FakeStore()
     server.engine.data |= store.view.dump()

@@ -6,6 +6,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.kv import raw, transactions
 from elastickv.kv.jobs import Jobs
+from elastickv.kv.room import Left
 from elastickv.kv.scheduler import Scheduler
 from tests.kit.event_loop import pass_time
 from tests.kit.fakes.clock import ManualClock
@@ -46,6 +47,21 @@ async def test_old_versions_are_purged_in_small_steps(store: FakeStore, clock: M
     assert versions(store) == 0
     assert store.executions - before == 3
     assert raw.get(store.view, b"k") == b"9"
+
+
+@pytest.mark.parametrize("limit", ["disk", "maxmemory"])
+async def test_history_is_given_up_before_writes_are_refused(store: FakeStore, clock: ManualClock, limit: str) -> None:
+    room, kept = store.view.room, []
+    clock.advance(10)
+    store.run(partial(raw.put, key=b"k", value=b"new"))
+    clock.advance(3)
+    for left in (Left(100, 100), Left(-1, 100, can_evict=True), Left(99, 100), Left(50, 100)):
+        room.disk, room.memory = (left, Left) if limit == "disk" else (Left(), lambda left=left: left)
+        room.notice()
+        await run(store)
+        kept.append(versions(store))
+    assert kept == [10, 10, 1, 0]
+    assert raw.get(store.view, b"k") == b"new"
 
 
 async def test_abandoned_transactions_are_purged(store: FakeStore, clock: ManualClock) -> None:

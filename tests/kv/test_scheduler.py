@@ -1,13 +1,16 @@
 """Background work gets its turns, and slows down writers when it falls behind."""
 
 import asyncio
+from contextlib import nullcontext
 
 import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
+from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
 from elastickv.kv.jobs import Job, Jobs
-from elastickv.kv.scheduler import WHEN_WOKEN, Chore, Scheduler
+from elastickv.kv.room import Left
+from elastickv.kv.scheduler import Scheduler
 from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.event_loop import pass_time
@@ -171,3 +174,98 @@ async def test_a_search_holds_a_bulk_load_until_its_commit_or_a_time_limit(store
     await eventually(lambda: not jobs.writes_wait)
     scheduler.prefer_search()
     assert not jobs.writes_wait, "writers have their share of the time first"
+
+
+async def test_the_debt_of_a_bulk_write_is_forgiven_after_a_short_wait(store, jobs, scheduler):
+    THRESHOLDS.lagging_ns = 0
+
+    async def step():
+        await asyncio.sleep(0.01)
+        return 0
+
+    started(scheduler, step, fed_by=(b"fed",))
+    await pass_time(0.1)
+    store.run(lambda view: [view.put(b"other%d" % number, b"") for number in range(1000)])
+    assert not jobs.writes_wait
+    THRESHOLDS.debt_wait_ns = THRESHOLDS.longest_wait_ns = 10**10
+    store.run(lambda view: [view.put(b"fed%d" % number, b"") for number in range(1000)])
+    assert jobs.writes_wait
+    asyncio.get_running_loop().skipped += 10
+    await turns()
+    assert not jobs.writes_wait
+
+
+async def test_writers_pass_a_chore_that_stays_behind_now_and_then(jobs, scheduler):
+    THRESHOLDS.longest_wait_ns = 10**12
+
+    async def step():
+        return WHEN_WOKEN
+
+    log = []
+    started(scheduler, step).report_behind(True)
+    for number in (1, 2):
+        Transaction(jobs, log, 0)
+        await pass_time(900)
+        assert len(log) == number - 1
+        await pass_time(150)
+        assert (len(log), jobs.writes_wait) == (number, True)
+
+
+@pytest.mark.parametrize(("space", "hurries"), [(Space.FREES, True), (Space.BORROWS, True), (Space.NEEDS, False)])
+async def test_work_that_frees_space_hurries_while_space_is_short(store, scheduler, space, hurries):
+    steps = []
+
+    async def step():
+        steps.append(None)
+        return 3600
+
+    started(scheduler, step, space=space)
+    await pass_time(10)
+    store.view.room.disk = Left(99, 100)
+    store.view.room.notice()
+    await turns()
+    assert len(steps) == 1 + hurries
+    await pass_time(5)
+    assert (len(steps) > 4) is hurries
+
+
+@pytest.mark.parametrize(
+    ("space", "waits_for"),
+    [
+        (Space.FREES, []),
+        (Space.BORROWS, ["disk"]),
+        (Space.FILLS, ["disk", "maxmemory"]),
+        (Space.NEEDS, ["disk", "maxmemory", "cache"]),
+    ],
+)
+@pytest.mark.parametrize("limit", ["disk", "maxmemory", "cache"])
+async def test_the_limits_for_which_each_kind_of_work_waits(store, scheduler, space, waits_for, limit):
+    room, left = store.view.room, Left(1000, 100, can_evict=limit == "cache")
+    room.disk, room.memory = (left, Left) if limit == "disk" else (Left(), lambda: left)
+    chore = Chore("tidying", None, int, "records", space=space)
+    assert scheduler.claim(chore, 390) > 0
+    with pytest.raises(NoRoom) if limit in waits_for else nullcontext():
+        scheduler.claim(chore, 400)
+
+
+@pytest.mark.parametrize(("at_first", "kept"), [(10_000, 2000), (3000, 1500)])
+async def test_work_that_needs_space_leaves_room_and_says_so(store, scheduler, at_first, kept):
+    room = store.view.room
+    room.disk = Left(at_first, 1000)
+
+    async def step():
+        try:
+            room.disk = Left(room.disk.size_bytes - 2 * scheduler.claim(chore) - 1, 1000)
+        except NoRoom:
+            return 1
+        return 0
+
+    chore = started(scheduler, step, lambda: 1, space=Space.NEEDS)
+    await pass_time(5)
+    assert (room.disk.size_bytes, scheduler.warnings()) == (kept, [])
+    await pass_time(10)
+    expected = "the background work tidying waits: the disk must have 1 MiB more free, so that clients keep their room"
+    assert [(warning.code, warning) for warning in scheduler.warnings()] == [(Code.WORK_LACKS_ROOM, expected)]
+    room.disk = Left(10_000, 1000)
+    await pass_time(2)
+    assert (room.disk.size_bytes, scheduler.warnings()) == (2000, [])

@@ -62,12 +62,11 @@ class Backfill:
         """Start from the beginning, because this node begins to serve, or executed writes were dropped."""
         self._reached.clear()
 
-    def step(self, view: View) -> int:
-        """Add some items to one index or table. Returns 0 when there is nothing to do, or no disk space."""
-        if view.full:
-            return 0
+    def step(self, view: View, claim_room: Callable[[], object] = lambda: None) -> int:
+        """Call `claim_room`, and add some items to one index or table. Returns 0 when there is nothing to do."""
         for table in tables.all_tables(view):
             for identity, fill_next in _unfinished(view, table):
+                claim_room()
                 reached = fill_next(self._reached.get(identity, b""))
                 if reached:
                     self._reached[identity] = reached

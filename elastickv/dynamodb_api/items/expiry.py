@@ -15,6 +15,7 @@ from typing import Final
 from elastickv.dynamodb_api.items import deadlines, items, records
 from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.errors import Fault, KvError
 from elastickv.kv import atomic_steps
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.steps import Step
@@ -38,6 +39,8 @@ class Expiry:
         """The version of the catalog from which `_tables` comes."""
         self._tables: list[Table] = []
         """The tables with time to live, in the order of their IDs."""
+        self.fed_by: tuple[bytes, ...] = ()
+        """The prefixes of the records whose writers add items that may expire."""
         self.expired = 0
         """How many items were deleted since the start."""
         self.overdue_seconds = 0.0
@@ -61,8 +64,8 @@ class Expiry:
                 break
             table = self._tables[position]
             expired = self.expired
-            # A backup or a stream would keep the items, which needs space.
-            if (view.full and table.versions is not None) or (view.reserve_is_low and table.stream_view):
+            # A backup or the stream would keep the items, so each deletion would be refused.
+            if (view.full and table.versions is not None) or (view.reserve_is_low and streams.keeps_old_items(table)):
                 self._reached = b""
             elif table.has_all_deadlines:
                 self._reached = self._follow_index(view, table, limit)
@@ -86,6 +89,7 @@ class Expiry:
             self._tables = sorted(
                 (table for table in tables.all_tables(view) if table.ttl_attribute), key=lambda table: table.id
             )
+            self.fed_by = tuple([table.deadlines or table.prefix for table in self._tables])
             self._version = version
             self._position = sum(table.id < present for table in self._tables)
 
@@ -143,8 +147,17 @@ class Expiry:
         deadline = deadlines.of_item(table, item)
         if now - OLDEST_SECONDS <= deadline <= now:
             self.overdue_seconds = now - deadline
-            items.remove(view, table, engine_key, record, old=item, identity=streams.TTL_IDENTITY)
-            self.expired += 1
+            remove = partial(
+                items.remove, table=table, engine_key=engine_key, before=record, old=item, identity=streams.TTL_IDENTITY
+            )
+            try:
+                view.atomically(remove) if view.reserve_is_low else remove(view)
+            except KvError as error:
+                if not (view.reserve_is_low and error.fault is Fault.DISK_FULL):
+                    raise
+                self.searching = True  # the item is smaller than its record in the stream, and stays for now
+            else:
+                self.expired += 1
         return len(record)
 
 

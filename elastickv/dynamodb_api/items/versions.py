@@ -102,6 +102,8 @@ class Trim:
         """The last version that was checked, as <key of the item> <timestamp>."""
         self._previous = b""
         """The last version that was checked and not deleted."""
+        self.fed_by: tuple[bytes, ...] = ()
+        """The prefixes of the versions of all tables, when the present check began."""
 
     def reset(self) -> None:
         """Start from the beginning, because this node begins to serve, or executed writes were dropped."""
@@ -117,6 +119,7 @@ class Trim:
                 return False, 0
             random.shuffle(sources)  # so that every table has its turn, also if the leader changes often
             self._left = sources
+            self.fed_by = tuple([data_prefix(source.versions_id) for source in sources])
         step, bytes_left, deleted = Step(view), THRESHOLDS.housekeeping_read_bytes, 0
         while self._left:
             batch = atomic_steps.attempt(view, partial(self._read_batch, limit, bytes_left))

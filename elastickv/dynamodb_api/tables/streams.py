@@ -87,6 +87,10 @@ def stream_prefix(identity: int) -> bytes:
     return RECORDS + u32(identity)
 
 
+def keeps_old_items(table: Table) -> bool:
+    return table.stream_view in _OLD
+
+
 def record(
     view: View,
     table: Table,

@@ -13,7 +13,8 @@ take as long as in Redis, which is a certain time per write (`maxmemory-eviction
 Writers wait while the data are 3 % above the limit. If they are far above it, because the limit was lowered, writers
 may add half of what eviction frees.
 
-No key is evicted for the bytes that deleted documents still take in search indexes. These are rewritten instead.
+No key is evicted, and no write refused, for the bytes that deleted documents still take in search indexes, or for a
+segment beside its sources. The indexes are rewritten instead.
 """
 
 from __future__ import annotations
@@ -24,7 +25,9 @@ from typing import Final
 
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
+from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Store
+from elastickv.kv.room import Left
 from elastickv.kv.view import MAX_BUFFERED
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.database import Databases
@@ -49,6 +52,10 @@ _MERGED_SHARE: Final = 20
 _SEALED_SHARE: Final = 40
 """A merge and a sealing may run at the same time, and each new segment exists beside its sources. So their sizes are
 limited to these fractions of the limit. With _TOLERATED_SHARE and the garbage, that adds up to 1.2 times the limit."""
+_EXCUSED_SHARE: Final = 5
+"""Deleted documents in indexes count for a refusal as far as they exceed this fraction of the limit."""
+_ROOM_SHARE: Final = 32
+"""The margin of `kv.room`, as a fraction of the limit."""
 _COUNTED_BYTES: Final = 4 << 20
 """Up to this size all data are read to count their bytes exactly."""
 _USED_KEY: Final = META + b"redis-used"
@@ -88,6 +95,8 @@ class MemoryLimit:
         """The bytes of keys and values after the last proposed batch; None while they are not counted."""
         self._freed = 0
         """The bytes that were evicted since the last proposed batch."""
+        self._counted_purges = 0
+        """`Clearing.purged` at the last proposed batch."""
         self._writes = 0
         """Writes since the last eviction step."""
         self._ceiling = 0
@@ -96,13 +105,40 @@ class MemoryLimit:
         """The last step could not free anything, so writers would wait in vain."""
         self._outdated = False
         """The keyspace still contains a sum although nothing is counted; it must be deleted."""
+        self._replaced: list[tuple[int, Layer | None]] = []
+        """The sizes of merged segments whose sources still count, each with the layer whose flush ends that."""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._timer: asyncio.TimerHandle | None = None
+        store.view.room.memory = self._left
 
     def used(self) -> int:
         used = self._store.used_bytes() if self._bytes is None else max(0, self._bytes - self._freed)
         self.peak = max(self.peak, used)
         return used
+
+    def _left(self) -> Left:
+        if not self.maximum or not self._store.serving:
+            return Left()
+        return Left(self.maximum - self.used(), self.maximum // _ROOM_SHARE, self.eviction.possible)
+
+    def note_merged(self, size_bytes: int) -> None:
+        """A segment of this size has replaced its sources, which count until they are purged and flushed."""
+        if self.maximum and self._bytes is None:
+            self._replaced.append((size_bytes, None))
+
+    def _follow_replaced(self) -> None:
+        view = self._store.view
+        if self._replaced and not self._databases.clearing.purgeable:
+            layers = [(size, view.applied if layer is None else layer) for size, layer in self._replaced]
+            self._replaced = [
+                pair for pair in layers if pair[1] and (pair[1] is view.applied or pair[1] is view.frozen)
+            ]
+
+    def _excused_bytes(self) -> int:
+        """A new segment is counted twice, because its pages may be half empty."""
+        building_bytes = self._databases.indexing.building_bytes
+        copies = building_bytes + sum([size for size, _ in self._replaced])
+        return 2 * copies + min(self._garbage() - building_bytes, self.maximum // _EXCUSED_SHARE)
 
     def excess(self) -> int:
         """Return the bytes that eviction still has to free."""
@@ -179,6 +215,7 @@ class MemoryLimit:
 
     def before_proposal(self) -> None:
         """Add the new sum to the batch that is about to be proposed."""
+        self._counted_purges = self._databases.clearing.purged
         if self._bytes is None and not self._outdated:
             return
         view = self._store.view
@@ -208,7 +245,7 @@ class MemoryLimit:
         if can_evict:
             self.evict_soon()
         will_shrink = can_evict or (must_reclaim and self._bytes is not None)
-        self._refuse(not will_shrink and self.used() > self.maximum)
+        self._refuse(not will_shrink and self.used() - self._excused_bytes() > self.maximum)
         self.report_behind(will_shrink and (must_reclaim or not self._is_stalled) and self._is_far_above())
 
     def _is_far_above(self) -> bool:
@@ -225,7 +262,9 @@ class MemoryLimit:
         if not self._evicts:
             return
         writes, self._writes = self._writes, 0
-        if self._databases.purge(_MAX_PURGED_RECORDS) or self._databases.clearing.purgeable:
+        clearing = self._databases.clearing
+        # What the chore of the purge has removed in this batch counts only when the batch is proposed.
+        if self._databases.purge(_MAX_PURGED_RECORDS) or clearing.purgeable or clearing.purged > self._counted_purges:
             self._is_stalled = False
             return
         # Free a little more than necessary, so that not every write is followed by an eviction.
@@ -258,7 +297,9 @@ class MemoryLimit:
             # values, so add the largest possible keys.
             most = self._store.used_bytes() + self._store.view.unflushed * MAX_ENGINE_KEY
             self._bytes = min(self._bytes, most)
+        self._follow_replaced()
         view = self._store.view
+        view.room.notice()
         on_disk = self.maximum > 0 and self.eviction.policy == NO_EVICTION
         view.most_buffered = (self.maximum - self.used()) // 2 if on_disk else MAX_BUFFERED
         counted = self._bytes is not None or self.eviction.policy == NO_EVICTION

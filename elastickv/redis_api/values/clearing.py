@@ -12,9 +12,11 @@ from itertools import chain, islice
 from typing import Final
 
 from elastickv.kv.keyspace import (
+    ELEMENT,
     EXPIRY,
     FIELD_EXPIRY,
     META,
+    REDIS,
     expiry_key,
     field_expiry_key,
     prefix_end,
@@ -77,6 +79,11 @@ class Clearing:
         """The expiry index has no entries before this key. Scans start here, so that they skip deleted entries."""
         self.fields_due_from = FIELD_EXPIRY
         """Like `due_from`, for the index of hashes whose fields have deadlines (`field_expiry`)."""
+        self.first_skipped = b""
+        """The first entry before `fields_due_from` that expiry has passed for lack of space; empty if there is none."""
+        self._skipped_at_ms = 0
+        self.refilled_by: tuple[bytes, ...] = ()
+        """The prefixes of the records that further deletions have left to the purge, since this was last emptied."""
         self._purged_to: dict[bytes, bytes] = {}
         """For each prefix that is being purged, the key where the purge continues, so that it skips deleted records."""
         self.purgeable = True
@@ -88,6 +95,7 @@ class Clearing:
         """Forget all progress: this node became leader, or its proposals were dropped."""
         self.due_from = EXPIRY
         self.fields_due_from = FIELD_EXPIRY
+        self.first_skipped = b""
         self._purged_to.clear()
         self.purgeable = True
 
@@ -100,10 +108,19 @@ class Clearing:
         after = u64(now_ms + 1)
         return self.due_from < EXPIRY + after or self.fields_due_from < FIELD_EXPIRY + after
 
+    def skip_fields(self, entry: bytes) -> None:
+        self.first_skipped = min(self.first_skipped or entry, entry)
+        self._skipped_at_ms = self._view.now_ms
+
+    def retry_skipped_fields(self, now_ms: int) -> None:
+        """Let expiry look at the hashes again that it has passed. By now, all their fields may have expired."""
+        if self.first_skipped and abs(now_ms - self._skipped_at_ms) * 1_000_000 >= THRESHOLDS.room_retry_ns:
+            self.fields_due_from, self.first_skipped = min(self.fields_due_from, self.first_skipped), b""
+
     def overdue_ms(self, now_ms: int) -> int:
         """Return how long ago the oldest key or field has expired that is not removed yet; 0 if there is none."""
         oldest = now_ms
-        for index, start in ((EXPIRY, self.due_from), (FIELD_EXPIRY, self.fields_due_from)):
+        for index, start in ((EXPIRY, self.due_from), (FIELD_EXPIRY, self.first_skipped or self.fields_due_from)):
             if start < index + u64(oldest):
                 for key, _ in islice(self._view.scan(start, index + u64(oldest)), 1):
                     oldest = read_u64(key, len(index))
@@ -112,6 +129,7 @@ class Clearing:
     def drop(self, incarnation: bytes) -> None:
         """Mark the elements of this incarnation for removal, because no key refers to them any more."""
         self.purgeable = True
+        self.refilled_by = self.refilled_by or (ELEMENT,)
         self._view.put(DROP_PREFIX + incarnation, b"")
 
     def release(self, old: bytes, new: bytes | None = None) -> None:
@@ -134,6 +152,7 @@ class Clearing:
     def drop_generation(self, generation: int) -> None:
         """Mark the keys of this generation for removal, because no database number refers to it any more."""
         self.purgeable = True
+        self.refilled_by = (REDIS, ELEMENT)
         self._view.put(PURGE_PREFIX + u32(generation), b"")
 
     def purge(self, limit: int) -> int:
@@ -160,12 +179,14 @@ class Clearing:
         start = self._purged_to.get(prefix, prefix)
         step = Step(self._view)
         found, size = _first_of(step.scan(start, prefix_end(prefix)), limit, THRESHOLDS.cleared_bytes)
+        refilled_by = self.refilled_by
         for physical, record in found:
             if record[0] & HAS_DEADLINE:
                 self._view.delete(expiry_key(read_u64(record, 1), physical))
             if record[0] & FIELD_DEADLINES:
                 self.index_fields(physical, record, None)
             self.release(record)
+        self.refilled_by = refilled_by
         seen = len(found)
         if seen:
             end = found[-1][0] + b"\0"

@@ -10,6 +10,7 @@ from typing import Final
 from elastickv.kv.keyspace import FIELD_EXPIRY, u64
 from elastickv.kv.steps import Step
 from elastickv.kv.view import BATCH_SIZE_DIVISOR
+from elastickv.marks import reached
 from elastickv.redis_api.values.clearing import due_entries
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.kinds import KINDS
@@ -39,8 +40,6 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
     end = FIELD_EXPIRY + u64(view.now_ms + 1)
     if clearing.fields_due_from >= end:
         return 0
-    if view.reserve_is_low and databases.indexing.prefixes:  # a hash that loses a field gets a new row
-        return 0
     due, clearing.fields_due_from = due_entries(view, FIELD_EXPIRY, clearing.fields_due_from, end, most_hashes)
     by_prefix = {database.prefix: database for database in databases.numbered}
     removed = 0
@@ -53,20 +52,25 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
         physical = index_key[_INDEX_PREFIX:]
         # Without a database, the entry is left to the purge, or to a leader with a larger --redisDatabases.
         database = by_prefix.get(physical[:PREFIX_LENGTH])
-        removed += 1 if database is None else _expire(database, physical, most_fields - removed)
+        removed += 1 if database is None else _expire(database, index_key, most_fields - removed)
         databases.update_indexes()
     if visited < len(due):
         clearing.fields_due_from = min(clearing.fields_due_from, due[visited])
     return removed
 
 
-def _expire(db: Database, physical: bytes, limit: int) -> int:
+def _expire(db: Database, index_key: bytes, limit: int) -> int:
+    physical = index_key[_INDEX_PREFIX:]
     raw = db.view.get(physical)
     assert raw is not None, "every entry of the index has a record"
     key = key_of(physical, raw)
     with db.unrecorded():
         if has_expired(raw, db.view.now_ms):
             db.delete(key)
+            return 1
+        if not db.view.room.can_lend and db.indexed_prefixes and db.may_be_indexed(key, 0):  # it would get a new row
+            reached("expired fields stay, because the disk has no space for a row")
+            db.databases.clearing.skip_fields(index_key)
             return 1
         record = parse(physical, raw)
         return KINDS[record.type].remove_expired(db, key, record, limit) + len(raw) // _BYTES_PER_REMOVAL

@@ -20,6 +20,8 @@ class Indexing:
         """The `Database.indexed_prefixes` of each generation that has an index."""
         self.max_sealed_bytes = 0
         """The limit that maxmemory sets for a block of rows, and for blocks that are sealed together; 0 for none."""
+        self.building_bytes = 0
+        """What has been written of the incomplete segments."""
 
     def before_write(self, db: Any, keys: list[bytes], argument_bytes: int) -> None:
         """Raise TooLong if `update` may take long after a write of these keys in this `Database`, so that the write

@@ -145,9 +145,8 @@ class Flusher:
         if self.busy or now < self._retry_at:
             return
         settings = replica.settings
-        interval = (
-            min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self._reserve.scarce else settings.flush_interval
-        )
+        needs_space = self._reserve.scarce or replica.view.room.shortage > 0  # deleted data count until their flush
+        interval = min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if needs_space else settings.flush_interval
         since, allowance = self._unflushed_since, self._reserve.allowance
         if (
             applied.size_bytes >= self.buffering.layer_bytes

@@ -3,7 +3,7 @@
 | free space (`space`) | what the node does |
 |---|---|
 | less than twice the reserve | It flushes often, which writes wait for, keeps no spare log entries, and ends backups. |
-| less than 1.25 times the reserve | It ends the snapshots that it sends. |
+| less than 1.25 times the reserve | It ends the snapshots that it sends. Space is short (`kv.room`). |
 | less than the reserve | It reports a problem. A leader refuses requests that add data, and hands over (`faults`). |
 | a quarter less than that | A leader also refuses EXPIRE and all else that does not remove data. |
 | half of the reserve, outside of the state | It ends long reads, such as KEYS, whenever the file of the state grows. |
@@ -21,6 +21,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
+from elastickv.kv.room import Left
 from elastickv.kv.view import MAX_BUFFERED
 from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
@@ -101,6 +102,7 @@ class Reserve:
         self._limit_writes(space)
         write_is_overdue = bool(self._log_problem) or replica.view.frozen is not None
         if self.broken and write_is_overdue:
+            self._tell_background_work(space)
             return space
         if room.free < room.reserve or (self.broken and not space.ample):
             self._refuse_data(f"disk full: {room}")
@@ -109,7 +111,16 @@ class Reserve:
             self.broken = False
             self._set_problem(NO_PROBLEM)
         self._set_low(self._is_low(space))
+        self._tell_background_work(space)
         return space
+
+    def _tell_background_work(self, space: DiskSpace) -> None:
+        room, state_room = self._replica.view.room, space.rooms[0]
+        left = Left(state_room.free - state_room.reserve, state_room.reserve // 4)
+        room.disk = left.exhausted() if self.problem else left
+        has_half = all(part.free >= part.reserve // 2 for part in (state_room, space.log_room))
+        room.can_lend = has_half and self.accepts_deletes
+        room.notice()
 
     def _is_low(self, space: DiskSpace) -> bool:
         """Whether the writes that a full disk permits have taken their quarter of what was left of the reserve.

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.room import Left
 from elastickv.problems import Code
 from elastickv.redis_api.search.rows.layout import SegmentEntry
 from elastickv.redis_api.search.segments.writer import MergingWriter, SealingWriter
@@ -23,7 +24,7 @@ CREATE = "FT.CREATE index SCHEMA text TEXT n NUMERIC"
 
 @pytest.fixture
 async def client(node):
-    THRESHOLDS.upkeep_retry_ns = 0
+    THRESHOLDS.upkeep_retry_ns, THRESHOLDS.room_retry_ns = 0, 10_000_000
     return SearchClient(node)
 
 
@@ -67,8 +68,10 @@ async def test_a_full_disk_stops_filling_and_the_merges_that_free_nothing(client
     before = client.info("num_docs")
     await client.upkeep()
     assert (client.info("num_docs"), client.info("indexing")) == (before, 1)
-    client.state.routes.refuse_growth(None)  # only filling goes on
+    client.store.view.full, client.store.view.room.disk = "", Left(100)  # enough for a row, but not for a segment
+    client.state.update_growth_refusal()
     await eventually(lambda: not client.info("indexing"))
+    client.store.view.full = "the disk is full"
     await client.upkeep()
     assert client.info("segments") >= 10
     client.run("DEL", *[f"k{number}" for number in range(20)])
@@ -155,6 +158,17 @@ async def test_a_lasting_failure_is_a_warning_until_it_ends(node, client, monkey
     assert (node.server.warnings(), count(client, "common")) == ([], 10)
 
 
+async def test_failing_indexes_are_one_warning(node, client, monkeypatch):
+    THRESHOLDS.filled_documents, THRESHOLDS.upkeep_fault_retry_ns = 1, 10_000_000
+    write(client, range(20))
+    monkeypatch.setattr(backfill_job, "backfill_step", None)
+    client.do("FT.CREATE 'two\nlines' SCHEMA n NUMERIC", CREATE)
+    await eventually(lambda: node.server.index_upkeep.failing_indexes() == 2)
+    await lasting_warning(node)
+    expected = "the backfill of the search index 'two\\nlines' and 1 more keeps failing: an internal error"
+    await eventually(lambda: node.server.warnings()[0].startswith(expected))
+
+
 async def test_a_full_disk_is_one_warning_for_all_indexes_and_only_of_the_leader(node, client):
     THRESHOLDS.filled_documents, THRESHOLDS.upkeep_retry_ns = 1, 10_000_000
     write(client, range(20))
@@ -162,12 +176,7 @@ async def test_a_full_disk_is_one_warning_for_all_indexes_and_only_of_the_leader
     client.store.view.full = "the disk is full"
     client.state.update_growth_refusal()
     await eventually(lambda: node.server.index_upkeep.failing_indexes() == 2)
-    await lasting_warning(node)
-    expected = (
-        "the backfill of the search index 'two\\nlines' and 1 more keeps failing: "
-        "the disk is full, or maxmemory is exceeded"
-    )
-    await eventually(lambda: node.server.warnings() == [expected])
+    await eventually(lambda: [warning.code for warning in node.server.warnings()] == [Code.WORK_LACKS_ROOM])
     client.do("FT.DROPINDEX index")
     assert node.server.index_upkeep.failing_indexes() == 1
     node.store.change(serving=False, leader=None)

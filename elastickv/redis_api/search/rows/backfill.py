@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, redis_prefix
-from elastickv.kv.view import View
+from elastickv.kv.view import MAX_BYTES, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.indexes import Indexes
@@ -34,15 +34,18 @@ def begin_backfill(indexes: Indexes, db: Database, index: Index) -> None:
     backfill_step(indexes, db, index)
 
 
-def backfill_step(indexes: Indexes, db: Database, index: Index, followers: Sequence[Index] = ()) -> None:
-    """The `followers` are other indexes that are being backfilled. They advance if no key of the step is theirs."""
+def backfill_step(
+    indexes: Indexes, db: Database, index: Index, followers: Sequence[Index] = (), most_bytes: int = MAX_BYTES
+) -> None:
+    """The `followers` are other indexes that are being backfilled. They advance if no key of the step is theirs. The
+    step ends when its rows exceed `most_bytes`."""
     view, prefix = db.view, redis_prefix(index.listing.generation)
     backfill_from = read_manifest(view, index.prefix).backfill_from
     assert backfill_from is not None
     covered, passed, following = _next_keys(db, index, prefix + bytes.fromhex(backfill_from), prefix_end(prefix))
     if followers:
         _advance_followers(indexes, view, followers, [*covered, *passed], backfill_from, following)
-    full_at = view.forming.size_bytes + view.most_bytes // _SHARE_OF_ENTRY
+    full_at = view.forming.size_bytes + min(view.most_bytes // _SHARE_OF_ENTRY, most_bytes)
     expect_documents(view, index, covered)
     for physical in covered:
         if view.forming.size_bytes > full_at:

@@ -102,7 +102,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
         if former_digest == digest and not renew:
             _store_key(view, index, record_key, known, known[: KEY_FORMAT.size] + beside)
             return False
-    if body and view.reserve_is_low:
+    if body and view.reserve_is_low and view.step_limits is None:  # expiry asks `Room.can_lend` beforehand
         view.check_space()  # a command that removes a member would add a whole row
     number, has_work = _append(db, index, body, digest, replaced)
     _store_key(view, index, record_key, known, KEY_FORMAT.pack(number, digest) + beside if body else None)

@@ -6,7 +6,7 @@ new row, as if it had been written again. Searches go on meanwhile, and merges d
 
 from __future__ import annotations
 
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, MAX_BYTES, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
@@ -21,27 +21,40 @@ from elastickv.redis_api.values.database import Database
 from elastickv.thresholds import THRESHOLDS
 
 
+def keep_if_unchanged(indexes: Indexes, view: View, cache: Cache, index: Index, entry: SegmentEntry) -> bool:
+    """Give the segment the new version if that would have the same content. Return whether it has."""
+    indexes.note_change(index.prefix)
+    indexes.on_work(index.prefix)
+    if _would_change(view, index.definition, StoredSegment(view, cache, entry)):
+        return False
+    reached("an outdated segment only gets a new version")
+    manifest = read_manifest(view, index.prefix)
+    segments = [
+        other._replace(version=1) if other.incarnation == entry.incarnation else other for other in manifest.segments
+    ]
+    manifest.store(view, index.prefix, segments=segments)
+    return True
+
+
 def rewrite_step(
-    indexes: Indexes, db: Database, cache: Cache, index: Index, entry: SegmentEntry, first_doc: int
+    indexes: Indexes,
+    db: Database,
+    cache: Cache,
+    index: Index,
+    entry: SegmentEntry,
+    first_doc: int,
+    most_bytes: int = MAX_BYTES,
 ) -> int:
-    """Work on the documents from the ID `first_doc` on. Return the ID at which the next step continues."""
+    """Give the documents from the ID `first_doc` on new rows, until these exceed `most_bytes`. Return the ID at which
+    the next step continues."""
     view, segment = db.view, StoredSegment(db.view, cache, entry)
     indexes.note_change(index.prefix)
     indexes.on_work(index.prefix)
-    if not first_doc and not _would_change(view, index.definition, segment):
-        reached("an outdated segment only gets a new version")
-        manifest = read_manifest(view, index.prefix)
-        segments = [
-            other._replace(version=1) if other.incarnation == entry.incarnation else other
-            for other in manifest.segments
-        ]
-        manifest.store(view, index.prefix, segments=segments)
-        return entry.size
     segment.read_deleted()
     live = segment.live()
     doc_ids = live[live.searchsorted(first_doc) :][: THRESHOLDS.filled_documents].tolist()
     numbers = segment.column(Component.NUMBERS).values
-    full_at = view.forming.size_bytes + view.most_bytes // BATCH_SIZE_DIVISOR
+    full_at = view.forming.size_bytes + min(view.most_bytes // BATCH_SIZE_DIVISOR, most_bytes)
     physical_keys = [db.physical(key) for key in segment.keys(doc_ids)]
     expect_documents(view, index, physical_keys)
     for doc_id, physical in zip(doc_ids, physical_keys, strict=True):

@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from typing import Generic, TypeVar
+from functools import partial
+from typing import Final, Generic, TypeVar
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.chores import Chore
 from elastickv.kv.jobs import Job
 from elastickv.kv.view import View
 from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
@@ -24,13 +26,18 @@ log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
+_UNREAD: Final = -1
+"""Instead of the next document of a segment of which it is not known yet whether its content changes."""
 
-async def backfill(state: ServerState, index: Index, manifest: Manifest) -> bool:
+
+async def backfill(state: ServerState, chore: Chore, index: Index, manifest: Manifest) -> bool:
     """Execute one step. Return False if the index needs none, or must wait for sealing."""
     if manifest.backfill_from is None or not _may_add_rows(state, index, manifest):
         return False
     first, followers = scan_group(state.indexes, index)
-    await _RowsJob(state, index, lambda db: backfill_step(state.indexes, db, first, followers)).run_and_commit()
+    most_bytes = state.scheduler.claim(chore)
+    step = partial(backfill_step, state.indexes, index=first, followers=followers, most_bytes=most_bytes)
+    await _RowsJob(state, index, step).run_and_commit()
     return True
 
 
@@ -52,24 +59,29 @@ class Rewriting:
     def forget(self, prefix: bytes) -> None:
         self._next_docs.pop(prefix, None)
 
-    async def step(self, index: Index, manifest: Manifest) -> bool:
+    async def step(self, chore: Chore, index: Index, manifest: Manifest) -> bool:
         state, outdated, known = self._state, self._outdated(manifest), self._next_docs.pop(index.prefix, {})
         if not outdated or index.is_dropped:  # a new row would count as a write, which saves the key
             return False
         self._next_docs[index.prefix] = next_docs = {
-            entry.incarnation: known.get(entry.incarnation, 0) for entry in outdated
+            entry.incarnation: known.get(entry.incarnation, _UNREAD) for entry in outdated
         }
         entry = next((entry for entry in outdated if next_docs[entry.incarnation] < entry.size), None)
         if entry is None or manifest.backfill_from is not None or not _may_add_rows(state, index, manifest):
             return False
         loading.load()
-        from elastickv.redis_api.search.segments.outdated import rewrite_step
+        from elastickv.redis_api.search.segments.outdated import keep_if_unchanged, rewrite_step
 
-        first_doc = next_docs[entry.incarnation]
-        job = _RowsJob(
-            state, index, lambda db: rewrite_step(state.indexes, db, state.search_cache, index, entry, first_doc)
-        )
-        next_docs[entry.incarnation] = await job.run_and_commit()
+        indexes, cache, first_doc = state.indexes, state.search_cache, next_docs[entry.incarnation]
+        if first_doc == _UNREAD:
+            job = _RowsJob(state, index, lambda db: keep_if_unchanged(indexes, db.view, cache, index, entry))
+            next_docs[entry.incarnation] = entry.size if await job.run_and_commit() else 0
+            return True
+        # A segment is only begun if it fits, because half a copy would take room from the clients for nothing.
+        most_bytes = state.scheduler.claim(chore, 0 if first_doc else entry.size_bytes - entry.garbage_bytes)
+        next_docs[entry.incarnation] = await _RowsJob(
+            state, index, lambda db: rewrite_step(indexes, db, cache, index, entry, first_doc, most_bytes)
+        ).run_and_commit()
         return True
 
 
@@ -77,11 +89,7 @@ def _may_add_rows(state: ServerState, index: Index, manifest: Manifest) -> bool:
     if len(manifest.blocks) >= THRESHOLDS.unsealed_blocks:
         return False
     # Without a database, the index is left to a leader with a larger --redisDatabases.
-    if all(db.generation != index.listing.generation for db in state.databases.numbered):
-        return False
-    if state.routes.growth_refused is not None:
-        raise KvError(Fault.OVERLOAD, "the disk is full, or maxmemory is exceeded")
-    return True
+    return any(db.generation == index.listing.generation for db in state.databases.numbered)
 
 
 class _RowsJob(Job, Generic[T]):

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
 from elastickv.kv.fetching import Span
-from elastickv.kv.scheduler import WHEN_WOKEN, Chore
 from elastickv.problems import Code, Problem
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.state import ServerState
@@ -38,29 +38,36 @@ def _reason_and_pause(error: Exception) -> tuple[str, int]:
     return "an internal error, which is in the log", THRESHOLDS.upkeep_fault_retry_ns
 
 
+def _is_being_filled(tally: Tally) -> bool:
+    return tally.manifest.backfill_from is not None
+
+
 class IndexUpkeep:
     def __init__(self, state: ServerState) -> None:
         self._state = state
         self._compaction = compaction = Compaction(state)
         self._tasks: list[Visits] = []
-        backfills = Visits("backfill", partial(backfill, state), state.clock)
-        self._add_chore(backfills, lambda tally: tally.manifest.backfill_from is not None, "indexes")
         self._rewriting = rewriting = Rewriting(state)
-        self._add_chore(Visits("rewriting", rewriting.step, state.clock), rewriting.count_documents, "documents")
-        self._add_chore(compaction.sealing, lambda tally: len(tally.manifest.blocks), "blocks")
-        self._add_chore(compaction.cleaning, compaction.count_incomplete, "segments")
-        self._add_chore(compaction.merging, compaction.count_unmerged, "segments")
+        backfills: Visits = Visits("backfill", lambda *visited: backfill(state, backfills.chore, *visited), state.clock)
+        rewrites: Visits = Visits("rewriting", lambda *visited: rewriting.step(rewrites.chore, *visited), state.clock)
+        self._add_chore(backfills, Space.FILLS, _is_being_filled, "indexes")
+        self._backfill = backfills.chore
+        self._add_chore(rewrites, Space.NEEDS, rewriting.count_documents, "documents")
+        self._add_chore(compaction.sealing, Space.FREES, lambda tally: len(tally.manifest.blocks), "blocks")
+        self._add_chore(compaction.cleaning, Space.FREES, compaction.count_incomplete, "segments")
+        self._add_chore(compaction.merging, Space.BORROWS, compaction.count_unmerged, "segments")
         self._segment_version = segment_version(state.view)
         self._temporary = TemporaryIndexes(state)
         self._dropping = IndexDropping(state)
         state.indexes.on_work = self._wake
         state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
 
-    def _add_chore(self, task: Visits, backlog_of: Callable[[Tally], int], unit: str) -> None:
+    def _add_chore(self, task: Visits, space: Space, backlog_of: Callable[[Tally], int], unit: str) -> None:
         def backlog() -> int:
             return sum(map(backlog_of, self._state.indexes.tallies.by_prefix.values()))
 
-        task.chore = self._state.scheduler.add(Chore(task.name, partial(self._visit_next, task), backlog, unit))
+        chore = Chore(task.name, partial(self._visit_next, task), backlog, unit, space=space)
+        task.chore = self._state.scheduler.add(chore)
         self._tasks.append(task)
 
     def wake_all(self) -> None:
@@ -79,7 +86,14 @@ class IndexUpkeep:
 
     def failing_indexes(self) -> int:
         """How many indexes could not be backfilled, sealed, cleaned or merged at the last attempt."""
-        return len({prefix for task in self._tasks for prefix in task.failures.among(own_prefixes(self._state))})
+        prefixes = own_prefixes(self._state)
+        failing = {prefix for task in self._tasks for prefix in task.failures.among(prefixes)}
+        if self._backfill.is_lacking:
+            tallies = self._state.indexes.tallies.by_prefix
+            failing.update(
+                [prefix for prefix, tally in tallies.items() if _is_being_filled(tally) and prefix in prefixes]
+            )
+        return len(failing)
 
     def warnings(self) -> list[Problem]:
         found = [warning for task in self._tasks if (warning := task.failures.warning(own_prefixes(self._state)))]
@@ -100,6 +114,11 @@ class IndexUpkeep:
         try:
             await self._work_on(prefix, task.work)
             task.failures.forget(prefix)
+        except NoRoom:
+            task.failures.forget(prefix)
+            task.add_later(prefix, THRESHOLDS.room_retry_ns / 1e9)
+            if task is not self._compaction.merging:
+                self._compaction.merging.add(prefix)  # removing its deleted documents may make the room
         except Exception as error:
             self._note_failure(task, prefix, *_reason_and_pause(error))
         self._state.indexes.note_change(prefix)

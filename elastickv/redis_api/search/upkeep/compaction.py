@@ -3,7 +3,7 @@
 | work | when it is due |
 |---|---|
 | sealing | A block is full or old, or the index must give memory back. |
-| merging | The merge policy says so, deleted documents are old, or the index must give memory back. |
+| merging | The merge policy says so, deleted documents are old, the index must give memory back, or space is short. |
 | cleaning | A former leader or a failed step has left an incomplete segment. |
 """
 
@@ -27,10 +27,11 @@ from elastickv.redis_api.search.rows.tallies import Tally, size_records
 from elastickv.redis_api.search.rows.writing import close_open_block
 from elastickv.redis_api.search.upkeep.merge_policy import (
     count_small,
-    is_half_deleted,
+    frees_much,
     merge_when_idle,
     next_merge,
     seconds_until_rewrite,
+    to_free,
 )
 from elastickv.redis_api.search.upkeep.visits import TIMER_ERROR_SECONDS, Ages, Visits
 from elastickv.thresholds import THRESHOLDS
@@ -66,6 +67,7 @@ class Compaction:
         """The indexes that must give memory back, with the number of the first row that need not be sealed for it."""
         state.indexes.unreclaimable = self.unreclaimable
         state.memory.reclaim_soon = self.reclaim
+        state.view.room.on_shorter.append(self._visit_those_with_garbage)
 
     def forget(self, prefix: bytes) -> None:
         """The index was dropped."""
@@ -97,6 +99,11 @@ class Compaction:
                 reached("an index must give memory back")
                 self._reclaiming[prefix] = tally.head.next_number
                 self.sealing.add(prefix)
+                self.merging.add(prefix)
+
+    def _visit_those_with_garbage(self) -> None:
+        for prefix, tally in self._tallies.by_prefix.items():
+            if tally.garbage_bytes:
                 self.merging.add(prefix)
 
     def _must_seal_to_reclaim(self, prefix: bytes, manifest: Manifest) -> bool:
@@ -161,10 +168,9 @@ class Compaction:
         entries = self._segments_to_merge(index.prefix, manifest)
         if not entries:
             return False
-        if state.view.full:  # only a merge that frees much may use the reserve
-            entries = tuple(filter(is_half_deleted, manifest.segments))[:1]
-            if not entries:
-                state.view.check_space()
+        live_bytes = sum([entry.size_bytes - entry.garbage_bytes for entry in entries])
+        if not (len(entries) == 1 and frees_much(entries[0])):  # only such a merge may use the reserve
+            state.scheduler.claim(self.merging.chore, live_bytes)
         loading.load()
         from elastickv.redis_api.search.segments.writer import MergingWriter
 
@@ -173,7 +179,7 @@ class Compaction:
         self._running_merge = (index.prefix, len(manifest.segments))
         try:
             merging = MergingWriter(state.databases, state.search_cache, index, state.stopwatch_ns, entries)
-            await self._build(merging, sum([entry.size_bytes - entry.garbage_bytes for entry in entries]))
+            await self._build(merging, live_bytes)
         finally:
             self._running_merge = (b"", 0)
             self.merging.chore.report_behind(False)
@@ -184,6 +190,10 @@ class Compaction:
         """Return the merge that is due. If there is none, look again when there may be one."""
         view, segments, max_bytes = self._state.view, manifest.segments, self._state.memory.max_segment_bytes
         with_garbage = [entry for entry in segments if entry.deleted]
+        needs_space = view.room.shortage or any(chore.is_lacking for chore in self._state.scheduler.chores)
+        if needs_space and (entries := to_free(segments, view.spare_bytes)):
+            reached("a segment is rewritten because space is short")
+            return entries
         if prefix in self._reclaiming and not self._must_seal_to_reclaim(prefix, manifest):
             del self._reclaiming[prefix]
             if with_garbage:
@@ -235,6 +245,8 @@ class Compaction:
             state.indexes.note_change(index.prefix)
             state.indexes.building_bytes = sum([other.written_bytes for other in self._writers if other is not writer])
             state.indexes.building_bytes += 0 if done else writer.written_bytes
+            if done and not writer.seals:
+                state.memory.note_merged(writer.written_bytes)
             return done
 
         self._writers.append(writer)

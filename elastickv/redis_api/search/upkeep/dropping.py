@@ -13,8 +13,8 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.keyspace import REDIS, prefix_end
-from elastickv.kv.scheduler import WHEN_WOKEN, Chore
+from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.kv.steps import Step
 from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
@@ -43,7 +43,9 @@ class IndexDropping:
         self._waiting: dict[bytes, asyncio.Future[KvError | None]] = {}
         """The commands that wait, by the prefixes of their indexes."""
         self._positions: dict[bytes, bytes] = {}
-        self._chore = state.scheduler.add(Chore("dropping", self._step, self._documents, "documents", fed_by=(REDIS,)))
+        self._chore = state.scheduler.add(
+            Chore("dropping", self._step, self._documents, "documents", space=Space.FREES)
+        )
         state.until_documents_are_deleted = self._wait_for
 
     def notice(self, prefix: bytes) -> None:
@@ -69,7 +71,7 @@ class IndexDropping:
     def _dropped(self) -> dict[bytes, Database]:
         """Return the databases by the prefixes of their dropped indexes. Without a database, an index is left to a
         leader with a larger --redisDatabases."""
-        dropped = [index for index in self._state.indexes.all if index.is_dropped]
+        dropped = self._state.indexes.dropped.values()
         databases = self._state.databases.numbered
         return {index.prefix: db for index in dropped for db in databases if db.generation == index.listing.generation}
 
@@ -89,6 +91,8 @@ class IndexDropping:
             self._end_waits(list(self._waiting), error if isinstance(error, KvError) else KvError(Fault.INTERNAL))
             raise
         self._positions = progress.positions  # only after the commit, so that a step that fails skips no document
+        # Writers add to the backlog only if indexes are dropped faster than they are emptied, and then by their rows.
+        self._chore.fed_by = (ELEMENT,) if len(progress.positions) > 1 else ()
         state.pubsub.publish_all(progress.events)
         self._end_waits(progress.awaited_and_gone, None)
         return 0

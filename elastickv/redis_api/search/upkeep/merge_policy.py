@@ -13,6 +13,7 @@ _LEAST_GROWTH: Final = 3
 _LEAST_GROWTH_OF_FEW: Final = 1.5
 """A merge is worth its writes if the result has this many times the documents of its largest source."""
 _SMALL_SHARE: Final = 4
+_GARBAGE_SHARE: Final = 16
 
 
 def next_merge(segments: tuple[SegmentEntry, ...], max_bytes: int = 0) -> tuple[SegmentEntry, ...]:
@@ -31,6 +32,19 @@ def next_merge(segments: tuple[SegmentEntry, ...], max_bytes: int = 0) -> tuple[
 
 def is_half_deleted(entry: SegmentEntry) -> bool:
     return 2 * entry.deleted >= entry.size
+
+
+def frees_much(entry: SegmentEntry) -> bool:
+    """Whether writing the segment again is worth the space of its copy while space is short."""
+    return _GARBAGE_SHARE * entry.deleted >= entry.size
+
+
+def to_free(segments: tuple[SegmentEntry, ...], spare_bytes: int) -> tuple[SegmentEntry, ...]:
+    """Return the segment that frees the most among those whose copy fits into this space, or nothing."""
+    fitting = [
+        entry for entry in segments if frees_much(entry) and entry.size_bytes - entry.garbage_bytes <= spare_bytes
+    ]
+    return (max(fitting, key=lambda entry: entry.garbage_bytes),) if fitting else ()
 
 
 def seconds_until_rewrite(entry: SegmentEntry, steady_ms: int, erase_delay: int) -> float:

@@ -10,7 +10,7 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from elastickv.kv.scheduler import WHEN_WOKEN, Chore
+from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
 from elastickv.kv.steps import Step
 from elastickv.kv.view import View
 from elastickv.marks import reached
@@ -29,7 +29,9 @@ class TemporaryIndexes:
         self._idle_from: dict[bytes, float] = {}
         """The monotonic time at which each index has been unused for long enough, by its prefix."""
         self._due: Index | None = None
-        self._chore = state.scheduler.add(Chore("index_expiry", self._step, self._backlog, "documents"))
+        self._chore = state.scheduler.add(
+            Chore("index_expiry", self._step, self._backlog, "documents", space=Space.FREES)
+        )
 
     def notice(self, prefix: bytes) -> None:
         """Call this for each index that is created, changed or dropped."""

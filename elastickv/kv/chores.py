@@ -1,0 +1,189 @@
+"""One kind of background work: what it does with space, how far it is behind, and for how long writers wait for it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Awaitable, Callable
+from enum import Enum, auto
+from math import inf
+from typing import Final
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.room import Claim, Left
+from elastickv.marks import reached
+from elastickv.thresholds import THRESHOLDS
+
+WHEN_WOKEN: Final = inf
+"""The pause of a chore that has nothing to do until `Chore.wake`."""
+_SAMPLES: Final = 12
+_NEW_PEAKS: Final = 9
+"""A backlog keeps growing if this many of its last `_SAMPLES` samples were the highest since it was last empty."""
+_WAIT_PER_WRITE: Final = 1.5
+"""Writers may wait this many times as long as the write has taken that has caused the debt."""
+_OPEN_SHARE: Final = 64
+"""While a chore stays behind, writers get this fraction of the time."""
+_LACK_RETRIES: Final = 3
+"""Work that has not asked for room in the time of so many attempts no longer waits for it."""
+_LASTING_RETRIES: Final = 10
+"""The next flush often makes room, so work is only reported after so many attempts."""
+
+
+class Space(Enum):
+    """What a chore does with the disk and with maxmemory. All but those that free space ask `Scheduler.claim`."""
+
+    FREES = auto()
+    """It hurries while space is short, and may use the reserve."""
+    BORROWS = auto()
+    """It writes a copy, and then frees the original. Meanwhile, the copy does not count towards maxmemory."""
+    NEEDS = auto()
+    """It leaves room for clients, and evicts nothing."""
+    FILLS = auto()
+    """It adds what a client has ordered, such as a new index. Like `NEEDS`, but a cache evicts keys as for a write."""
+
+
+class NoRoom(KvError):
+    def __init__(self, reason: str) -> None:
+        super().__init__(Fault.OVERLOAD, reason)
+
+
+class Chore:
+    def __init__(
+        self,
+        name: str,
+        step: Callable[[], Awaitable[float]],
+        backlog: Callable[[], float],
+        unit: str,
+        *,
+        space: Space = Space.NEEDS,
+        fed_by: tuple[bytes, ...] = (),
+        retry_seconds: float = 0.2,
+    ) -> None:
+        """`step` returns the seconds until the next step, and 0 if more work is left. `backlog` measures that work in
+        the `unit`."""
+        self.name = name
+        self.step = step
+        self.backlog = backlog
+        self.unit = unit
+        self.space = space
+        self.fed_by = fed_by
+        """The prefixes of the records that add to the backlog now, and for which writers run up a debt."""
+        self.retry_seconds = retry_seconds
+        self.on_change: Callable[[], None] = lambda: None
+        """Called when `holds_writers` may have changed."""
+        self.due = asyncio.Event()
+        self.is_behind = False
+        self.is_failing = False
+        self.busy_since: float | None = None
+        """Since when each step has left more work, by the clock of the event loop."""
+        self.stepped_at = 0.0
+        self.debt = 0
+        self.last_backlog: float = 0
+        """The last result of `backlog`, which stands in while a new one would need the disk."""
+        self.claims: dict[str, Claim] = {}
+        """Those of the present backlog, by the name of the limit."""
+        self._lack = ""
+        self._lacks_since = self._lacked_at = -inf
+        self._peak = 0.0
+        self._new_peaks: deque[bool] = deque(maxlen=_SAMPLES)
+        self._is_open = False
+        """Writers may pass for a moment, although the chore is behind."""
+        self._wait_timer: asyncio.TimerHandle | None = None
+
+    def wake(self) -> None:
+        self.due.set()
+
+    @property
+    def busy_seconds(self) -> float:
+        return 0 if self.busy_since is None else _now() - self.busy_since
+
+    # writers
+
+    def report_behind(self, is_behind: bool) -> None:
+        if is_behind != self.is_behind:
+            self.is_behind = is_behind
+            self.on_change()
+
+    def report_removed(self, records: int) -> None:
+        self.debt = max(0, self.debt - records)
+
+    @property
+    def holds_writers(self) -> bool:
+        return not (self.is_failing or self._is_open) and (self.is_behind or self.debt > THRESHOLDS.debt_records)
+
+    def bound_wait(self) -> None:
+        """Let a wait of the writers end in time. Call this whenever `holds_writers` may have changed."""
+        if not (self.holds_writers or self._is_open):
+            self.cancel_timer()
+        elif self._wait_timer is None:
+            seconds = THRESHOLDS.longest_wait_ns / 1e9
+            if not self.is_behind:  # no step has run during the write
+                seconds = min(seconds, max(THRESHOLDS.debt_wait_ns / 1e9, _WAIT_PER_WRITE * (_now() - self.stepped_at)))
+            self._wait_timer = asyncio.get_running_loop().call_later(seconds, self._end_wait)
+
+    def _end_wait(self) -> None:
+        self.debt, self._wait_timer = 0, None
+        self._is_open = self.is_behind and not self._is_open
+        if self._is_open:
+            reached("writers pass a chore that stays behind")
+            seconds = THRESHOLDS.longest_wait_ns / 1e9 / _OPEN_SHARE
+            self._wait_timer = asyncio.get_running_loop().call_later(seconds, self._end_wait)
+        elif not self.is_behind:
+            reached("writers have waited long enough for their debt")
+        self.on_change()
+
+    def cancel_timer(self) -> None:
+        if self._wait_timer is not None:
+            self._wait_timer.cancel()
+        self._wait_timer, self._is_open = None, False
+
+    # space
+
+    def claim(self, disk: Left, memory: Left, size_bytes: int) -> int:
+        """See `Scheduler.claim`."""
+        limits: dict[str, Left] = {} if self.space is Space.FREES else {"the disk": disk}
+        if self.space is Space.NEEDS or (self.space is Space.FILLS and not memory.can_evict):
+            limits["maxmemory"] = memory
+        step_bytes = Left().size_bytes
+        for name, left in limits.items():
+            claim = self.claims.setdefault(name, Claim())
+            if missing_bytes := claim.missing_bytes(left, size_bytes):
+                reached("background work waits for room")
+                if not self.is_lacking:
+                    self._lacks_since = _now()
+                self._lack = (
+                    f"{name} must have {-(-missing_bytes >> 20)} MiB more free, so that clients keep their room"
+                )
+                self._lacked_at = _now()
+                raise NoRoom(self._lack)
+            step_bytes = min(step_bytes, claim.step_bytes(left))
+        self._lack = ""
+        return step_bytes
+
+    @property
+    def is_lacking(self) -> bool:
+        return bool(self._lack) and (_now() - self._lacked_at) * 1e9 <= _LACK_RETRIES * THRESHOLDS.room_retry_ns
+
+    @property
+    def lack(self) -> str:
+        """Why the chore has been waiting for room for several attempts; empty if it has not."""
+        is_lasting = (self._lacked_at - self._lacks_since) * 1e9 >= _LASTING_RETRIES * THRESHOLDS.room_retry_ns
+        return self._lack if is_lasting and self.is_lacking else ""
+
+    # the backlog
+
+    def note_backlog(self, backlog: float) -> None:
+        if backlog:
+            self._new_peaks.append(backlog > self._peak)
+            self._peak = max(self._peak, backlog)
+        else:
+            self._new_peaks.clear()
+            self._peak = 0.0
+
+    @property
+    def keeps_growing(self) -> bool:
+        return len(self._new_peaks) == _SAMPLES and sum(self._new_peaks) >= _NEW_PEAKS
+
+
+def _now() -> float:
+    return asyncio.get_running_loop().time()

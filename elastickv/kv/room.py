@@ -1,0 +1,76 @@
+"""How much of the disk and of maxmemory is left for clients, and so what background work may take or must give back.
+
+| left until writes are refused | what background work does (`kv.scheduler`) |
+|---|---|
+| less than two margins | Work that needs space waits. If it has begun with less than four, it takes half of that. |
+| less than one margin: space is *short* | Work that frees space hurries, and gives up history that nothing promises. |
+
+The margin is a quarter of the disk's reserve, or 1/32 of maxmemory. A cache that can evict keys is never short.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+_OVERHEAD: Final = 2
+"""Records take up to this many times their size, in half-empty pages or until their flush."""
+_STEP_SHARE: Final = 2
+"""A step takes at most this fraction of what its work may still take, because the space is measured later."""
+
+
+class Left(NamedTuple):
+    size_bytes: int = 1 << 62
+    """What can be added until writes are refused, or keys are evicted. May be negative."""
+    margin_bytes: int = 0
+    can_evict: bool = False
+
+    def exhausted(self) -> Left:
+        """Return what is left while writes are refused, which lasts until the margin is free again."""
+        return Left(min(self.size_bytes, 0), self.margin_bytes)
+
+    @property
+    def shortage(self) -> float:
+        """0 while the margin is left, and 1 when nothing is."""
+        if self.can_evict or self.size_bytes >= max(self.margin_bytes, 1):
+            return 0.0
+        return 1 - max(self.size_bytes, 0) / max(self.margin_bytes, 1)
+
+
+class Room:
+    """The disk and maxmemory of a node, for all APIs. Whoever measures one of them calls `notice` afterwards."""
+
+    def __init__(self) -> None:
+        self.disk = Left()
+        self.memory: Callable[[], Left] = Left
+        self.can_lend = True
+        """Whether the disk, even if it is full, has space for records that are a step towards freeing more."""
+        self.shortage = 0.0
+        """The greater `Left.shortage`, at the last `notice`."""
+        self.on_shorter: list[Callable[[], None]] = []
+
+    def notice(self) -> None:
+        before, self.shortage = self.shortage, max(self.disk.shortage, self.memory().shortage)
+        if self.shortage > before:
+            for hook in self.on_shorter:
+                hook()
+
+
+class Claim:
+    """What one kind of work may take of the disk or of maxmemory, from its beginning until it is done."""
+
+    def __init__(self) -> None:
+        self._kept_bytes = 0
+        """What stays for the clients."""
+
+    def missing_bytes(self, left: Left, size_bytes: int) -> int:
+        """Return how much must be freed so that records of this size, or at least a few, can be added; 0 if nothing."""
+        self._kept_bytes = max(self._kept_bytes, min(2 * left.margin_bytes, left.size_bytes // 2))
+        needed_bytes = _OVERHEAD * size_bytes
+        if left.size_bytes - needed_bytes > self._kept_bytes:
+            return 0
+        return max(needed_bytes + 2 * left.margin_bytes - left.size_bytes, 0) + 1
+
+    def step_bytes(self, left: Left) -> int:
+        """Return the size of the records that the next step may add."""
+        return (left.size_bytes - self._kept_bytes) // (_OVERHEAD * _STEP_SHARE)
