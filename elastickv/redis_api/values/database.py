@@ -51,7 +51,14 @@ from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events, string_chunks
 from elastickv.redis_api.values.accesses import Get
 from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing, due_entries
-from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, copy_elements, folded, incarnation_of
+from elastickv.redis_api.values.collections import (
+    SPLIT,
+    EncodingLimits,
+    copy_elements,
+    folded,
+    incarnation_of,
+    incarnations_of,
+)
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.redis_api.values.indexing import ONLY_DEADLINE, Indexing
@@ -333,7 +340,7 @@ class Database:
     def _set_chunks(self, key: bytes, value: bytes, deadline: int) -> None:
         old = self.view.get(self.physical(key))
         chunks = None if old is None else self._chunks_in(old)
-        if chunks is not None and chunks.can_become(len(value)):
+        if chunks is not None and chunks.can_become(len(value)) and self._may_replace_unread():
             chunks.replace(value)
         else:
             chunks = self.new_chunks(value)
@@ -530,21 +537,26 @@ class Database:
             return False
         return True
 
-    def evict(self, physical: bytes, *, volatile: bool) -> int:
-        """Remove the key with this physical key to free memory. Returns the number of bytes freed.
+    def evict(self, physical: bytes, *, volatile: bool) -> tuple[int, list[bytes]]:
+        """Remove the key with this physical key to free memory. Returns the number of bytes freed, also in search
+        indexes, and the incarnations whose elements are not included in that number.
 
-        0: the key does not exist any more, or `volatile` allows only keys with a deadline and it has none.
+        0 bytes: the key does not exist any more, or `volatile` allows only keys with a deadline and it has none.
         """
         raw = self.view.get(physical)
         if raw is None or (volatile and not raw[0] & HAS_DEADLINE):
-            return 0
+            return 0, []
         self._release(raw)
         self._remove(physical, raw)
-        self.databases.update_indexes()
+        freed = len(physical) + len(raw) + (len(expiry_key(0, physical)) if raw[0] & HAS_DEADLINE else 0)
+        if self.databases.unindexed:
+            indexing = self.databases.indexing
+            garbage_before = indexing.reclaimable_bytes()
+            indexing.update()
+            freed += max(0, indexing.reclaimable_bytes() - garbage_before)
         self.notify(events.EVICTED, b"evicted", key_of(physical, raw))
         chunks = self._chunks_in(raw)
-        freed = len(physical) + len(raw) + (0 if chunks is None else chunks.stored)
-        return freed + (len(expiry_key(0, physical)) if raw[0] & HAS_DEADLINE else 0)
+        return (freed, incarnations_of(raw)) if chunks is None else (freed + chunks.stored, [])
 
     def remove(self, record: Record, *, keep_elements: bool = False) -> None:
         """Remove an existing key. `keep_elements`: its elements belong to another key now (`store_record`)."""
@@ -570,8 +582,14 @@ class Database:
         if incarnation is None:
             return
         chunks = self._chunks_in(old)
-        if chunks is None or (new is not None and incarnation_of(new) == incarnation) or not chunks.delete_if_few():
+        is_kept = new is not None and incarnation_of(new) == incarnation
+        if chunks is None or is_kept or not (self._may_replace_unread() and chunks.delete_if_few()):
             self.databases.clearing.release(old, new)
+
+    def _may_replace_unread(self) -> bool:
+        """Whether chunks may be overwritten or deleted without reading them. The bytes of cold ones would then still
+        count for eviction (`View.growth`), so they are left to the purge, which reads them."""
+        return not self.view.cold.is_active or self.databases.eviction.accesses is None
 
     def _index_fields(self, physical: bytes, old: bytes | None, new: bytes | None) -> None:
         if growth := self.databases.clearing.index_fields(physical, old, new):

@@ -5,12 +5,15 @@ next time. This approximates the exact order. Samples are runs of successive key
 each key is sampled equally often. The volatile policies sample the expiry index in the same way. `volatile-ttl` evicts
 the first entries of that index, which is exact.
 
-Only the serving leader uses this module, within a command. Evicted keys are deleted as by DEL.
+Only the serving leader uses this module, within a command. Evicted keys are deleted as by DEL, which leaves the
+elements of a split value to the purge. They count as freed at once, so eviction reads them to learn their size. If
+that needs the disk or too much time, it evicts no further key: the purge comes first, and then the size is known.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from itertools import islice
 from operator import itemgetter
 from random import Random
@@ -19,8 +22,10 @@ from typing import Final, Protocol
 from elastickv.kv.keyspace import EXPIRY, prefix_end, u64
 from elastickv.kv.steps import Step
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.redis_api.values.accesses import Accesses, Get, LfuAccesses, LruAccesses
 from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing
+from elastickv.redis_api.values.collections import elements
 from elastickv.redis_api.values.records import PREFIX_LENGTH
 
 NO_EVICTION: Final = "noeviction"
@@ -53,7 +58,20 @@ class Evictable(Protocol):
 
     def look_up_with(self, get: Get) -> None: ...
 
-    def evict(self, physical: bytes, *, volatile: bool) -> int: ...
+    def evict(self, physical: bytes, *, volatile: bool) -> tuple[int, list[bytes]]: ...
+
+
+@dataclass(slots=True)
+class _Progress:
+    """The bytes of one call of `Eviction.free`."""
+
+    wanted: int
+    freed: int = 0
+    has_uncounted_elements: bool = False
+
+    @property
+    def may_be_enough(self) -> bool:
+        return self.freed >= self.wanted or self.has_uncounted_elements
 
 
 class Eviction:
@@ -135,38 +153,35 @@ class Eviction:
     def free(self, wanted: int, until_ns: int, stopwatch_ns: Callable[[], int]) -> int:
         """Evict keys until about `wanted` bytes are freed, no key is left, or `stopwatch_ns` reaches `until_ns`.
 
-        Returns the number of bytes freed.
+        Returns how many bytes are free at least when the purge has ended.
         """
         by_prefix = {database.prefix: database for database in self._databases}
         evict_some = self._evict_soonest if self.policy == "volatile-ttl" else self._evict_best
-        freed = 0
-        while freed < wanted and self.possible:
+        progress = _Progress(wanted)
+        while not progress.may_be_enough and self.possible:
             step = Step(self._view)
-            freed += evict_some(step, by_prefix, wanted - freed)
+            evict_some(step, by_prefix, progress)
             if stopwatch_ns() >= until_ns or step.is_cut_short:
                 break
-        return freed
+        return progress.freed
 
-    def _evict_soonest(self, step: Step, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
+    def _evict_soonest(self, step: Step, by_prefix: dict[bytes, Evictable], progress: _Progress) -> None:
         """Evict the keys with the nearest deadlines, which are first in the expiry index."""
-        freed = 0
         first_skipped = None
         soonest = [key for key, _ in islice(step.scan(self._clearing.due_from, prefix_end(EXPIRY)), _RUN)]
         for index_key in step.while_cached(soonest, lambda entry: self._records_of(entry[INDEXED_AT:])):
-            if freed >= wanted:
-                break
-            evicted = self._evict(by_prefix, index_key[INDEXED_AT:])
-            if not evicted and first_skipped is None:
+            is_evicted = self._evict(by_prefix, index_key[INDEXED_AT:], progress)
+            if not is_evicted and first_skipped is None:
                 first_skipped = index_key  # no database on this node refers to its generation
-            freed += evicted
             self._clearing.due_from = first_skipped or index_key + b"\0"
-        return freed
+            if progress.may_be_enough:
+                break
 
-    def _evict_best(self, step: Step, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
+    def _evict_best(self, step: Step, by_prefix: dict[bytes, Evictable], progress: _Progress) -> None:
         """Evict the best candidates among the next run of keys and those that were kept."""
         run = self._next_run(step, by_prefix)
         if not run and step.is_cut_short:
-            return 0
+            return
         candidates = run + self._pool
         if self._at_random or self.accesses is None:
             self._rng.shuffle(candidates)
@@ -175,20 +190,34 @@ class Eviction:
             # would always be evicted before their second use.
             ranked = sorted(zip(self.accesses.ranks(candidates), candidates, strict=True), key=itemgetter(0))
             candidates = [record for _, record in ranked]
-        freed = 0
         best = candidates[-max(1, len(run) // self.samples) :][::-1]
         for _ in step.while_cached(best, self._records_of):
-            freed += self._evict(by_prefix, candidates.pop())
-            if freed >= wanted:
+            self._evict(by_prefix, candidates.pop(), progress)
+            if progress.may_be_enough:
                 break
         self._pool = [] if self._at_random else candidates[-_POOL:]
-        return freed
 
-    def _evict(self, by_prefix: dict[bytes, Evictable], physical: bytes) -> int:
+    def _evict(self, by_prefix: dict[bytes, Evictable], physical: bytes, progress: _Progress) -> bool:
         database = by_prefix.get(physical[:PREFIX_LENGTH])
-        freed = 0 if database is None else database.evict(physical, volatile=self._volatile)
+        if database is None:
+            return False
+        freed, incarnations = database.evict(physical, volatile=self._volatile)
         self.evicted += freed > 0
-        return freed
+        progress.freed += freed
+        for incarnation in incarnations:
+            if not progress.may_be_enough:
+                self._count_elements(elements(incarnation), progress)
+        return freed > 0
+
+    def _count_elements(self, prefix: bytes, progress: _Progress) -> None:
+        step = Step(self._view)
+        for key, value in step.scan(prefix, prefix_end(prefix)):
+            progress.freed += len(key) + len(value)
+            if progress.may_be_enough:
+                return
+        if step.is_cut_short:
+            reached("eviction waits for the purge of elements that it has not counted")
+            progress.has_uncounted_elements = True
 
     def _next_run(self, step: Step, by_prefix: dict[bytes, Evictable]) -> list[bytes]:
         """The physical keys of the next sample."""

@@ -372,8 +372,10 @@ class Group:
 
     def destroy(self) -> None:
         """Delete all records of the group. The caller must save the stream."""
-        for mark in (b"k", b"n", b"p", b"q", b"t"):
+        for mark in (b"k", b"n", b"t"):
             self._stream.delete_records(mark + u32(self._number))
+        for mark in (b"p", b"q"):
+            self._stream.delete_records(mark + u32(self._number), self.pending)
         self._view.delete(_group_key(self._stream, self.name))
         self._stream.groups -= 1
         if self.reports:

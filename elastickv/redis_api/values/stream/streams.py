@@ -169,16 +169,16 @@ class Stream:
         else:
             self.db.rewrite(self._record, payload)
 
-    def delete_records(self, mark: bytes) -> None:
-        """Delete all records of the stream whose keys begin with `mark`."""
+    def delete_records(self, mark: bytes, count: int = 0) -> None:
+        """Delete all records of the stream whose keys begin with `mark`. `count` is their number, if it is known."""
         view = self.db.view
         prefix = self.prefix + mark
         end = prefix_end(prefix)
-        keys = [key for key, _ in islice(view.scan(prefix, end), THRESHOLDS.deleted_singly + 1)]
-        if len(keys) > THRESHOLDS.deleted_singly:
-            view.delete_range(prefix, end)
+        records = list(islice(view.scan(prefix, end), THRESHOLDS.deleted_singly + 1))
+        if len(records) > THRESHOLDS.deleted_singly:
+            view.delete_range(prefix, end, count * min([len(key) + len(value) for key, value in records]))
         else:
-            for key in keys:
+            for key, _ in records:
                 view.delete(key)
 
     # entries
@@ -296,6 +296,7 @@ class Stream:
         end = self._key(min_id) if most is None else prefix_end(self.prefix + ENTRY)
         start = last = self._key(self.first)
         keys = []
+        word_bytes_before = self.word_bytes
         if most is not None and self.count - most > max(most, THRESHOLDS.trimmed_singly):  # fewer entries stay than go
             removed = self.count - most
             newest = view.scan(start, end, reverse=True)
@@ -309,7 +310,10 @@ class Stream:
                 if removed <= THRESHOLDS.trimmed_singly:
                     keys.append(last)
         if removed > THRESHOLDS.trimmed_singly:
-            view.delete_range(start, last + b"\0")
+            word_bytes = 0 if word_bytes_before is None else word_bytes_before - (self.word_bytes or 0)
+            key, stored = next(view.scan(start, end))  # all entries probably have as many fields as this one
+            size_bytes = word_bytes + removed * (len(key) + len(stored) - size_of_words(stored))
+            view.delete_range(start, last + b"\0", size_bytes)
         else:
             for key in keys:
                 view.delete(key)
