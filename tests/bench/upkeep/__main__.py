@@ -3,16 +3,25 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 from tests.bench import upkeep
 from tests.bench.compiled_nodes import compile_nodes, nodes_of
-from tests.bench.upkeep import eviction
+from tests.bench.upkeep import eviction, full_disks, rewriting, throttling
 from tests.bench.upkeep.setup import Measurement, Setup
 from tests.kit.clusters.local_cluster import REPOSITORY, ClusterError
 
 _MEASUREMENTS: dict[str, Measurement] = {
+    "rewriting": partial(rewriting.measure, policy="noeviction", room=0.04),
+    "rewriting-cache": partial(rewriting.measure, policy="allkeys-lru", room=0.04),
+    "rewriting-with-room": partial(rewriting.measure, policy="noeviction", room=3),
+    "dropping": throttling.beside_dropping,
+    "expiry": throttling.beside_expiry,
+    "expired-fields": full_disks.expired_fields,
+    "grpc-history": full_disks.deleted_grpc_keys,
     "eviction": eviction.large_values,
+    "eviction-rate": eviction.medium_values,
 }
 
 
