@@ -66,4 +66,6 @@ def with_extended_index(version):
 
     redis.run("FT.DICTADD", "brands", "adidas", "Zoë")
     redis.run("CONFIG", "SET", "search-default-dialect", 2, "search-timeout", 3_600_000)
+    if version >= Since.ERASE_DELAY:
+        redis.run("CONFIG", "SET", "search-erase-delay", 3600)
     return redis

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.bench import upkeep
 from tests.bench.compiled_nodes import compile_nodes, nodes_of
-from tests.bench.upkeep import eviction, full_disks, rewriting, throttling
+from tests.bench.upkeep import eviction, full_disks, indexes, rewriting, throttling
 from tests.bench.upkeep.setup import Measurement, Setup
 from tests.kit.clusters.local_cluster import REPOSITORY, ClusterError
 
@@ -21,6 +21,8 @@ _MEASUREMENTS: dict[str, Measurement] = {
     "expired-fields": full_disks.expired_fields,
     "grpc-history": full_disks.deleted_grpc_keys,
     "eviction": eviction.large_values,
+    "renewed-ttl": indexes.renewed_ttl,
+    "index-creation": indexes.index_creation,
     "eviction-rate": eviction.medium_values,
 }
 
