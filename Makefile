@@ -59,6 +59,9 @@ NOT_OF_CORE := $(OF_COMPILED) tests/e2e tests/simulation
 E2E := pytest -q -m e2e --dist loadgroup --no-loadscope-reorder
 E2E_OF_NODES := tests/drill tests/e2e
 E2E_OF_PLAYBOOKS := tests/ansible tests/images tests/docs
+# Other targets than `test-slow` run the slow tests in these files and directories.
+OF_LOCAL_CLUSTERS := $(addprefix tests/,ansible/test_local_cluster.py ansible/test_processes.py ansible/test_rolling_changes.py formats test_old_names.py)
+OF_OTHER_TARGETS := $(OF_LOCAL_CLUSTERS) $(addprefix tests/,ansible/test_encrypted_cluster.py older_clients libraries release docs)
 
 # If Docker cannot run on this machine, the nodes of inventories/local run as processes. This applies as long as the directory
 # with their data exists.
@@ -156,6 +159,15 @@ test-all: $(READY) ## run what CI runs: make test and make test-rest
 test-rest: $(READY) ## run the linters, the tests in tests/rest.txt, the tests with compiled modules, and the Molecule scenario default
 	@.ci/test rest
 
+# Tests take all their seeds, examples and variants (tests/kit/soak.py).
+test-slow compiled-all e2e simulate soak: export ELASTICKV_THOROUGH := 1
+
+.PHONY: test-slow
+test-slow: $(READY) ## run the tests with all their seeds, examples and variants, and the slow tests that need no real nodes
+	@$(PYTHON) -m tests.ansible.sanity
+	@pytest -q -n 3 --dist worksteal -m "not e2e and not molecule" $(OF_OTHER_TARGETS:%=--ignore=%)
+	@$(E2E) -n 2 $(E2E_OF_PLAYBOOKS)
+
 .PHONY: release-check
 release-check: $(READY) ## run all that a release must pass, except what has passed with the same files; ONLY="coverage molecule-day2"
 	@$(PYTHON) release/check.py $(ONLY)
@@ -175,13 +187,13 @@ core: $(READY)
 e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost and full disks, job queues, SDKs
 	@$(E2E) -n 4 $(E2E_OF_PLAYBOOKS) $(E2E_OF_NODES)
 
-# `make test-rest` runs the two halves of `e2e`, and the nodes with compiled modules. It leaves the slow tests of nodes to `e2e`
-# and `compiled-all`. Some tests build client programs first, so a test gets more time before it counts as hanging.
+# `make test-rest` runs the two halves of `e2e`, and the nodes with compiled modules. It leaves the slow tests to `e2e`,
+# `test-slow` and `compiled-all`. Some tests build client programs first, so a test gets more time before it counts as hanging.
 .PHONY: e2e-nodes e2e-playbooks
 e2e-nodes: $(READY)
-	@.ci/compiled $(E2E) -m "e2e and not slow" -n 4 --timeout 900 $(E2E_OF_NODES)
+	@.ci/compiled $(E2E) --part rest -m "e2e and not slow" -n 4 --timeout 900 $(E2E_OF_NODES)
 e2e-playbooks: $(READY)
-	@$(E2E) --part rest -n 2 $(E2E_OF_PLAYBOOKS)
+	@$(E2E) --part rest -m "e2e and not slow" -n 2 $(E2E_OF_PLAYBOOKS)
 
 # `make test-rest` gives these tests a low priority, so the usual time limit of a test is turned off.
 .PHONY: simulation
@@ -198,11 +210,11 @@ compiled: $(READY) ## compile the hot modules, and run their tests
 
 # `simulation` runs the first seeds of each kind.
 .PHONY: compiled-seeds
-compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 10 seeds, 10 of forwarding, 3 with cold data and 50 of the whole server
-	@.ci/compiled python -m tests.kit.sim --quiet --start 30 --seeds 10
-	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 10 --forwarding
-	@.ci/compiled python -m tests.kit.sim --quiet --start 14 --seeds 3 --cold
-	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 50 --server
+compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 4 seeds, 4 of forwarding, 1 with cold data and 20 of the whole server
+	@.ci/compiled python -m tests.kit.sim --quiet --processes 1 --start 30 --seeds 4
+	@.ci/compiled python -m tests.kit.sim --quiet --processes 1 --start 40 --seeds 4 --forwarding
+	@.ci/compiled python -m tests.kit.sim --quiet --processes 1 --start 14 --seeds 1 --cold
+	@.ci/compiled python -m tests.kit.sim --quiet --processes 1 --start 40 --seeds 20 --server
 
 .PHONY: compiled-all
 compiled-all: $(READY) ## run the unit tests, all tests with real nodes and the simulation with the hot modules compiled
@@ -220,8 +232,7 @@ deployment: $(MOLECULE_READY) ## run the Molecule scenario default, and check th
 
 .PHONY: local-clusters
 local-clusters: encryption ## also test `make cluster` with containers and with processes, and a rolling upgrade from the last release
-	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py \
-		tests/ansible/test_rolling_changes.py tests/formats tests/test_old_names.py
+	@pytest -q -m slow -n 2 --dist loadfile $(OF_LOCAL_CLUSTERS)
 
 .PHONY: encryption
 encryption: $(MOLECULE_READY) ## encrypt a cluster with the playbooks, reboot it, and search its raw disk for the data

@@ -81,6 +81,7 @@ def all_parts() -> list[Part]:
         target("bench-check", *HOSTING, *MANUAL, *TEST_FILES, *ANSIBLE, "molecule", "release"),
         target("bench-page", *HOSTING, *MANUAL, *TEST_FILES, "molecule", "release"),
         target("test-rest"),
+        target("test-slow", *HOSTING),
         target("compiled-all", *NOT_EXECUTED),
         target("coverage", *NOT_EXECUTED),
         target("libraries", *HOSTING, "molecule", "release"),

@@ -19,6 +19,7 @@ from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from tests.kit.event_loop import EventLoop
+from tests.kit.soak import thorough
 from tests.kit.thresholds import thresholds
 
 os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as in a node; further threads of numpy would only spin
@@ -26,7 +27,9 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as in a node; further threads of num
 settings.register_profile(
     "soak", settings.get_profile("default"), deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
-settings.register_profile("seeded", settings.get_profile("soak"), derandomize=True, database=None)
+settings.register_profile(
+    "seeded", settings.get_profile("soak"), derandomize=True, database=None, max_examples=thorough(100, otherwise=40)
+)
 settings.load_profile("seeded")
 
 

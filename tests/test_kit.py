@@ -92,18 +92,17 @@ def test_the_most_specific_entry_chooses_the_part_of_a_test() -> None:
     assert [parts.has_listed_tests("rest", path, entries) for path in paths] == [True, True, True, True, False]
 
 
-@pytest.mark.parametrize(("mark", "expected"), [("slow", "rest"), ("e2e", "quick")])
-def test_a_slow_test_is_left_to_the_second_part_without_an_entry(request, mark, expected) -> None:
-    """`make test` runs no slow test, but CI runs those of the image."""
-    request.node.add_marker(mark)
-    assert parts.part_of_item(request.node) == expected
+def test_an_entry_of_the_slow_tests_names_a_function_or_its_cases() -> None:
+    pattern = parts.pattern_of(["a.py::test_a", "a.py::test_b[1-*]"])
+    tests = ["test_a", "test_a[2]", "test_ab", "test_b[1-x]", "test_b[11-x]", "test_b"]
+    assert [test for test in tests if pattern.match(f"a.py::{test}")] == ["test_a", "test_a[2]", "test_b[1-x]"]
 
 
 def test_each_entry_of_the_parts_names_something_that_exists() -> None:
-    for entry in parts.ENTRIES:
-        path, _, test = entry.partition("::")
+    for entry in (*parts.ENTRIES, *parts.SLOW_ENTRIES):
+        path, _, test = entry.partition("[")[0].partition("::")
         assert (REPOSITORY / path).exists(), entry
-        assert not test or f"def {test.partition('[')[0]}(" in (REPOSITORY / path).read_text(encoding="utf-8"), entry
+        assert test in ("", "*") or f"def {test}(" in (REPOSITORY / path).read_text(encoding="utf-8"), entry
 
 
 def test_a_quick_test_cannot_use_a_program_that_its_setup_lacks(tmp_path: Path) -> None:

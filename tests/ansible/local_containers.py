@@ -11,7 +11,7 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -50,12 +50,13 @@ def ip(node: str) -> str:
     return f"{NETWORK}{10 + int(node[1:])}"
 
 
-def copy_inventory(root: Path) -> Path:
+def copy_inventory(root: Path, nodes: Sequence[str] = NODES) -> Path:
     """Return the directory of the copy. The nodes keep their files in `root`/data and `root`/config."""
     inventory = root / "inventory"
     shutil.copytree(PROJECT / "inventories" / "local", inventory)
     hosts = inventory / "hosts.yml"
-    hosts.write_text(hosts.read_text().replace("127.0.0.", NETWORK))
+    text = hosts.read_text().replace("127.0.0.", NETWORK)
+    hosts.write_text(re.sub(r"(?m)^ +(n\d): .*\n", lambda line: line[0] if line[1] in nodes else "", text))
     settings = inventory / "group_vars" / "elastickv.yml"
     own = {
         "elastickv_container_name": f"{NAME}-{{{{ inventory_hostname }}}}",
@@ -66,15 +67,15 @@ def copy_inventory(root: Path) -> Path:
     return inventory
 
 
-def containers() -> dict[str, dict[str, Any]]:
+def containers(nodes: Sequence[str] = NODES) -> dict[str, dict[str, Any]]:
     """Return what `docker inspect` says about the container of each node."""
-    found = json.loads(run("docker", "container", "inspect", *(f"{NAME}-{node}" for node in NODES)))
-    return dict(zip(NODES, found, strict=True))
+    found = json.loads(run("docker", "container", "inspect", *(f"{NAME}-{node}" for node in nodes)))
+    return dict(zip(nodes, found, strict=True))
 
 
-def assert_nothing_is_left(root: Path) -> None:
+def assert_nothing_is_left(root: Path, nodes: Sequence[str] = NODES) -> None:
     assert run("docker", "ps", "-a", "--quiet", "--filter", f"name={NAME}").strip() == ""
-    for node in NODES:
+    for node in nodes:
         assert list((root / "data" / node).iterdir()) == []
         assert list((root / "config" / node).iterdir()) == []
 

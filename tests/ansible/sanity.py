@@ -18,6 +18,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from tests.ansible.plugins import PROJECT
+from tests.kit.soak import thorough
 
 PROGRAMS = Path(sys.executable).parent
 HOME = PROJECT / "build" / "sanity"
@@ -25,6 +26,8 @@ HOME = PROJECT / "build" / "sanity"
 PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
 MUST_RUN = ("ansible-doc", "compile", "import", "pep8", "pylint", "validate-modules", "yamllint")
 """ansible-test only warns and succeeds if it cannot create the environment of a test, or finds no files for it."""
+LEFT_OUT = thorough((), otherwise=("pep8", "pylint", "runtime-metadata", "yamllint"))
+"""Only `make test-slow` runs these, because ruff, mypy, ansible-lint and yamllint check the same files."""
 
 PIP_VERSION = "24.2"
 GET_PIP = f"""\
@@ -65,14 +68,15 @@ def skipped_tests(collection: Path) -> list[str]:
         for case in ElementTree.parse(file).iter("testcase")
     ]
     ran = {case.attrib["name"].partition("-python-")[0] for case in cases if case.find("skipped") is None}
-    return [name for name in MUST_RUN if name not in ran]
+    return [name for name in MUST_RUN if name not in (*ran, *LEFT_OUT)]
 
 
 def main(options: list[str]) -> int | str:
     prepare_home()
     with tempfile.TemporaryDirectory() as directory:
         collection = unpack_collection(Path(directory))
-        command = [str(PROGRAMS / "ansible-test"), "sanity", "--local", "--python", PYTHON, "--junit", *options]
+        command = [str(PROGRAMS / "ansible-test"), "sanity", "--local", "--python", PYTHON, "--junit"]
+        command += options or [f"--skip-test={name}" for name in LEFT_OUT]
         environment = os.environ | {"HOME": str(HOME), "PATH": f"{PROGRAMS}{os.pathsep}{os.environ['PATH']}"}
         code = subprocess.run(command, cwd=collection, env=environment, stdin=subprocess.DEVNULL).returncode
         if not code and not options and (skipped := skipped_tests(collection)):

@@ -8,6 +8,7 @@ import pytest
 
 from tests.ansible.controller import SHORT_OUTPUT
 from tests.ansible.plugins import PROJECT
+from tests.kit.soak import thorough
 
 pytestmark = pytest.mark.e2e
 
@@ -15,7 +16,8 @@ pytestmark = pytest.mark.e2e
 def test_all_playbooks_and_inventories_can_be_read(controller):
     inventories = [f"--inventory={path}" for path in PROJECT.glob("inventories/*/") if path.is_dir()]
     assert inventories
-    playbooks = sorted(PROJECT.glob("playbooks/*.yml"))
+    # `make playbooks-lint` checks the syntax of all playbooks, too.
+    playbooks = sorted(PROJECT.glob(thorough("playbooks/*.yml", otherwise="playbooks/status.yml")))
     controller.playbook("--syntax-check", *inventories, *playbooks, ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED="true")
 
 

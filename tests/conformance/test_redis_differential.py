@@ -15,6 +15,7 @@ from tests.conformance.least_thresholds import NODES
 from tests.conformance.redis_commands import commands
 from tests.conformance.words import Words
 from tests.kit.references.redis_server import Server
+from tests.kit.soak import thorough
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +30,7 @@ def pair(pairs: Callable[[Server], Pair]) -> Pair:
     return pairs(Server.VALKEY)
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=thorough(60, otherwise=20), deadline=None, suppress_health_check=list(HealthCheck))
 @given(
     rng=st.randoms(use_true_random=False),
     count=st.integers(1, 12),
@@ -42,7 +43,7 @@ def test_random_lists_of_commands(pair: Pair, rng: Random, count: int, protocol:
     assert difference is None, f"\n{difference}"
 
 
-@pytest.mark.parametrize("seed", range(0, 60, 10))
+@pytest.mark.parametrize("seed", range(0, thorough(60, otherwise=20), 10))
 def test_long_lists_of_commands(pair: Pair, seed: int) -> None:
     for number in range(seed, seed + 10):
         difference = pair.play(
@@ -54,7 +55,7 @@ def test_long_lists_of_commands(pair: Pair, seed: int) -> None:
 @pytest.mark.parametrize("name", GROUPS)
 def test_long_lists_about_one_group(pairs: Callable[[Server], Pair], name: str) -> None:
     pair = pairs(GROUPS[name].server)
-    for number in range(8):
+    for number in range(thorough(8, otherwise=4)):
         plan = commands(Random(name + str(number)), 150, [name])
         difference = pair.play(plan, 2 + number % 2, small=number % 4 >= 2, batch=BATCHES[number % len(BATCHES)])
         assert difference is None, f"\nseed {name}{number}\n{difference}"

@@ -18,6 +18,7 @@ from tests.conformance.script_commands import Asked, play
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import Server, running_redis_server
+from tests.kit.soak import thorough
 
 RULES = Rules(Server.VALKEY)
 
@@ -74,7 +75,7 @@ def test_random_scripts(theirs: BlockingClient, seed: int) -> None:
 
 
 @pytest.mark.parametrize("role", NODES)
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", range(thorough(6, otherwise=2)))
 def test_with_the_least_thresholds(theirs: BlockingClient, seed: int, role: str) -> None:
     protocol = 2 + seed % 2
     with running_least_cluster(role) as ports, closing(BlockingClient(ports.redis)) as ours:

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from elastickv.drill.checker import Verdict, check
 from elastickv.drill.history import Operation, Outcome, Value
 from elastickv.drill.models import ILLEGAL, MODELS, AppendList, Counter, Model, Register, model_of
+from tests.kit.soak import thorough
 
 OK, FAIL, UNKNOWN = Outcome.OK, Outcome.FAIL, Outcome.UNKNOWN
 
@@ -207,7 +208,7 @@ def any_histories(draw: st.DrawFn) -> list[Operation]:
     return history
 
 
-@settings(max_examples=600, deadline=None)
+@settings(max_examples=thorough(600, otherwise=200), deadline=None)
 @given(any_histories())
 @example([op(0, 5, "set", "a"), op(0, 0, "get", None, "a"), op(0, 0, "get", None, None)])
 def test_fast_and_slow_agree_on_any_small_history(history: list[Operation]) -> None:

@@ -15,21 +15,6 @@ from tests.formats import contents, released
 from tests.kit import object_storage
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY
 
-WITH_OLD_SEGMENTS = [("killed",), ("backup", "end")]
-
-
-def cases(versions, *variants):
-    """Combine the versions with the variants, which are tuples of further parameters.
-
-    The data of format 5 repeat those of format 4, apart from the segments of indexes, which the killed nodes and the
-    backup also have. So the other cases of format 4 are left to `make e2e`.
-    """
-    return [
-        pytest.param(version, *variant, marks=[pytest.mark.slow] * (version == 4 and variant not in WITH_OLD_SEGMENTS))
-        for version in versions
-        for variant in variants or [()]
-    ]
-
 
 @pytest.fixture
 def unpacked(version, tmp_path):
@@ -82,7 +67,8 @@ def check_after_finalize(capsys, cluster, version, answers):
     assert contents.read(nodes[0], version) == answers
 
 
-@pytest.mark.parametrize(("version", "ended"), cases(released.COMMITS, ("stopped",), ("killed",)))
+@pytest.mark.parametrize("ended", ["stopped", "killed"])
+@pytest.mark.parametrize("version", released.COMMITS)
 def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, cluster, tmp_path, capsys):
     n1, n2, n3 = start(cluster, tmp_path / ended)
     status = healthy_status(capsys, n1)
@@ -129,10 +115,8 @@ def test_a_migrated_cluster_gets_a_secret_and_a_new_member(version, unpacked, cl
     assert not (n1.data_dir / "cluster-secret").exists()
 
 
-@pytest.mark.parametrize(
-    ("version", "source", "moment"),
-    cases(filter(None, released.COMMITS), ("backup", "end"), ("archive", "end"), ("archive", "step 1")),
-)
+@pytest.mark.parametrize(("source", "moment"), [("backup", "end"), ("archive", "end"), ("archive", "step 1")])
+@pytest.mark.parametrize("version", [version for version in released.COMMITS if version >= 1])
 def test_backups_and_archives_are_restored(version, source, moment, unpacked, cluster, tmp_path, capsys):
     node = cluster["n2"]
     restore(capsys, node, tmp_path / source, unpacked, moment)
@@ -144,7 +128,7 @@ def test_backups_and_archives_are_restored(version, source, moment, unpacked, cl
         contents.check_further_work(node, version)
 
 
-@pytest.mark.parametrize("version", cases(version for version in released.COMMITS if version >= 3))
+@pytest.mark.parametrize("version", [version for version in released.COMMITS if version >= 3])
 def test_an_archive_in_object_storage_is_restored(version, unpacked, cluster, tmp_path, capsys, monkeypatch):
     object_storage.use_password(monkeypatch, released.ARCHIVE_PASSWORD)
     nodes = {"end": cluster["n2"], "step 1": cluster["n3"]}

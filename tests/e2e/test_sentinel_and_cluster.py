@@ -23,6 +23,7 @@ import pytest
 from tests.kit import tools
 from tests.kit.certificates import Authority
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.soak import IS_THOROUGH
 
 pytestmark = pytest.mark.timeout(900)  # compiling the programs takes minutes on a busy machine
 
@@ -54,19 +55,21 @@ def java(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> list
 
 
 @pytest.fixture(scope="module")
-def programs(tmp_path_factory: pytest.TempPathFactory, java: list[str]) -> dict[tuple[str, ...], list[str]]:
-    """The command of the program for some libraries."""
-    built = tmp_path_factory.mktemp("programs")
+def programs(tmp_path_factory: pytest.TempPathFactory, request) -> dict[tuple[str, ...], list[str]]:
+    """The command of the program for some libraries. Only a thorough run has those that need a compiler."""
     tools.npm_ci(PROGRAMS / "node")
+    interpreted = {
+        ("redis-py",): [sys.executable, str(PROGRAMS / "python" / "clients.py")],
+        ("ioredis",): [tools.node(), str(PROGRAMS / "node" / "clients.mjs")],
+    }
+    if not IS_THOROUGH:
+        return interpreted
+    built = tmp_path_factory.mktemp("programs")
     # Go also compiles its standard library. This needs less time without optimisation and with fewer collections.
     go_build = [tools.program("go"), "build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"]
     tools.build([*go_build, "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0", GOGC="400")
-    return {
-        ("redis-py",): [sys.executable, str(PROGRAMS / "python" / "clients.py")],
-        ("ioredis",): [tools.node(), str(PROGRAMS / "node" / "clients.mjs")],
-        ("go-redis",): [f"{built}/go"],
-        ("jedis", "lettuce"): [*java, "Clients"],
-    }
+    java = request.getfixturevalue("java")
+    return interpreted | {("go-redis",): [f"{built}/go"], ("jedis", "lettuce"): [*java, "Clients"]}
 
 
 class Clients:

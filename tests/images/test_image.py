@@ -24,7 +24,7 @@ from tests.kit.eventually import wait_until
 from tests.kit.references import guide
 from tests.kit.tools import start_docker
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 IMAGE = "elastickv:latest"

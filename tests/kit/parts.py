@@ -1,6 +1,7 @@
 """A plugin of pytest that divides the tests between `make test` (--part quick) and `make test-rest` (--part rest).
 
-The second part has the tests in tests/rest.txt, and the slow ones. Every other test is in the first part.
+The second part has the tests in tests/rest.txt. Every other test is in the first part. The tests in tests/slow.txt get
+the mark `slow`, which both targets leave out.
 """
 
 import os
@@ -11,16 +12,26 @@ import pytest
 
 from tests.kit.tools import HIDDEN_ADVICE, HIDDEN_VARIABLE
 
-LIST = Path(__file__).parents[1] / "rest.txt"
+TESTS = Path(__file__).parents[1]
+
+
+def without_comments(text):
+    return list(filter(None, (line.partition("#")[0].strip() for line in text.splitlines())))
 
 
 def read_entries(text):
     """Return the part of each path or test ID in the list."""
-    lines = filter(None, (line.partition("#")[0].strip() for line in text.splitlines()))
-    return {line.removeprefix("!"): "quick" if line.startswith("!") else "rest" for line in lines}
+    return {line.removeprefix("!"): "quick" if line.startswith("!") else "rest" for line in without_comments(text)}
 
 
-ENTRIES = read_entries(LIST.read_text(encoding="utf-8"))
+def pattern_of(entries):
+    """Return a pattern for the IDs of these tests and of their cases."""
+    return re.compile("|".join(re.escape(entry).replace(r"\*", ".*") + r"(?:$|\[)" for entry in entries))
+
+
+ENTRIES = read_entries((TESTS / "rest.txt").read_text(encoding="utf-8"))
+SLOW_ENTRIES = without_comments((TESTS / "slow.txt").read_text(encoding="utf-8"))
+SLOW = pattern_of(SLOW_ENTRIES)
 
 
 def contains(outer, inner):
@@ -39,10 +50,6 @@ def has_listed_tests(part, path, entries=ENTRIES):
     return part in (part_of(path, entries), *inside)
 
 
-def part_of_item(item):
-    return "rest" if item.get_closest_marker("slow") else part_of(item.nodeid)
-
-
 def pytest_addoption(parser):
     parser.addoption("--part", choices=["quick", "rest"], help="only the tests of `make test`, or of `make test-rest`")
 
@@ -59,16 +66,16 @@ def pytest_runtest_makereport():
 def pytest_ignore_collect(collection_path, config):
     """A part does not even import a file that has none of its tests."""
     part = config.getoption("part")
-    if not part or has_listed_tests(part, os.path.relpath(collection_path, config.rootpath)):
-        return None
-    may_have_slow_tests = part == "rest" and (
-        collection_path.is_dir() or b"slow" in collection_path.read_bytes().lower()
-    )
-    return None if may_have_slow_tests else True
+    return None if not part or has_listed_tests(part, os.path.relpath(collection_path, config.rootpath)) else True
+
+
+def pytest_itemcollected(item):
+    if SLOW.match(item.nodeid):
+        item.add_marker(pytest.mark.slow)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     if part := config.getoption("part"):
-        config.hook.pytest_deselected(items=[item for item in items if part_of_item(item) != part])
-        items[:] = [item for item in items if part_of_item(item) == part]
+        config.hook.pytest_deselected(items=[item for item in items if part_of(item.nodeid) != part])
+        items[:] = [item for item in items if part_of(item.nodeid) == part]

@@ -78,6 +78,17 @@ def test_each_part_is_a_target():
     assert {part.arguments[0] for part in check.all_parts()} <= set(targets)
 
 
+def test_the_slow_tests_that_test_slow_ignores_run_in_other_parts():
+    targets = [part.name for part in check.all_parts() if part.arguments == (part.name,)]
+    done = subprocess.run(["make", "--dry-run", *targets], cwd=PROJECT, capture_output=True, text=True, check=True)
+    commands = done.stdout.splitlines()
+    (of_test_slow,) = (command for command in commands if '-m "not e2e and not molecule"' in command)
+    ignored = set(re.findall(r"--ignore=(\S+)", of_test_slow))
+    elsewhere = {word for command in commands if re.match("pytest .*-m slow ", command) for word in command.split()}
+    assert ignored
+    assert ignored <= elsewhere
+
+
 def test_only_the_scenario_endpoint_runs_alone():
     alone = [part.name for part in check.all_parts() if part.arguments[0] == "molecule" and part.at_once == 1]
     assert alone == ["molecule-endpoint"]

@@ -13,9 +13,12 @@ from tests.kit.sim.cold import cluster as cold
 from tests.kit.sim.cold.cluster import LOADS, ColdCluster
 from tests.kit.sim.cold.loads import FlushAll, LargeMgets, LargeWrites, MassExpiry
 from tests.kit.sim.page_cache import draw_slow_disk
+from tests.kit.sim.pinned import not_reached
 from tests.kit.sim.runner import first_violation, run_seed
 
 HOUR_NS = 3600 * 10**9
+QUICK = ()
+QUICK_WITH_FAULTS = ()
 MARKS = {
     "the event loop has waited for the disk",
     "a request is interrupted at a cold record",
@@ -41,12 +44,8 @@ def passed(seed, kind="cold"):
     return outcome
 
 
-def marks_not_reached(marks, seeds, kind):
-    """Run seeds only until all marks are reached."""
-    for seed in seeds:
-        if not (marks := marks.difference(passed(seed, kind).marks)):
-            break
-    return marks
+def marks_not_reached(marks, seeds, kind, pinned_as):
+    return not_reached(marks, seeds, lambda seed: passed(seed, kind).marks, file=__file__, pinned_as=pinned_as)
 
 
 @pytest.mark.parametrize("load", LOADS, ids=lambda load: load.__name__)
@@ -68,11 +67,12 @@ def test_a_seed_that_has_found_a_fault(seed):
 
 
 def test_the_seeds_reach_the_paths_of_cold_records():
-    assert marks_not_reached(MARKS, range(100), "cold") == set()
+    assert marks_not_reached(MARKS, (*QUICK, *range(100)), "cold", "QUICK") == set()
 
 
 def test_seeds_with_faults_reach_the_paths_of_cold_records():
-    assert marks_not_reached(MARKS_WITH_FAULTS, filter(draw_slow_disk, range(300)), "server") == set()
+    seeds = filter(draw_slow_disk, (*QUICK_WITH_FAULTS, *range(300)))
+    assert marks_not_reached(MARKS_WITH_FAULTS, seeds, "server", "QUICK_WITH_FAULTS") == set()
 
 
 def test_the_same_seed_is_the_same_run():

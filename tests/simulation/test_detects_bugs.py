@@ -6,7 +6,6 @@ a history that is not linearizable, a node that stops, or a cluster that does no
 
 import os
 import random
-import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
@@ -51,6 +50,7 @@ from elastickv.transport.base import Hello, Refusal
 from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.loop import NodeClock
+from tests.kit.sim.pinned import pin_bug
 from tests.kit.sim.profile import draw
 from tests.kit.sim.runner import SECONDS, first_violation, founders
 
@@ -68,9 +68,8 @@ WRITES = {"voters": 3, "reads": 0.3, "fault_seconds": 1.5, "log_retain": 500, "t
 def inject(seed: int, *faults: str, **changes: Any) -> Callable[[Injection], Injection]:
     """Declare a function that injects a bug.
 
-    `seed` has found it and is tried first, which saves time. It may no longer find it after the code has changed. Then
-    the test tries all seeds up to SEEDS and still passes, but `python -m tests.simulation.test_detects_bugs` prints the
-    seeds that find the bugs now.
+    `seed` has found it and is tried first, which saves time. If it no longer finds it, the test tries all SEEDS
+    (`tests.kit.sim.pinned`).
 
     `faults` are the only kinds of faults in the run, and `changes` are other settings of the profile. About one in a
     hundred ordinary seeds would find the bug as well, but that would take too long here.
@@ -570,7 +569,9 @@ def first_failure(seeds: Iterable[int], changes: dict[str, Any]) -> tuple[int, s
 def test_the_simulation_finds_the_bug(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     function, seed, changes = BUGS[name]
     function(monkeypatch)
-    assert first_failure([seed, *SEEDS], changes) is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    found = first_failure([seed, *SEEDS], changes)
+    assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    pin_bug(function, found[0])
 
 
 @pytest.mark.slow
@@ -578,10 +579,3 @@ def test_the_simulation_finds_the_bug(name: str, monkeypatch: pytest.MonkeyPatch
 def test_without_the_bug_the_same_seed_passes(name: str) -> None:
     _, seed, changes = BUGS[name]
     assert first_failure([seed], changes) is None
-
-
-if __name__ == "__main__":
-    for name, (function, seed, changes) in BUGS.items():
-        with pytest.MonkeyPatch.context() as patch:
-            function(patch)
-            sys.stdout.write(f"{first_failure([seed, *SEEDS], changes)} {name}\n")

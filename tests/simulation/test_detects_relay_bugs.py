@@ -13,6 +13,7 @@ from elastickv.relay.frames import Link
 from elastickv.relay.server import IncomingRequest, RelayServer, _Receipts
 from tests.kit.compiled import needs_source
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
+from tests.kit.sim.pinned import pin_bug
 from tests.kit.sim.runner import first_violation
 
 BUGS = {}
@@ -22,8 +23,7 @@ SEEDS = range(500)
 def inject(seed, *kinds, **changes):
     """Declare a function that injects a bug. `seed` has found it and is tried first.
 
-    `kinds` are the requests of the run, and `changes` are settings of the profile.
-    `python -m tests.simulation.test_detects_relay_bugs` prints the seeds that find the bugs now."""
+    `kinds` are the requests of the run, and `changes` are settings of the profile."""
 
     def declare(function):
         BUGS[function.__name__] = function, seed, {"kinds": kinds, **changes}
@@ -189,7 +189,9 @@ def first_failure(seeds, changes):
 def test_the_simulation_finds_the_bug(name, monkeypatch):
     function, seed, changes = BUGS[name]
     function(monkeypatch)
-    assert first_failure([seed, *SEEDS], changes) is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    found = first_failure([seed, *SEEDS], changes)
+    assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    pin_bug(function, found[0])
 
 
 @pytest.mark.slow
@@ -197,10 +199,3 @@ def test_the_simulation_finds_the_bug(name, monkeypatch):
 def test_without_the_bug_the_same_seed_passes(name):
     _, seed, changes = BUGS[name]
     assert first_failure([seed], changes) is None
-
-
-if __name__ == "__main__":
-    for name, (function, _, changes) in BUGS.items():
-        with pytest.MonkeyPatch.context() as patch:
-            function(patch)
-            sys.stdout.write(f"{name}: {first_failure(SEEDS, changes)}\n")

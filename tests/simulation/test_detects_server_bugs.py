@@ -25,6 +25,7 @@ from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.json.arrays import StoredArray
 from elastickv.redis_api.values.json.parts import Parts
 from tests.kit.compiled import needs_source
+from tests.kit.sim.pinned import pin_bug
 from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
 
@@ -34,9 +35,7 @@ SEEDS = range(3000)
 
 def inject(seed, *needs):
     """Declare a function that injects a bug. `seed` has found it and is tried first. After it, only seeds are
-    tried that have the features and faults in `needs`.
-
-    `python -m tests.simulation.test_detects_server_bugs [NAME ...]` prints the seeds that find the bugs now."""
+    tried that have the features and faults in `needs`."""
 
     def declare(function):
         BUGS[function.__name__] = function, seed, needs
@@ -213,10 +212,4 @@ def test_the_simulation_finds_the_bug(name):
         found = first_violation(clusters(name))
     assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
     assert first_violation([ServerCluster(found[0])]) is None, "the seed also fails without the bug"
-
-
-if __name__ == "__main__":
-    for name in sys.argv[1:] or BUGS:
-        with pytest.MonkeyPatch.context() as monkeypatch:
-            BUGS[name][0](monkeypatch)
-            sys.stdout.write(f"{name}: {first_violation(clusters(name))}\n")
+    pin_bug(BUGS[name][0], found[0])

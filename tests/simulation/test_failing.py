@@ -1,10 +1,8 @@
 """While an operation of one node fails, no refused request takes effect, and each copy shows one moment.
 
 python -m tests.kit.sim --failing --seeds 20000               any number of seeds
-python -m tests.simulation.test_failing [NAME ...]            the first seed that finds each bug now
 """
 
-import sys
 from collections import Counter
 from itertools import chain
 
@@ -26,6 +24,7 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.failing.cluster import FailingCluster
 from tests.kit.sim.failing.copies import KINDS
 from tests.kit.sim.failing.operations import OPERATIONS
+from tests.kit.sim.pinned import pin_bug
 from tests.kit.sim.runner import first_violation, run_seed
 
 pytestmark = needs_source
@@ -121,8 +120,4 @@ def test_the_simulation_finds_the_bug(name):
     found = find(name, chain([BUGS[name][1]], SEEDS))
     assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
     assert first_violation([FailingCluster(found[0])]) is None, "the seed also fails without the bug"
-
-
-if __name__ == "__main__":
-    for name in sys.argv[1:] or BUGS:
-        sys.stdout.write(f"{name}: {find(name, SEEDS)}\n")
+    pin_bug(BUGS[name][0], found[0])

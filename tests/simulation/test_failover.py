@@ -10,8 +10,10 @@ from elastickv.raft.types import Role
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.profile import ELECTION_SECONDS, LEASE_WINDOW_SECONDS, draw
 from tests.kit.sim.runner import founders
+from tests.kit.soak import thorough
 
 BEGIN_SECONDS = 4.0
+SEEDS = range(thorough(10, otherwise=2))
 
 
 def quiet_cluster(seed: int, then: Callable[[Cluster], None]) -> Cluster:
@@ -29,7 +31,7 @@ def quiet_cluster(seed: int, then: Callable[[Cluster], None]) -> Cluster:
     return cluster
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_a_killed_leader_is_replaced_before_the_election_timeout(seed: int) -> None:
     serving_after: list[float] = []
 
@@ -50,7 +52,7 @@ def test_a_killed_leader_is_replaced_before_the_election_timeout(seed: int) -> N
     assert LEASE_WINDOW_SECONDS - 0.25 < serving_after[0] < ELECTION_SECONDS
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_a_follower_without_a_connection_to_the_leader_does_not_replace_it(seed: int) -> None:
     terms: list[int] = []
     roles: list[Role] = []

@@ -8,12 +8,11 @@ from collections import Counter
 
 import pytest
 
-from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.forwarding.faults import FURTHER_FAULTS, LEADER_FAULTS
 from tests.kit.sim.forwarding.impatience import ImpatientClient
 from tests.kit.sim.forwarding.requests import FEEDERS, KINDS
-from tests.kit.sim.runner import run_seed
+from tests.kit.sim.pinned import run_until_enough
 
 SEEDS = 40
 LOSSES = ("kill", "power_loss", "pause", "isolate", "transfer")
@@ -23,11 +22,11 @@ WITH_RECEIPTS = tuple(kind for kind in KINDS if kind not in ("large_reply", "lar
 
 
 def test_the_seeds_pass_and_reach_every_kind_of_request_fault_and_outcome():
-    counts = Counter()
-    for seed in range(SEEDS):
-        outcome = run_seed(seed, "forwarding")
-        assert isinstance(outcome, Result), str(outcome)
-        counts.update(outcome.counts)
+    run_until_enough(range(SEEDS), "forwarding", check_what_is_reached)
+
+
+def check_what_is_reached(results):
+    counts = sum((Counter(result.counts) for result in results), Counter())
     assert all(counts[f"request: {kind}"] > 10 for kind in (*KINDS, *FEEDERS.values())), counts
     assert all(counts[f"fault: {kind}"] for kind in LEADER_FAULTS + FURTHER_FAULTS), counts
     assert counts["writes that were given up"] > 10, counts

@@ -1,12 +1,10 @@
 """Under all faults, each search equals the model at its place in the order of requests. Planted bugs are found.
 
 python -m tests.kit.sim --search --seeds 10000        any number of seeds
-python -m tests.simulation.test_search                the seeds that reach the marks and find the bugs now
 """
 
 import asyncio
 import os
-import sys
 from collections import Counter
 from dataclasses import replace
 from itertools import chain, count
@@ -23,12 +21,12 @@ from elastickv.runtime.store import GroupStore
 from tests.kit.compiled import IS_COMPILED, needs_source
 from tests.kit.sim import coverage
 from tests.kit.sim.cluster import Result
+from tests.kit.sim.pinned import not_reached, pin_bug
 from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
 QUICK = (2, 17, 5, 21, 22, 37, 168, 190, 2_000_013, 2_000_030, 2_000_043, 2_000_049, 2_000_069, 2_000_088, 2_000_093)
-"""The first two have a failing operation and a damaged state."""
 SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
@@ -58,15 +56,15 @@ def passed(seed, kind="search"):
 
 @needs_source  # for the seeds in which an operation fails
 def test_the_seeds_pass_and_reach_all_marks_of_search():
-    """If a change moves the marks to other seeds, this takes longer until QUICK has these."""
-    counts, missing = Counter(), marks_of_search() | set(KINDS) | COUNTED
-    for seed in chain(QUICK, SEEDS):
+    counts = Counter()
+
+    def reached_by(seed):
         outcome = passed(seed)
         counts.update(outcome.counts)
-        missing -= {*outcome.marks, *outcome.counts, type(build(seed, "search"))}
-        if not missing:
-            break
-    assert not missing
+        return {*outcome.marks, *+Counter(outcome.counts), type(build(seed, "search"))}
+
+    wanted = marks_of_search() | set(KINDS) | COUNTED | {"still being filled"}
+    assert not not_reached(wanted, chain(QUICK, SEEDS), reached_by, file=__file__, pinned_as="QUICK")
     assert counts["FT.SEARCH with results"] > counts["still being filled"] > 0, counts
 
 
@@ -185,14 +183,4 @@ def test_the_simulation_finds_the_bug(name):
     found = find(name, chain([seed], seeds))
     assert found is not None, f"{name} was not noticed in {len(seeds)} seeds"
     passed(found[0])
-
-
-if __name__ == "__main__":
-    marks = {seed: marks_of_search() & set(passed(seed).marks) for seed in SEEDS[:120]}
-    quick = []
-    while best := max(marks.values(), key=len):
-        quick.append(next(seed for seed in marks if marks[seed] == best))
-        marks = {seed: some - best for seed, some in marks.items()}
-    sys.stdout.write(f"the marks: {quick}\n")
-    for name in BUGS:
-        sys.stdout.write(f"{name}: {find(name, SEEDS)}\n")
+    pin_bug(BUGS[name][0], found[0])

@@ -12,6 +12,7 @@ import pytest
 
 from tests.kit.sim.__main__ import main
 from tests.kit.sim.cluster import Result
+from tests.kit.sim.pinned import run_until_enough
 from tests.kit.sim.runner import Failure, run_seed, run_seeds
 from tests.kit.sim.server.cluster import FEATURES, ServerCluster
 from tests.kit.sim.server.journals import Read, Write, check_journals
@@ -25,14 +26,15 @@ SEED_WITH_ONE_BYTE_BUFFERS = 1002945
 
 
 def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
-    counts, commands = Counter(), set()
     features = {seed: ServerCluster(seed).features for seed in range(200)}
     of_each = [seed for name in FEATURES for seed in [one for one in features if name in features[one]][:3]]
-    for seed in sorted({*range(QUICK), *of_each}):
-        outcome = run_seed(seed, "server")
-        assert isinstance(outcome, Result), str(outcome)
-        counts.update(outcome.counts)
-        commands.update(outcome.commands)
+    run_until_enough(sorted({*range(QUICK), *of_each}), "server", check_what_is_reached)
+
+
+def check_what_is_reached(results):
+    assert {name for result in results for name in ServerCluster(result.seed).features} >= FEATURES.keys()
+    counts = sum((Counter(result.counts) for result in results), Counter())
+    commands = {name for result in results for name in result.commands}
     assert len(commands) > 120
     assert sum(name.startswith("json.") for name in commands) > 15
     assert all(counts[f"request: {kind}"] for kind in ("multi", "watch", "scripts", "large", "wait", "examples")), (

@@ -17,6 +17,7 @@ from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.types import Entry, HardState, SnapshotMeta
 from elastickv.storage.disk_log import DiskLog
 from tests.kit.fakes.crash_disk import CrashDisk, write_files
+from tests.kit.soak import thorough
 
 SEGMENT_BYTES = 2048
 """Small, so that the files are often full."""
@@ -100,7 +101,7 @@ def test_a_crash_before_and_after_each_change_of_the_files(tmp_path: Path) -> No
 
         disk.before_change = crash
         with opened(tmp_path / "log") as log:
-            for _ in range(150):
+            for _ in range(thorough(150, otherwise=50)):
                 change = Change(rng, model)
                 before, model = model, copy_of(model)
                 change.make(model)

@@ -1,6 +1,7 @@
 """What scripts cannot access, and what they cannot change for later scripts."""
 
 import hashlib
+from itertools import cycle, product
 
 import pytest
 
@@ -9,6 +10,7 @@ from elastickv.redis_api.scripting.scripts import scripts_of
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.soak import thorough
 
 FILL = (
     "local t = {} "
@@ -245,8 +247,10 @@ def test_unpack_with_too_large_ranges_is_an_error(server: DirectClient, bounds: 
     assert server.eval(f"return {{pcall(unpack, {{}}, {bounds})}}") in ([1], [None, b"too many results to unpack"])
 
 
-@pytest.mark.parametrize("call", ["find", "match", "gsub", "gmatch"])
-@pytest.mark.parametrize("item", ["a?", "(", "()", "a*", "[a]-"])
+CALLS, ITEMS = ["find", "match", "gsub", "gmatch"], ["a?", "(", "()", "a*", "[a]-"]
+
+
+@pytest.mark.parametrize(("call", "item"), [*thorough(product(CALLS, ITEMS), otherwise=zip(cycle(CALLS), ITEMS))])
 def test_no_pattern_recurses_until_the_process_ends(server: DirectClient, call: str, item: str) -> None:
     by = ", ''" if call == "gsub" else ""
     script = f"local f = string.{call}('a', string.rep('{item}', 200000){by}) if type(f) == 'function' then f() end"
