@@ -51,6 +51,7 @@ _SITE: Final = f"{PLAYBOOK}site"
 _REPLACING: Final = "members.md#replace-a-lost-disk-or-machine"
 _MOVING: Final = "members.md#move-a-node-to-another-address"
 _LINKS: Final = "runbooks.md#elastickvlinkfault"
+_HIDDEN_SPACE: Final = "Further lines name [hidden space](runbooks.md#hidden-space) if there is much of it."
 _READ_THE_LOG: Final = Way(
     "Read the log of the member, and check its disk and the network between the member and the leader. The member "
     "catches up by itself when the cause is gone."
@@ -377,6 +378,7 @@ _NODE: Final = {
         "The node has too little disk space. Clients can still use the node ([what "
         "happens](#what-happens-after-a-failure)).",
         (Way("Delete data, or enlarge the disk. The node accepts data again without a restart."),),
+        more=_HIDDEN_SPACE,
     ),
     Code.SPACE_UNKNOWN: Entry(
         "`the free space of the data directory cannot be determined: …`",
@@ -612,6 +614,13 @@ _WARNINGS: Final = {
         "`n2 has … GB of free disk space, … % of the disk`",
         "Less than 10 % of the disk is free.",
         (Way("Delete data, or enlarge the disk."),),
+        more=_HIDDEN_SPACE,
+    ),
+    Code.MAXMEMORY_REACHED: Entry(
+        "`the data have reached maxmemory (…), so Redis commands that add data fail`",
+        "The data of all three APIs count towards `maxmemory`, and the eviction policy finds nothing to evict.",
+        (Way("Delete data, raise `maxmemory`, or set a `maxmemory-policy` that evicts keys."),),
+        more=_HIDDEN_SPACE,
     ),
     Code.LAGGING: Entry(
         "`n2 has not applied the last … entries of the log yet`, `… and is … behind`",
@@ -755,6 +764,16 @@ _WARNINGS: Final = {
             Way("Otherwise look for errors in the leader's log, and give it more CPU time or fewer writes."),
         ),
         more="See [background work](sizing.md#background-work).",
+    ),
+    Code.WORK_LACKS_ROOM: Entry(
+        "`the background work … waits: … must have … MiB more free, so that clients keep their room`",
+        "The leader cannot fill, rewrite or merge an index, or restore a table, without taking the space that writes "
+        "need. A new index stays incomplete meanwhile, and the others keep their former state.",
+        (
+            Way("Delete data, enlarge the leader's disk, or raise `maxmemory`. The work then goes on by itself."),
+            Way("After `rewriting` has ended, you can lower `maxmemory` again."),
+        ),
+        more="See [background work and space](sizing.md#background-work-and-space).",
     ),
     Code.DOUBTFUL_SETTING: Entry(
         "`the other members cannot reach the Redis listener at …`, "

@@ -15,6 +15,7 @@ from elastickv.admin.catalog import CATALOG, SILENT_STRANGER, START, STILL_HEARD
 from elastickv.admin.catching_up import catching_up
 from elastickv.admin.client import Report, with_codes
 from elastickv.admin.cluster import leader_of, lost_data, own_answers, stuck_members, summary, upgrade_of
+from elastickv.admin.hidden_space import with_hidden_space
 from elastickv.admin.link_faults import LinkFaults, remedy_for
 from elastickv.admin.other_clusters import strangers, two_clusters
 from elastickv.admin.playbooks import PLAIN, Playbooks
@@ -73,7 +74,7 @@ def notices(
             for finding in found
         ]
     found += _comparison(answers) + _repairs(answers, playbooks)
-    found += _space(answers)
+    found = [with_hidden_space(finding, answers) for finding in found + _space(answers)]
     found += _certificates(answers, now, playbooks)
     found += _lags(reports, problems)
     if upgrade := upgrade_of(reports):

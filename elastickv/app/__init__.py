@@ -46,6 +46,7 @@ async def _serve(settings: Settings, load: Callable[[], Settings]) -> int:
     try:
         await node.start()
         watchdog.start()
+        node.hidden_space.start()
         # The objects made so far live as long as the process, so the garbage collector need not visit them again.
         gc.collect()
         gc.freeze()

@@ -201,6 +201,8 @@ class NodeMetrics:
         if (space := parts.group.reserve.free_and_total) is not None:
             yield m.STORAGE_FREE_BYTES(space[0], group_id)
             yield m.STORAGE_DISK_BYTES(space[1], group_id)
+        for reason, size in parts.hidden_space.figures.items():
+            yield m.STORAGE_HIDDEN_BYTES(size, group_id, reason)
         facts = parts.facts()
         if (restorable := facts["archive_restorable"]) is not None:
             yield m.ARCHIVE_RESTORABLE(restorable)

@@ -158,6 +158,7 @@ class Node(Parts):
         self.relay.client.stop()
         self.replica.begin_to_stop()
         await self.comparisons.stop()
+        await self.hidden_space.stop()
         await self.transport.stop()
         self.figures.recorder.stop()
         await self.figures.server.close()

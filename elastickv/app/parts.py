@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 from elastickv import __version__, format_0
+from elastickv.app.hidden_space.monitor import HiddenSpace
 from elastickv.app.integrity import IntegrityMonitor
 from elastickv.app.memory import MemoryShares
 from elastickv.app.readiness import Readiness
@@ -25,6 +26,7 @@ from elastickv.network.tls import Tls, TlsFiles
 from elastickv.observability.memory import own_memory, total_memory
 from elastickv.observability.sources import GrpcCounts
 from elastickv.observability.status import Facts, with_warnings
+from elastickv.observability.texts import size_text
 from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.problems import Code, Problem
 from elastickv.redis_api.execution.state import NodeFacts
@@ -70,6 +72,7 @@ class Parts:
         self.port = SharedPort(self.transport.accept, self.tls, self.budget)
         self.comparisons = Comparisons(self.group, self.transport, settings.storage.compare_interval)
         self.soundness = IntegrityMonitor(self.group, self.comparisons, settings.storage.compare_interval)
+        self.hidden_space = HiddenSpace(self.group)
         self.warnings = [Problem(Code.DOUBTFUL_SETTING, text) for text in settings.warnings]
         self.warnings += format_0.warnings(self.data_dir)
         self.control = GroupControl(self.group, shutdown, self.facts)
@@ -180,7 +183,8 @@ class Parts:
         of_apis = self.redis.warnings() + self.dynamo.scheduler.warnings() + self.grpc.scheduler.warnings()
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
-            **with_warnings(self.soundness.facts(), self.warnings + of_apis + self._open_apis()),
+            **with_warnings(self.soundness.facts(), self.warnings + of_apis + self._open_apis() + self._maxmemory()),
+            "hidden_bytes": self.hidden_space.figures,
             "certificate_expires": expires,
             "certificate_renewal_due": self.tls.renewal_due if self.tls is not None else 0,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
@@ -190,6 +194,13 @@ class Parts:
             "archivers": self.replica.archives.archivers(self.data_dir.cluster_id, self.control.steady_ms()),
             "atomic_transactions": True,
         }
+
+    def _maxmemory(self) -> list[Problem]:
+        memory = self.redis.state.memory
+        if not (memory.exceeded and self.store.serving):
+            return []
+        text = f"the data have reached maxmemory ({size_text(memory.maximum)}), so Redis commands that add data fail"
+        return [Problem(Code.MAXMEMORY_REACHED, text)]
 
     def _open_apis(self) -> list[Problem]:
         return self.settings.open_apis(

@@ -404,6 +404,13 @@ STORAGE_RECLAIMABLE_BYTES = _gauge(
     "Free pages in the database file, which `elastickv defrag` would return to the file system.",
     "group",
 )
+STORAGE_HIDDEN_BYTES = _gauge(
+    "elastickv_storage_hidden_bytes",
+    "An estimate of the space that is kept for history or awaits a purge, for each "
+    "[reason](runbooks.md#hidden-space), such as `grpc_history`.",
+    "group",
+    "reason",
+)
 STORAGE_COLD = _gauge(
     "elastickv_storage_cold", "1 while a part of the database file is not in the page cache.", "group"
 )

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, fields
+from enum import StrEnum, auto
 from typing import Any, Final, NotRequired, TypedDict, cast
 
 from elastickv.long_work import Progress
@@ -12,9 +13,23 @@ _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
     "strangers", "leader_zones", "member_zones", "member_lags", "warning_codes", "cannot_catch_up_codes",
-    "not_ready_codes", "not_ready_faults", "archivers", "long_work", "absence_seconds_left",
+    "not_ready_codes", "not_ready_faults", "archivers", "long_work", "absence_seconds_left", "hidden_bytes",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
+
+
+class Hidden(StrEnum):
+    """Why space is taken although no key or item shows it. docs/runbooks.md explains each reason."""
+
+    GRPC_HISTORY = auto()
+    DYNAMODB_STREAMS = auto()
+    DYNAMODB_BACKUPS = auto()
+    DYNAMODB_DELETED = auto()
+    REDIS_DELETED = auto()
+    REDIS_EXPIRED = auto()
+    SEARCH_DELETED = auto()
+    LOG_FOR_ARCHIVE = auto()
+    LOG_FOR_MEMBER = auto()
 
 
 class Repair(TypedDict):
@@ -113,6 +128,9 @@ class Facts(TypedDict, total=False):
     """The size of the state on disk; 0 when it is unknown."""
     reclaimable_bytes: int
     """How much of `state_bytes` `elastickv defrag` would return to the file system."""
+    hidden_bytes: dict[str, int]
+    """An estimate of the space that is kept for history or awaits a purge, for each reason (`Hidden`) that the node
+    could measure; empty for earlier releases."""
     certificate_expires: float | None
     """The earliest expiry in the chain, in Unix time; 0 without TLS, None when it is unknown."""
     certificate_renewal_due: float | None
@@ -277,6 +295,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
         "state_bytes": int(stats.get("state_bytes", "0")),
         "reclaimable_bytes": int(stats.get("reclaimable_bytes", "0")),
+        "hidden_bytes": json.loads(stats.get("hidden_bytes", "{}")),
         "certificate_expires": time("certificate_expires"),
         "certificate_renewal_due": time("certificate_renewal_due"),
         "certificate_authority": stats.get("certificate_authority", ""),
