@@ -441,6 +441,9 @@ class Thresholds:
     """The records of a larger state are sorted by a child process, whose start takes a fifth of a second."""
     cold_state_percent: int = _threshold(10, least=0)
     """If this much of the file is not cached, a backup or a digest reads it in the order of its pages, and sorts."""
+    long_disk_wait_ns: int = _threshold(150_000_000, least=0)
+    reader_rest_ns: int = _threshold(500_000_000, least=0)
+    """While requests wait longer than `long_disk_wait_ns` on average, a backup or a digest rests for this time."""
     reader_growth_percent: int = _threshold(10, least=0)
     reader_growth_bytes: int = _threshold(1 << 20, least=0)
     """When the file has grown by both during a snapshot or a backup, what is left to send moves to a scratch file."""

@@ -50,6 +50,8 @@ class Pace:
     def __init__(self, stop: threading.Event, *, shares_interpreter: bool = True) -> None:
         self.stop = stop
         """Setting this, on any thread, makes `pause` raise Stopped."""
+        self.rest_seconds = 0.0
+        """Setting this, on any thread, makes the next `pause` so much longer."""
         self._processor_factor = 2 if shares_interpreter else 0
         self._has_ended = False
         self._disk_seconds = 0.0
@@ -67,6 +69,10 @@ class Pace:
     def pause(self) -> None:
         if self._has_ended or self.stop.is_set():
             raise Stopped
+        if self.rest_seconds:
+            seconds, self.rest_seconds = self.rest_seconds, 0.0
+            if self.stop.wait(seconds):
+                raise Stopped
         processor_seconds = time.thread_time() - self._processor_began if self._thread == threading.get_ident() else 0
         due = max(self._disk_seconds / _DISK_SHARE, self._processor_factor * processor_seconds)
         if due < _SHORTEST_PAUSE_SECONDS:

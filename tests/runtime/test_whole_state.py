@@ -1,5 +1,6 @@
 """Backups and digests get the same records from a scan, from sorting, and from sorting in a child process."""
 
+import asyncio
 import os
 import signal
 import subprocess
@@ -14,7 +15,9 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
 from elastickv.kv.write_buffer import WriteBuffer
 from elastickv.long_work import Kind, Work
+from elastickv.observability.durations import Durations
 from elastickv.runtime.copies import past_state
+from elastickv.runtime.copies.guard import _Guard
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.whole_state import WholeState
 from elastickv.storage.backup_file import encode_pairs
@@ -100,6 +103,33 @@ def test_a_file_of_lmdb_1_is_scanned(tmp_path, whole_state):
         change(engine, Random(1), 1000)
         with whole_state(engine) as (state, right):
             assert data_of(state.steps()) == right
+
+
+@pytest.mark.parametrize("limits", [{}, IN_THE_NODE, IN_A_CHILD])
+def test_a_reader_rests_before_it_goes_on(engine, whole_state, limits, monkeypatch):
+    with thresholds(**limits), whole_state(engine) as (state, right):
+        steps, waits = state.steps(), []
+        monkeypatch.setattr(state._pace.stop, "wait", waits.append)
+        monkeypatch.setattr(state._work, "advance", lambda _: state.rest(7))
+        assert data_of(steps) == right
+    assert waits.count(7) > 5
+
+
+async def test_a_reader_rests_while_requests_wait_long_but_not_all_the_time():
+    waits, rests, loop = Durations(), [], asyncio.get_running_loop()
+    view = SimpleNamespace(cold=SimpleNamespace(fetcher=SimpleNamespace(waits=waits)))
+    reserve, whole = SimpleNamespace(size_of_state=int), SimpleNamespace(rest=rests.append)
+    guard = _Guard(SimpleNamespace(view=view, loop=loop), reserve, None, whole, Kind.BACKUP)
+
+    def rests_in_a_minute(wait_ms):
+        rests.clear()
+        for _ in range(600):
+            loop.skipped += 0.1
+            waits.observe(wait_ms * 10**6, 50)
+            guard._yield_to_clients()
+        return sum(rests)
+
+    assert (rests_in_a_minute(100), 35 < rests_in_a_minute(200) <= 40, rests_in_a_minute(0)) == (0, True, 0)
 
 
 def test_a_child_that_is_killed_fails_the_backup(engine, whole_state):

@@ -5,7 +5,7 @@ whole_state     reads all of it, by a scan or by sorting
 sorted_records  sorts the records of a database file
 sorting_process does that in a child process
 encoded         the form in which the records are returned
-space_guard     watches the disk space meanwhile
+guard           watches the disk space and the clients meanwhile
 backups         encodes a backup, and the log entries for an archive
 digests         calculates a hash of all data
 """

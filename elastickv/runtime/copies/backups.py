@@ -17,8 +17,8 @@ from elastickv.long_work import Kind
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.copies.encoded import joined
+from elastickv.runtime.copies.guard import reading_all
 from elastickv.runtime.copies.past_state import PastState, on_disk
-from elastickv.runtime.copies.space_guard import reading_all
 from elastickv.runtime.copies.whole_state import WholeState
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve

@@ -10,8 +10,8 @@ from elastickv.kv.ports import Digest
 from elastickv.long_work import Kind
 from elastickv.process.tasks import on_thread
 from elastickv.runtime.copies.encoded import Encoded, encode
+from elastickv.runtime.copies.guard import reading_all
 from elastickv.runtime.copies.past_state import PastState, on_disk
-from elastickv.runtime.copies.space_guard import reading_all
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica

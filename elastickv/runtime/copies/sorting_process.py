@@ -1,10 +1,11 @@
 """Runs `SortedRecords` in a child process, so that the node's interpreter stays free for the clients.
 
-    node   THRESHOLDS, tree, start                            changes …  None
-    child                           _Progress …  their size                    Encoded …  None
+    node   THRESHOLDS, tree, start               None …              changes …  None
+    child                           _Progress …          their size                   Encoded …  None
 
-Each message is a pickle after its length. The child may send an error instead of any message. It ends when the node
-closes the socket, so it never outlives the node.
+Each message is a pickle after its length. The node answers each `_Progress`, and does so late to make the child rest.
+The child may send an error instead of any message. It ends when the node closes the socket, so it never outlives the
+node.
 """
 
 from __future__ import annotations
@@ -93,10 +94,10 @@ class _Channel:
 class SortingProcess:
     """Implements `Sorting`."""
 
-    def __init__(self, stop: threading.Event) -> None:
+    def __init__(self, pace: Pace) -> None:
         """Raises OSError."""
         self.scratch_bytes = 0
-        self._stop = stop
+        self._pace = pace
         own_end, other_end = socket.socketpair()
         with other_end:
             try:
@@ -116,6 +117,8 @@ class SortingProcess:
         while isinstance(message := self._receive(), _Progress):
             work.advance(message.further_bytes)
             self.scratch_bytes = message.scratch_bytes
+            self._pace.pause()
+            self._send(None)
         return int(message)
 
     def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
@@ -129,7 +132,7 @@ class SortingProcess:
             self._channel.send(message)
 
     def _receive(self) -> Any:
-        if self._stop.is_set():
+        if self._pace.stop.is_set():
             raise Stopped
         try:
             message = self._channel.receive()
@@ -158,13 +161,21 @@ class _ReportedWork(Work):
         self._records = records
         self._unreported_bytes = 0
         self._reported_at = time.monotonic()
+        self._is_answered = True
 
     def advance(self, size_bytes: int) -> None:
         self._unreported_bytes += size_bytes
         if time.monotonic() - self._reported_at >= _PROGRESS_SECONDS:
             self.report()
 
+    def await_answer(self) -> None:
+        if not self._is_answered:
+            self._channel.receive()
+            self._is_answered = True
+
     def report(self) -> None:
+        self.await_answer()
+        self._is_answered = False
         self._channel.send(_Progress(self._unreported_bytes, self._records.scratch_bytes))
         self._unreported_bytes, self._reported_at = 0, time.monotonic()
 
@@ -193,6 +204,7 @@ def _sort(channel: _Channel) -> None:
         work = _ReportedWork(channel, records)
         size_bytes = records.read(tree, start, work)
         work.report()
+        work.await_answer()
         channel.send(size_bytes)
         _send_all(channel, joined(records.steps(iter(channel.receive, None)), THRESHOLDS.backup_block_bytes))
     channel.send(None)

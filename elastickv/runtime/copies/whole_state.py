@@ -50,6 +50,10 @@ class WholeState:
     def scratch_bytes(self) -> int:
         return 0 if self._sorting is None else self._sorting.scratch_bytes
 
+    def rest(self, seconds: float) -> None:
+        """Leave the disk and the processor to the clients for this time. May also be called on the event loop."""
+        self._pace.rest_seconds = seconds
+
     def steps(self) -> Iterator[Encoded]:
         """Yield the records, some at a time. The first step takes long if they must be sorted. Call this after
         `on_disk`."""
@@ -107,7 +111,7 @@ class WholeState:
         if used_bytes >= THRESHOLDS.sorting_process_bytes:
             reached("a child process sorts the records")
             try:
-                return SortingProcess(self._state.stop)
+                return SortingProcess(self._pace)
             except OSError as error:
                 _log.warning("the node sorts the records itself, because it cannot start a process: %s", error)
         return SortedRecords(self._pace)

@@ -1,4 +1,4 @@
-"""Watches the disk space while a backup or a digest reads the whole state."""
+"""Watches the disk space and the waits of clients while a backup or a digest reads the whole state."""
 
 from __future__ import annotations
 
@@ -10,11 +10,13 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Kind
+from elastickv.marks import reached
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.whole_state import WholeState
 from elastickv.runtime.disk.reserve import Reader, Reserve
 from elastickv.runtime.replica import Replica
+from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
@@ -55,6 +57,8 @@ class _Guard:
         self._whole = whole
         self._kind = kind
         self._size_before = reserve.size_of_state()
+        self._waits_before = self._waits_for_disk()
+        self._next_rest_at = 0.0
 
     async def run(self) -> None:
         replica, reserve, whole = self._replica, self._reserve, self._whole
@@ -62,6 +66,7 @@ class _Guard:
         try:
             while not reserve.why_reader_must_end(Reader.COPY, self._size_before, whole.scratch_bytes):
                 await asyncio.sleep(_GUARD_SECONDS)
+                self._yield_to_clients()
                 is_scanning = sorting is None and not whole.has_begun_to_sort
                 if is_scanning and reserve.has_grown_much(self._size_before) and reserve.has_room_to_sort():
                     sorting = replica.loop.create_task(self._sort(), name="sorting")
@@ -73,6 +78,22 @@ class _Guard:
             self._fail(KvError(Fault.DISK_FULL, reason))
         finally:
             await cancel(sorting)
+
+    def _waits_for_disk(self) -> tuple[int, int]:
+        """Return the number of all waits of requests, and their nanoseconds."""
+        fetcher = self._replica.view.cold.fetcher
+        return (0, 0) if fetcher is None else (fetcher.waits.count, fetcher.waits.ns)
+
+    def _yield_to_clients(self) -> None:
+        """Requests that fall behind lose their fetched pages before the flush, and then need twice as many reads. So
+        the reader rests until they have caught up, but for at most two thirds of the time."""
+        count_before, ns_before = self._waits_before
+        count, ns = self._waits_before = self._waits_for_disk()
+        now, seconds = self._replica.loop.time(), THRESHOLDS.reader_rest_ns / 1e9
+        if ns - ns_before > (count - count_before) * THRESHOLDS.long_disk_wait_ns and now >= self._next_rest_at:
+            reached("a backup or a digest rests, because requests wait long for the disk")
+            self._whole.rest(seconds)
+            self._next_rest_at = now + 1.5 * seconds
 
     async def _sort(self) -> None:
         try:
