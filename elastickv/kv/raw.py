@@ -60,13 +60,13 @@ _CURRENT_END: Final = prefix_end(CURRENT)
 _LAST: Final = (1 << 64) - 1
 
 # The kinds of records. The kind is the byte after the timestamps.
-_DELETED: Final = 0
+DELETED: Final = 0
 _INLINE: Final = 1
 _AT_VERSION: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
-class _Current:
+class Current:
     ts: int
     """The commit timestamp."""
     before: int
@@ -75,14 +75,14 @@ class _Current:
     inline: bytes
 
     @staticmethod
-    def decode(record: bytes) -> _Current:
-        return _Current(read_u64(record), read_u64(record, 8), record[16], record[17:])
+    def decode(record: bytes) -> Current:
+        return Current(read_u64(record), read_u64(record, 8), record[16], record[17:])
 
     def encode(self) -> bytes:
         return u64(self.ts) + u64(self.before) + bytes((self.kind,)) + self.inline
 
 
-def _version_key(key: bytes, ts: int) -> bytes:
+def version_key(key: bytes, ts: int) -> bytes:
     return VERSION + len(key).to_bytes(2, "big") + key + u64(_LAST - ts)
 
 
@@ -110,7 +110,7 @@ def delete(view: View, key: bytes) -> bool:
     """Delete a key. Returns False when it does not exist."""
     check_key(key)
     record = view.get(CURRENT + key)
-    if record is None or record[16] == _DELETED:
+    if record is None or record[16] == DELETED:
         return False
     _write(view, key, None, view.timestamp())
     return True
@@ -131,12 +131,12 @@ def _write(view: View, key: bytes, value: bytes | None, ts: int, number: bytes =
     if before or value is None:
         view.put(PURGE + u64(ts) + number, u64(before) + key)
     if value is None:
-        view.put(CURRENT + key, _Current(ts, before, _DELETED, b"").encode())
+        view.put(CURRENT + key, Current(ts, before, DELETED, b"").encode())
     elif len(value) <= THRESHOLDS.inline_raw_bytes:
-        view.put(CURRENT + key, _Current(ts, before, _INLINE, value).encode())
+        view.put(CURRENT + key, Current(ts, before, _INLINE, value).encode())
     else:
-        view.put(_version_key(key, ts), bytes((_INLINE,)) + value)
-        view.put(CURRENT + key, _Current(ts, before, _AT_VERSION, b"").encode())
+        view.put(version_key(key, ts), bytes((_INLINE,)) + value)
+        view.put(CURRENT + key, Current(ts, before, _AT_VERSION, b"").encode())
 
 
 def _supersede(view: View, key: bytes) -> int:
@@ -144,9 +144,9 @@ def _supersede(view: View, key: bytes) -> int:
     record = view.get(CURRENT + key)
     if record is None:
         return 0
-    current = _Current.decode(record)
+    current = Current.decode(record)
     if current.kind != _AT_VERSION:
-        view.put(_version_key(key, current.ts), bytes((current.kind,)) + current.inline)
+        view.put(version_key(key, current.ts), bytes((current.kind,)) + current.inline)
     return current.ts
 
 
@@ -255,17 +255,17 @@ def _expecting_versions(
 
 def _versions_read(key: bytes, record: bytes, ts: int, keys_only: bool) -> list[bytes]:
     """Return the key at which `_value_at` reads a version, if it does."""
-    current = _Current.decode(record)
+    current = Current.decode(record)
     if ts == 0 or current.ts <= ts:
-        return [_version_key(key, current.ts)] if current.kind == _AT_VERSION and not keys_only else []
-    return [_version_key(key, min(current.before, ts))] if current.before else []
+        return [version_key(key, current.ts)] if current.kind == _AT_VERSION and not keys_only else []
+    return [version_key(key, min(current.before, ts))] if current.before else []
 
 
 def _value_at(view: View, key: bytes, record: bytes, ts: int, keys_only: bool = False) -> bytes | None:
     """Return the value of the key at `ts` (0: now), or None. With `keys_only`, return b"" instead of the value."""
-    current = _Current.decode(record)
+    current = Current.decode(record)
     if ts == 0 or current.ts <= ts:
-        if current.kind == _DELETED:
+        if current.kind == DELETED:
             return None
         if current.kind == _INLINE:
             return b"" if keys_only else current.inline
@@ -273,17 +273,17 @@ def _value_at(view: View, key: bytes, record: bytes, ts: int, keys_only: bool = 
     if current.before == 0:
         return None
     if current.before <= ts:
-        version = view.get(_version_key(key, current.before))
+        version = view.get(version_key(key, current.before))
     else:
-        run_end = _version_key(key, 0) + b"\0"
-        version = next((body for _, body in view.scan(_version_key(key, ts), run_end)), None)
-    if version is None or version[0] == _DELETED:
+        run_end = version_key(key, 0) + b"\0"
+        version = next((body for _, body in view.scan(version_key(key, ts), run_end)), None)
+    if version is None or version[0] == DELETED:
         return None
     return b"" if keys_only else version[1:]
 
 
 def _version(view: View, key: bytes, ts: int) -> bytes:
-    version = view.get(_version_key(key, ts))
+    version = view.get(version_key(key, ts))
     if version is None:
         raise KvError(Fault.INTERNAL, f"version {ts} of key {key!r} is missing")
     return version[1:]
@@ -340,9 +340,9 @@ def _purge_entry(view: View, pair: tuple[bytes, bytes]) -> int:
     """Remove an entry of the purge index and its version. Returns when that version was replaced."""
     index_key, entry = pair
     began, ended, key = read_u64(entry), read_u64(index_key, 1), entry[8:]
-    view.delete(_version_key(key, began))
+    view.delete(version_key(key, began))
     record = view.get(CURRENT + key)
-    if record is not None and record[16] == _DELETED and read_u64(record) == ended:
+    if record is not None and record[16] == DELETED and read_u64(record) == ended:
         view.delete(CURRENT + key)
     view.delete(index_key)
     return ended

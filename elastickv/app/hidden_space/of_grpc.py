@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.app.hidden_space.survey import DRAWS, Survey
 from elastickv.kv import raw
 from elastickv.kv.keyspace import TRANSACTION, prefix_end, read_u64
-from elastickv.kv.raw import _DELETED, _Current, _version_key
+from elastickv.kv.raw import DELETED, Current, version_key
 from elastickv.storage.lmdb_samples import Sample
 
 _STAMP_BYTES: Final = 8
@@ -25,19 +25,19 @@ def history_bytes(survey: Survey) -> float:
 def _is_old(survey: Survey, version_key: bytes) -> bool:
     """A large value is stored as a version while it is still the present one."""
     key = version_key[_KEY_AT:-_STAMP_BYTES]
-    return version_key != _version_key(key, raw.latest_ts(survey.view, key))
+    return version_key != version_key(key, raw.latest_ts(survey.view, key))
 
 
 def _version_bytes(survey: Survey, entry: Sample, _draws: int) -> float:
     named = survey.view.get(entry.key)
-    return 0 if named is None else survey.record_bytes(_version_key(named[_STAMP_BYTES:], read_u64(named)))
+    return 0 if named is None else survey.record_bytes(version_key(named[_STAMP_BYTES:], read_u64(named)))
 
 
 def _entry_bytes(survey: Survey, entry: Sample, _draws: int) -> float:
     """The space of an entry of the purge index, and of the record that marks its key as deleted."""
     record_key = raw.CURRENT + (survey.view.get(entry.key) or b"")[_STAMP_BYTES:]
     if (record := survey.view.get(record_key)) is not None:
-        current = _Current.decode(record)
-        if current.kind == _DELETED and current.ts == read_u64(entry.key, len(raw.PURGE)):
+        current = Current.decode(record)
+        if current.kind == DELETED and current.ts == read_u64(entry.key, len(raw.PURGE)):
             return entry.size_bytes + survey.record_bytes(record_key)
     return entry.size_bytes

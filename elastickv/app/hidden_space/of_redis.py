@@ -25,7 +25,7 @@ from elastickv.redis_api.search.rows.catalog import CATALOG_KEY
 from elastickv.redis_api.search.rows.layout import MANIFEST, prefix_of, read_manifest
 from elastickv.redis_api.values.clearing import DROP_PREFIX, INDEXED_AT, PURGE_PREFIX
 from elastickv.redis_api.values.collections import elements, incarnations_of, read_split
-from elastickv.redis_api.values.hash.deadlines import _BY_FIELD, decode_inline
+from elastickv.redis_api.values.hash.deadlines import BY_FIELD, decode_inline
 from elastickv.redis_api.values.records import PREFIX_LENGTH, Record, has_expired, parse, summary_of
 from elastickv.storage.lmdb_samples import Sample
 
@@ -116,5 +116,5 @@ def _expired_share(survey: Survey, record: Record, draws: int) -> float:
         stored = survey.view.get(deadline.key)
         return int(stored is not None and read_u64(stored) <= now_ms)
 
-    prefix = elements(incarnations[1]) + _BY_FIELD
+    prefix = elements(incarnations[1]) + BY_FIELD
     return min(survey.sum_of_range(prefix, prefix_end(prefix), count_due, draws) / read_split(record.payload)[1], 1)

@@ -37,7 +37,7 @@ from elastickv.redis_api.values.tree.counted_tree import CountedTree
 from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts
 from elastickv.thresholds import THRESHOLDS
 
-_BY_FIELD: Final = b"d"
+BY_FIELD: Final = b"d"
 TimedField = tuple[bytes, bytes, int]
 """A field, its value, and its deadline or 0."""
 
@@ -136,7 +136,7 @@ class SplitDeadlines:
             self._second = payload[SECOND_INCARNATION_AT : SECOND_INCARNATION_AT + 8]
 
     def _deadline_key(self, place: bytes) -> bytes:
-        return elements(self._second) + _BY_FIELD + place
+        return elements(self._second) + BY_FIELD + place
 
     def of(self, field: bytes) -> int:
         return self._at(member_key(self._view, b"", field))
