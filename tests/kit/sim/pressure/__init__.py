@@ -1,7 +1,8 @@
 """Checks that a cluster makes progress while a load lasts, like the liveness mode of TigerBeetle's simulator.
 
 The other runs check that answers are right. Here clients send single commands, pipelines, transactions and scripts
-without a pause, and the seed chooses what the load presses against:
+without a pause. Eight of eleven seeds combine features and limits (`combined`). In the others, the seed chooses a
+single thing that the load presses against, and the checks are closer:
 
 | load | what must hold |
 |---|---|
@@ -9,9 +10,9 @@ without a pause, and the seed chooses what the load presses against:
 | `expiry` | The number of expired keys that are not removed levels off. |
 | `disk` | The disk never runs out, deletes work, and after them the cluster accepts writes. |
 
-Every fifth seed has DynamoDB and gRPC clients instead, which fill the disk, or write items that expire and versions
+Every fifth of these has DynamoDB and gRPC clients instead, which fill the disk, or write items that expire and versions
 that become old (`other_apis`).
 
-In all of them, each client is served, and all backlogs are empty soon after the load. The seed also chooses no index,
-one index or many, and maybe long reads, a change of the leader, and FT.DROPINDEX with DD.
+In all seeds, each client is served, the reserve is never used up, and all backlogs are empty soon after the load. The
+seed also chooses no index, one index or many, and maybe long reads, a change of the leader, and FT.DROPINDEX with DD.
 """

@@ -12,6 +12,7 @@ from tests.kit.clients.resp import ErrorLine
 from tests.kit.sim.cluster import RECOVERY_SECONDS
 from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.pressure.clients import Client
+from tests.kit.sim.pressure.combined import Combined
 from tests.kit.sim.pressure.loads import LOADS
 from tests.kit.sim.pressure.machines import PressureNode
 from tests.kit.sim.pressure.other_apis import OTHER_LOADS, RawVersions
@@ -40,12 +41,14 @@ OTHER_KEYS = 150
 """So many keys exist when the indexes are created."""
 LONG_READERS = 3
 CHECK_SECONDS = 0.001
+SINGLE_LOADS = (1, 2, 9)
+"""Seeds with these remainders of a division by 11 press against a single limit. The others combine features."""
 
 
-def draw(rng):
+def draw(rng, voters):
     return replace(
         forwarding.draw(rng),
-        voters=rng.choice([1, 1, 3]),
+        voters=rng.choice(voters),
         delay_seconds=0.0005,
         disk_seconds=rng.choice([0.0001, 0.001]),
         max_append_bytes=1 << 20,
@@ -56,7 +59,8 @@ def draw(rng):
 class PressureCluster(ShortRun):
     def __init__(self, seed):
         rng = Random(f"pressure/{seed}")
-        super().__init__(seed, draw(rng), rng)
+        is_combined = seed % 11 not in SINGLE_LOADS
+        super().__init__(seed, draw(rng, [1, 1, 1, 1, 3] if is_combined else [1, 1, 3]), rng)
         self._node_class = PressureNode
         self.thresholds = {name: rng.choice(choices) for name, choices in THRESHOLDS.items()}
         self.entry_bytes = self.network.largest_entry_bytes = 1 << 20
@@ -67,7 +71,9 @@ class PressureCluster(ShortRun):
         self.has_long_reads = rng.random() < 0.15
         self.drops_index = self.indexes > 0 and rng.random() < 0.25
         [kind] = rng.choices(list(LOADS), list(LOADS.values()))
-        if seed % 5 == 4:
+        if is_combined:
+            kind = Combined
+        elif seed % 5 == 4:
             kind, self.indexes, self.drops_index = OTHER_LOADS[seed // 5 % len(OTHER_LOADS)], 0, False
         self.load = kind(self, rng)
         self._is_loaded = False
@@ -75,16 +81,17 @@ class PressureCluster(ShortRun):
     def settings(self):
         load = self.load
         return (
-            f"{super().settings()}\n{type(load).__name__}, {self.indexes} indexes, long reads: {self.has_long_reads}, "
+            f"{super().settings()}\n{load}, {self.indexes} indexes, long reads: {self.has_long_reads}, "
             f"writers: {[writer.style for writer in load.writers]}"
         )
 
     def started(self, node):
-        node.process.redis.housekeeping.idle_seconds = 0.1 if self.load.has_small_disks else 0.005
+        node.process.redis.housekeeping.idle_seconds = 0.1 if self.load.lasts_seconds else 0.005
         node.process.redis.state.indexes.max_atomic_drop = 4
         if isinstance(self.load, OTHER_LOADS):
             purge = node.process.grpc.raw_purge
             purge.step, purge.idle_seconds = (2, 0.002) if isinstance(self.load, RawVersions) else (256, 0.1)
+        if self.load.uses_grpc:
             node.loop.call_soon(node.process.grpc.scheduler.start)  # the simulation does not start the gRPC server
 
     def running_node(self):
@@ -97,15 +104,24 @@ class PressureCluster(ShortRun):
             expect(not self.load.unexpected([reply.text]), f"{command[0]} fails: {reply}")
         return reply
 
+    async def ask_node(self, node, request):
+        """Run a coroutine on the loop of a node, and return its result; None if the process ends meanwhile."""
+        loop = node.loop
+        task = loop.create_task(request)
+        while not task.done() and not loop.is_closed():  # noqa: ASYNC110  # no event reports the end of a process
+            await asyncio.sleep(0.005)
+        return task.result() if task.done() else None
+
     def _run(self):
         loading.load()  # what earlier seeds have loaded must not change this run
         catalog._DEFINITIONS.clear()
         for id in self.founders:
-            self.add_node(id).start()
+            self.add_node(id).formats = self.load.formats
+            self.nodes[id].start()
         self._finish(self._work(), "the load does not end")
         self._repair()
         deadline = self.world.now + RECOVERY_SECONDS
-        while complaint := self._unfinished_work():
+        while complaint := self.unfinished_work():
             expect(self.world.now < deadline, f"{RECOVERY_SECONDS} s after the load, {complaint}")
             self.world.run_until(self.world.now + 0.05)
         self.counts[f"load: {type(self.load).__name__}, {self.indexes} indexes"] += 1
@@ -114,8 +130,7 @@ class PressureCluster(ShortRun):
     async def _work(self):
         await self.serving(every_seconds=0.01)
         operator = Client(self)
-        if self.indexes:
-            await self._create_indexes(operator)
+        await self.load.prepare(operator)
         self._is_loaded = True
         beside = [self._check_load(), *(self._read_long() for _ in range(LONG_READERS * self.has_long_reads))]
         if self.indexes and self.seed % 2 and not self.load.has_small_disks:
@@ -129,11 +144,14 @@ class PressureCluster(ShortRun):
         if self.drops_index and not self.load.has_small_disks:
             await self._drop_index(operator)
 
-    async def _create_indexes(self, operator):
+    async def enable_modules(self, operator):
         await self.insist(operator, "CONFIG", "SET", "json-and-search", "yes")
         for node in self.nodes.values():
             while not node.process.redis.state.routes.has_modules:  # noqa: ASYNC110  # no event reports this
                 await asyncio.sleep(0.001)
+
+    async def create_indexes(self, operator):
+        await self.enable_modules(operator)
         schema = ["SCHEMA", "text", "TEXT", "NOSTEM", "n", "NUMERIC"]
         commands = [["FT.CREATE", f"i{n}", "PREFIX", 1, f"t{n}:", *schema] for n in range(self.indexes)]
         others = ["MSET", *(word for number in range(OTHER_KEYS) for word in (f"other{number}", 1))]
@@ -148,22 +166,22 @@ class PressureCluster(ShortRun):
             if (leader := self.leader()) is not None and leader.store.serving:
                 with leader.loop.inside():
                     self.load.check(leader)
-            await asyncio.sleep(CHECK_SECONDS * (50 if self.load.has_small_disks else 1))
+            await asyncio.sleep(CHECK_SECONDS * (50 if self.load.lasts_seconds else 1))
 
     async def _read_long(self):
         client = Client(self)
         while self._is_loaded:
             await client.ask(["KEYS", "*"])
-            await asyncio.sleep(0.2 if self.load.has_small_disks else 0.01)
+            await asyncio.sleep(0.2 if self.load.lasts_seconds else 0.01)
 
     async def _search(self):
         client = Client(self)
         while self._is_loaded:
             await client.ask(["FT.SEARCH", "i0", "@n:[0 5]", "NOCONTENT"])
-            await asyncio.sleep(0.01)
+            await asyncio.sleep(0.5 if self.load.lasts_seconds else 0.01)
 
     async def _cause_fault(self):
-        await self.wait_for_replies(self.rng.randint(5, 25), 1.0)
+        await self.load.moment_of_fault()
         leader = await self.serving()
         self.counts[f"fault: {self.profile.faults[0]}"] += 1
         getattr(self.faults, self.profile.faults[0])(leader, 0.5)
@@ -198,7 +216,7 @@ class PressureCluster(ShortRun):
             await self.insist(client, "HSET", key, "n", 1)
         return {key.encode() for key in keys}
 
-    def _unfinished_work(self):
+    def unfinished_work(self):
         leader = self.leader()
         if leader is None or not leader.store.serving:
             return "no leader serves"

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from itertools import count
+from math import inf
 
+from elastickv.formats import SUPPORTED
 from elastickv.kv.keyspace import EXPIRY, u64
 from tests.kit.clients.resp import ErrorLine
 from tests.kit.sim.pressure.clients import STYLES, Client
+from tests.kit.sim.pressure.machines import SMALL_DISK_BYTES
 from tests.kit.sim.violation import expect
 
 WRITERS = 3
@@ -18,6 +21,13 @@ OF_ELECTIONS = (b"CLUSTERDOWN", b"TIMEOUT", b"outcome unknown")
 
 class Load:
     has_small_disks = False
+    disk_bytes = inf
+    """The size of the disks at the beginning."""
+    lasts_seconds = False
+    """Whether the load takes seconds, not milliseconds. To save CPU time, all that polls then does so less often."""
+    uses_grpc = False
+    raw_retention_seconds = 0.002
+    formats = SUPPORTED
     value_bytes = 0
 
     def __init__(self, cluster, rng):
@@ -29,11 +39,24 @@ class Load:
         self._numbers = count()
         self._text = " ".join(f"w{rng.randrange(40)}" for _ in range(self.value_bytes // 4))
 
+    def __str__(self):
+        return type(self).__name__
+
+    async def prepare(self, operator):
+        if self.cluster.indexes:
+            await self.cluster.create_indexes(operator)
+
+    async def moment_of_fault(self):
+        await self.cluster.wait_for_replies(self.cluster.rng.randint(5, 25), 1.0)
+
+    def next_number(self):
+        return next(self._numbers)
+
     def key(self, number):
         return f"t{number % max(self.cluster.indexes, 1)}:{number}"
 
     def new_document(self):
-        number = next(self._numbers)
+        number = self.next_number()
         return ["HSET", self.key(number), "text", self._text, "n", number]
 
     def batch_size(self, client):
@@ -116,7 +139,8 @@ class Expiry(Load):
 
 
 class Disk(Load):
-    has_small_disks = True
+    has_small_disks = lasts_seconds = True
+    disk_bytes = SMALL_DISK_BYTES
     value_bytes = 6000
 
     def batch_size(self, client):

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 from dataclasses import replace
+from math import inf
 
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.violation import Violation
 
 RESERVE_BYTES = 512 << 10
-RAW_RETENTION_SECONDS = 0.002
 SMALL_DISK_BYTES = 4 * RESERVE_BYTES
+"""A smaller disk would have a smaller reserve."""
 
 
 def _size_of(directory):
@@ -19,20 +20,42 @@ def _size_of(directory):
 
 
 class PressureNode(SimNode):
+    def __init__(self, cluster, id, clock):
+        super().__init__(cluster, id, clock)
+        self.disk_bytes = cluster.load.disk_bytes
+        """What the files of the node may take."""
+        self.left_by_other_program = inf
+        """Like `disk_bytes`, while another program takes space."""
+
     def settings(self):
         settings = super().settings()
         return replace(
             settings,
             raft=replace(settings.raft, max_inflight_bytes=1 << 20),
-            grpc=replace(settings.grpc, raw_retention=RAW_RETENTION_SECONDS),
+            grpc=replace(settings.grpc, raw_retention=self.cluster.load.raw_retention_seconds),
             redis=replace(settings.redis, databases=1),
             storage=replace(settings.storage, reserve_bytes=RESERVE_BYTES),
         )
 
     def space(self):
-        if not self.cluster.load.has_small_disks:
+        available = min(self.disk_bytes, self.left_by_other_program)
+        if available == inf:
             return super().space()
-        free = SMALL_DISK_BYTES - _size_of(self.directory)
+        free = available - _size_of(self.directory)
         if free <= 0:
             self.cluster.world.fail(Violation(f"{self.id} has used up its reserve, so not even deletes work"))
-        return free, SMALL_DISK_BYTES
+        return free, max(available, SMALL_DISK_BYTES)
+
+    def _size_that_leaves(self, free_bytes):
+        """Free pages of the state count as free space. But the log cannot use them, so they count only for a part."""
+        engine = self.group.replica.engine
+        free_pages = engine.size_bytes() - engine.used_bytes() if self.running else 0
+        return _size_of(self.directory) + free_bytes - min(free_pages, free_bytes // 4)
+
+    def shrink_disk(self, room_bytes):
+        """Leave this much room above the reserve."""
+        self.disk_bytes = self._size_that_leaves(RESERVE_BYTES + room_bytes)
+
+    def take_space(self, free_bytes):
+        """Let another program take all space but this."""
+        self.left_by_other_program = min(self.left_by_other_program, self._size_that_leaves(free_bytes))

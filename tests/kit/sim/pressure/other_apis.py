@@ -13,11 +13,13 @@ from elastickv.pb import rawkv_pb2 as pb
 from tests.kit.sim.forwarding.connections import DynamoConnection, Trouble
 from tests.kit.sim.pressure.clients import SERVED_SECONDS
 from tests.kit.sim.pressure.loads import WRITERS, Load
-from tests.kit.sim.pressure.machines import RAW_RETENTION_SECONDS
+from tests.kit.sim.pressure.machines import SMALL_DISK_BYTES
 from tests.kit.sim.server.grpc_calls import finished_call
 from tests.kit.sim.violation import expect
 
-TABLE = "items"
+TABLE, INDEX = "items", "copies"
+KEY_SCHEMA = [{"AttributeName": "id", "KeyType": "HASH"}]
+ATTRIBUTES = [{"AttributeName": "id", "AttributeType": "N"}]
 DONE, DISK_FULL, FAILED = "done", "disk full", "failed"
 
 
@@ -51,14 +53,23 @@ class DynamoClient(ApiClient):
         reply = await connection.ask(method, **request)
         return FAILED if isinstance(reply, Trouble) else DISK_FULL if reply == DISK_FULL else DONE
 
-    async def prepare(self):
-        schema = {
-            "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
-            "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "N"}],
-        }
-        await self.write("CreateTable", {"TableName": TABLE, "BillingMode": "PAY_PER_REQUEST", **schema})
+    async def prepare(self, **options):
+        schema = {"KeySchema": KEY_SCHEMA, "AttributeDefinitions": ATTRIBUTES}
+        await self.write("CreateTable", {"TableName": TABLE, "BillingMode": "PAY_PER_REQUEST", **schema, **options})
         ttl = {"Enabled": True, "AttributeName": "ttl"}
         await self.write("UpdateTimeToLive", {"TableName": TABLE, "TimeToLiveSpecification": ttl})
+
+    async def create_index(self):
+        """Add a global secondary index with a copy of each item."""
+        index = {"IndexName": INDEX, "KeySchema": KEY_SCHEMA, "Projection": {"ProjectionType": "ALL"}}
+        await self._update_index({"Create": index}, AttributeDefinitions=ATTRIBUTES)
+
+    async def delete_index(self):
+        await self._update_index({"Delete": {"IndexName": INDEX}})
+
+    async def _update_index(self, update, **options):
+        request = {"TableName": TABLE, "GlobalSecondaryIndexUpdates": [update], **options}
+        expect(await self.write("UpdateTable", request), f"UpdateTable is refused: {update}")
 
     async def put(self, number, text, **attributes):
         item = {"id": {"N": str(number)}, "text": {"S": text}, **attributes}
@@ -90,7 +101,8 @@ class GrpcClient(ApiClient):
 class DiskOfOtherApis(Load):
     """DynamoDB, gRPC or both fill the disk, and delete their data again."""
 
-    has_small_disks = True
+    has_small_disks = lasts_seconds = uses_grpc = True
+    disk_bytes = SMALL_DISK_BYTES
     value_bytes = 6000
 
     async def run(self, operator):
@@ -102,9 +114,9 @@ class DiskOfOtherApis(Load):
         await self.expect_recovery(operator)
 
     async def _fill(self, client):
-        numbers = [next(self._numbers)]
+        numbers = [self.next_number()]
         while await client.put(numbers[-1], self._text):
-            numbers.append(next(self._numbers))
+            numbers.append(self.next_number())
         return numbers
 
     async def _delete(self, client, numbers):
@@ -115,6 +127,7 @@ class DiskOfOtherApis(Load):
 class _Backlog(Load):
     """More clients write than one step of the background work can make up for."""
 
+    uses_grpc = True
     clients = 12
     total = 480
     allowed_backlog = 200
@@ -143,7 +156,7 @@ class ItemExpiry(_Backlog):
 
     async def write(self, client):
         past = self.cluster.running_node().clock.wall_ms() // 1000 - 60
-        await client.put(next(self._numbers), "text", ttl={"N": str(past)})
+        await client.put(self.next_number(), "text", ttl={"N": str(past)})
 
     def overdue_records(self, view):
         for table in tables.all_tables(view):
@@ -161,7 +174,7 @@ class RawVersions(_Backlog):
         await client.put(self.rng.randrange(5), "text")
 
     def overdue_records(self, view):
-        return view.scan(raw.PURGE, raw.PURGE + u64(earliest(view.steady_ms - int(RAW_RETENTION_SECONDS * 1000))))
+        return view.scan(raw.PURGE, raw.PURGE + u64(earliest(view.steady_ms - int(self.raw_retention_seconds * 1000))))
 
 
 OTHER_LOADS = (DiskOfOtherApis, ItemExpiry, RawVersions)
