@@ -54,7 +54,7 @@ CLUSTER_ID ?=
 # V=1 shows the whole output of Ansible.
 V ?=
 
-OF_COMPILED := $(addprefix tests/,redis_api dynamodb_api conformance runtime transport contract raft kv)
+OF_COMPILED := $(addprefix tests/,redis_api dynamodb_api conformance runtime transport contract raft kv test_compiled.py)
 NOT_OF_CORE := $(OF_COMPILED) tests/e2e tests/simulation
 E2E := pytest -q -m e2e --dist loadgroup --no-loadscope-reorder
 E2E_OF_NODES := tests/drill tests/e2e
@@ -206,7 +206,7 @@ simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as ma
 
 .PHONY: compiled
 compiled: $(READY) ## compile the hot modules, and run their tests
-	@.ci/compiled pytest -q -n 3 --dist worksteal tests/test_compiled.py tests/storage/*engine*.py $(OF_COMPILED)
+	@.ci/compiled pytest -q -n 3 --dist worksteal tests/storage/*engine*.py $(OF_COMPILED)
 
 # `simulation` runs the first seeds of each kind.
 .PHONY: compiled-seeds

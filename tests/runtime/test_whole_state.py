@@ -24,8 +24,8 @@ from elastickv.storage.backup_file import encode_pairs
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.changed_states import SMALL, change
 from tests.kit.thresholds import thresholds
-from tests.storage.test_file_order import SMALL, change
 
 IN_THE_NODE = SMALL | {"cold_state_percent": 0}
 IN_A_CHILD = IN_THE_NODE | {"sorting_process_bytes": 0, "backup_block_bytes": 50_000}
