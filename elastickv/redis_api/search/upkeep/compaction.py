@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -102,9 +103,10 @@ class Compaction:
                 self.merging.add(prefix)
 
     def _visit_those_with_garbage(self) -> None:
-        for prefix, tally in self._tallies.by_prefix.items():
-            if tally.garbage_bytes:
-                self.merging.add(prefix)
+        with suppress(KvError):  # whoever has measured the space must go on if the state cannot be read
+            for prefix, tally in self._tallies.by_prefix.items():
+                if tally.garbage_bytes:
+                    self.merging.add(prefix)
 
     def _must_seal_to_reclaim(self, prefix: bytes, manifest: Manifest) -> bool:
         """The head counts, too, because the rows that existed at `reclaim` may have been dropped with their batch."""
