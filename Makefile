@@ -200,6 +200,11 @@ e2e-playbooks: $(READY)
 simulation: $(READY)
 	@pytest -q --part rest -n 2 --dist worksteal --timeout 0 tests/simulation
 
+.PHONY: pin-seeds
+pin-seeds: $(READY) ## write the seeds that now find the planted bugs and reach the marks into the tests of the simulation
+	@ELASTICKV_PIN_SEEDS=1 pytest -q -n 2 --dist worksteal --timeout 0 tests/simulation -k "finds_the_bug or marks_of_search or paths_of_cold_records"
+	@ruff format --quiet tests/simulation
+
 .PHONY: simulate
 simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as many of the whole server
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) pytest -q -m slow tests/simulation

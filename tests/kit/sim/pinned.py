@@ -1,7 +1,7 @@
 """Saves seeds: a test first tries the seeds that are pinned in its source, and stops when it has seen what it wants.
 
 After a change of the code, a pinned seed may no longer hit. The test then tries other seeds and still passes, but takes
-longer. With ELASTICKV_PIN_SEEDS=1, it writes the seeds that hit into its source.
+longer. In `make pin-seeds`, it writes the seeds that hit into its source.
 """
 
 import fcntl
