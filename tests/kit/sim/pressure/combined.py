@@ -52,7 +52,8 @@ PAGE_ERROR_BYTES = 32 << 10
 PROBE_SECONDS = 0.1
 SPACE_CHECK_SECONDS = 0.75
 """After this time, a node has noticed that its disk has less space."""
-WARNING_SECONDS = 8.0
+WARNING_SECONDS = 15.0
+"""The backlog of rewriting only ends when the last new rows are sealed, which may take `open_block_ns`."""
 WRITABLE_SECONDS = 20.0
 SCHEMA = ("SCHEMA", "text", "TEXT", "n", "NUMERIC", "v", "VECTOR", "FLAT", 6)
 SCHEMA += ("TYPE", "FLOAT32", "DIM", DIMENSIONS, "DISTANCE_METRIC", "L2")
