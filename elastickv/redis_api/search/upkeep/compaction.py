@@ -192,7 +192,8 @@ class Compaction:
         """Return the merge that is due. If there is none, look again when there may be one."""
         view, segments, max_bytes = self._state.view, manifest.segments, self._state.memory.max_segment_bytes
         with_garbage = [entry for entry in segments if entry.deleted]
-        needs_space = view.room.shortage or any(chore.is_lacking for chore in self._state.scheduler.chores)
+        chores = self._state.scheduler.chores
+        needs_space = view.full or view.room.shortage or any(chore.is_lacking for chore in chores)
         if needs_space and (entries := to_free(segments, view.spare_bytes)):
             reached("a segment is rewritten because space is short")
             return entries
