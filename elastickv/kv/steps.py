@@ -40,15 +40,18 @@ class RecentMisses:
     """
 
     def __init__(self) -> None:
-        self._first_wanted: deque[bytes | Span] = deque(maxlen=_REMEMBERED_MISSES)
+        self._first_wanted: deque[bytes] = deque(maxlen=_REMEMBERED_MISSES)
         self._blocking_steps = 0
 
     def note(self, wanted: list[bytes | Span], *, has_written: bool) -> None:
         if has_written or not wanted:  # the step has made progress
             self._first_wanted.clear()
         else:
-            self._first_wanted.append(wanted[0])
-            if self._first_wanted.count(wanted[0]) >= _FETCHES_IN_VAIN:
+            first = wanted[0]
+            # Only the beginning of a scan counts, because its other end may move with the time.
+            place = first if isinstance(first, bytes) else first.end if first.reverse else first.start
+            self._first_wanted.append(place)
+            if self._first_wanted.count(place) >= _FETCHES_IN_VAIN:
                 reached("steps wait for the disk, because their pages do not stay in the cache")
                 self._first_wanted.clear()
                 self._blocking_steps = _BLOCKING_STEPS
