@@ -12,6 +12,8 @@ from tests.bench.upkeep.setup import Rows, Setup
 from tests.kit.clients.split_values import SPLIT_VALUES
 from tests.kit.eventually import wait_until
 
+FURTHER_KINDS = ["stream with a group", "JSON", "Bloom filter", "suggestions"]
+BASIC_KINDS = [kind for kind in SPLIT_VALUES if kind not in FURTHER_KINDS]
 _VALUE_BYTES = 200_000
 _MAXMEMORY = 10 << 20
 _WRITES_WHEN_FULL = 6
@@ -53,14 +55,18 @@ def _measure(client: redis.Redis, kind: str, most_bytes: float = _MAXMEMORY) -> 
     return f"{max(evictions, default=0)} of {most_keys}"
 
 
-def large_values(setup: Setup) -> Rows:
+def large_values(setup: Setup, kinds: list[str]) -> Rows:
     with setup.node() as node, node.redis(retry=None) as client:
         client.config_set("maxmemory-policy", "allkeys-lru", "maxmemory", _MAXMEMORY)
-        for kind in SPLIT_VALUES:
+        for kind in kinds:
             yield f"Most keys evicted by one write of 200 KB: {kind}", _measure(client, kind)
             client.flushall()
             wait_until(lambda: _has_settled(client))
-        client.config_set("json-and-search", "yes")
+
+
+def indexed_values(setup: Setup) -> Rows:
+    with setup.node() as node, node.redis(retry=None) as client:
+        client.config_set("maxmemory-policy", "allkeys-lru", "maxmemory", _MAXMEMORY, "json-and-search", "yes")
         client.execute_command("FT.CREATE index ON JSON SCHEMA $.* AS item TAG")
         # The deleted documents in an index may exceed the limit.
         yield "Most keys evicted by one write of 200 KB: JSON with an index", _measure(client, "JSON", 1.2 * _MAXMEMORY)
