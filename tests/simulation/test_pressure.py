@@ -4,14 +4,21 @@ import asyncio
 
 import pytest
 
-from elastickv.kv.scheduler import Chore, Scheduler
+from elastickv.grpc_api.raw_purge import RawPurge
+from elastickv.kv.chores import Chore
+from elastickv.kv.room import Left
+from elastickv.kv.scheduler import Scheduler
 from elastickv.redis_api.execution.memory_limit import MemoryLimit
 from elastickv.redis_api.search.rows.indexes import Indexes
+from elastickv.redis_api.values import field_expiry
+from elastickv.redis_api.values.eviction import Eviction
 from elastickv.runtime.disk.reserve import Reserve
 from tests.kit.compiled import needs_source
+from tests.kit.sim.pinned import not_reached, passed
+from tests.kit.sim.pressure.combined import Combined
 from tests.kit.sim.pressure.loads import Cache, Disk, Expiry
 from tests.kit.sim.pressure.other_apis import ItemExpiry, RawVersions
-from tests.kit.sim.runner import Failure, build, first_violation, run_seed
+from tests.kit.sim.runner import build, first_violation
 
 MARKS = {
     "background work waits for its turn",
@@ -28,15 +35,30 @@ MARKS = {
     "a write of gRPC waits for the purge or the log",
     "a search goes before a bulk load",
     "a full leader stays, because no other voter has space",
+    "work that frees space hurries",
+    "background work waits for room",
+    "history is given up for space",
+    "a segment is rewritten because space is short",
+    "a document of an outdated segment gets a new row",
+    "expired fields stay, because the disk has no space for a row",
+    "eviction waits for the purge of elements that it has not counted",
+    "writers pass a chore that stays behind",
+    "writers have waited long enough for their debt",
 }
+FAULTY_ONCE = (213, 493, 992, 1065, 1828)
+"""In seed 992, a long read makes the database file grow into the reserve. In 1065 and 1828, a full cache needs space
+for new segments. In 493, the leader changes during FT.DROPINDEX with DD. In 213, the pages of the purge do not
+stay in the cache."""
+SEEDS_OF_MARKS = (23, 249, 149, 250, 44, 166, 39, 48, 3)
 
 
 def test_the_seeds_pass_and_reach_the_paths_of_a_busy_node():
-    """In seed 992, a long read makes the database file grow into the reserve. In 1065 and 1828, a full cache
-    needs space for new segments. In 493, the leader changes during FT.DROPINDEX with DD."""
-    results = [run_seed(seed, "pressure") for seed in (*range(20), 493, 992, 1065, 1828)]
-    assert [str(result) for result in results if isinstance(result, Failure)] == []
-    assert MARKS.difference(*(result.marks for result in results)) == set()
+    def marks_of(seed):
+        return passed(seed, "pressure").marks
+
+    wanted = MARKS.difference(*map(marks_of, FAULTY_ONCE))
+    seeds = (*SEEDS_OF_MARKS, *range(200))
+    assert not_reached(wanted, seeds, marks_of, file=__file__, pinned_as="SEEDS_OF_MARKS") == set()
 
 
 def background_work_runs_only_if_it_finds_no_writer(monkeypatch):
@@ -73,10 +95,35 @@ def writes_of_grpc_never_wait(monkeypatch):
     monkeypatch.setattr(Scheduler, "writes_wait", False)
 
 
+def no_field_expires_beside_an_index_while_the_reserve_is_low(monkeypatch):
+    expire_due = field_expiry.expire_due
+
+    def guarded(databases, *limits):
+        return 0 if databases.view.reserve_is_low and databases.indexing.prefixes else expire_due(databases, *limits)
+
+    monkeypatch.setattr(field_expiry, "expire_due", guarded)
+
+
+def history_stays_until_the_reserve_is_low(monkeypatch):
+    monkeypatch.setattr(RawPurge, "_history_ms", lambda purge, view: 0 if view.reserve_is_low else purge._retention_ms)
+
+
+def background_work_takes_the_room_of_clients(monkeypatch):
+    monkeypatch.setattr(Chore, "claim", lambda *_: Left().size_bytes)
+
+
+def eviction_counts_only_the_header_of_a_split_value(monkeypatch):
+    monkeypatch.setattr(Eviction, "_count_elements", lambda *_: None)
+
+
 FIRST_SEEDS = {
     rows_of_evicted_keys_stay_until_their_block_is_full: 35,
     permitted_writes_take_what_they_want_of_the_reserve: 12,
     scripts_may_add_data_until_the_disk_has_nothing_left: 12,
+    no_field_expires_beside_an_index_while_the_reserve_is_low: 1089,
+    history_stays_until_the_reserve_is_low: 202,
+    background_work_takes_the_room_of_clients: 382,
+    eviction_counts_only_the_header_of_a_split_value: 357,
 }
 """These seeds have found the faults and are tried first, which saves time."""
 
@@ -93,11 +140,15 @@ FIRST_SEEDS = {
         (writers_owe_expiry_nothing, ItemExpiry, "expired items are not removed"),
         (writers_owe_expiry_nothing, RawVersions, "old versions are not removed"),
         (writes_of_grpc_never_wait, RawVersions, "old versions are not removed"),
+        (no_field_expires_beside_an_index_while_the_reserve_is_low, Combined, "still refuses writes"),
+        (history_stays_until_the_reserve_is_low, Combined, "still refuses writes"),
+        (background_work_takes_the_room_of_clients, Combined, "background work alone"),
+        (eviction_counts_only_the_header_of_a_split_value, Combined, "one write of at most"),
     ],
 )
 def test_the_simulation_finds_the_fault(monkeypatch, inject, load, finding):
     inject(monkeypatch)
-    seeds = sorted(range(200), key=lambda seed: seed != FIRST_SEEDS.get(inject))
+    seeds = dict.fromkeys((FIRST_SEEDS.get(inject, 0), *range(2000)))
     clusters = (build(seed, "pressure") for seed in seeds)
     found = first_violation(cluster for cluster in clusters if isinstance(cluster.load, load))
     assert found is not None
