@@ -52,6 +52,7 @@ class Housekeeping:
         self._add("dynamodb_purge", self._purge_some, self._dropped_tables, "tables")
         unfinished = partial(count_unfinished, store.view)
         filling = self._add("dynamodb_backfill", self._fill_some, unfinished, "indexes", Space.FILLS)
+        filling.passes_reached_maxmemory = True
         self._claim_room: Callable[[], int] = partial(scheduler.claim, filling)
         self._streams: Chore = self._add(
             "dynamodb_streams", self._trim_streams, lambda: self._streams.busy_seconds, "seconds"

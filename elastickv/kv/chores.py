@@ -66,6 +66,8 @@ class Chore:
         self.backlog = backlog
         self.unit = unit
         self.space = space
+        self.passes_reached_maxmemory = False
+        """Whether it goes on once nothing is left below maxmemory, as the writes of its API do."""
         self.fed_by = fed_by
         """The prefixes of the records that add to the backlog now, and for which writers run up a debt."""
         self.retry_seconds = retry_seconds
@@ -142,7 +144,8 @@ class Chore:
     def claim(self, disk: Left, memory: Left, size_bytes: int) -> int:
         """See `Scheduler.claim`."""
         limits: dict[str, Left] = {} if self.space is Space.FREES else {"the disk": disk}
-        if self.space is Space.NEEDS or (self.space is Space.FILLS and not memory.can_evict):
+        is_like_a_write = memory.can_evict or (self.passes_reached_maxmemory and memory.size_bytes < 0)
+        if self.space is Space.NEEDS or (self.space is Space.FILLS and not is_like_a_write):
             limits["maxmemory"] = memory
         step_bytes = Left().size_bytes
         for name, left in limits.items():

@@ -296,8 +296,14 @@ def check_timestamp(view: View, ts: int, retention_ms: int) -> None:
     if is_future(view, ts):
         raise KvError(Fault.BAD_REQUEST, f"timestamp {ts} lies ahead of the store's clock ({view.last_timestamp})")
     _depend_on_clock(view)
-    if ts < max(horizon(view), earliest(view.steady_ms - retention_ms)):
+    if ts < earliest(view.steady_ms - retention_ms):
         raise KvError(Fault.COMPACTED, f"timestamp {ts} is older than the history that is kept ({retention_ms} ms)")
+    if ts < horizon(view):
+        raise KvError(
+            Fault.COMPACTED,
+            f"timestamp {ts} is older than the history that is kept, which was cut for lack of space or by a leader "
+            "with a shorter retention",
+        )
 
 
 def is_future(view: View, ts: int) -> bool:
@@ -334,6 +340,23 @@ def purge(view: View, before_ts: int, limit: int) -> int:
     if removed:
         view.put(HORIZON, u64(removed[-1][1]))
     return len(removed)
+
+
+def weigh_history(view: View, after: bytes, limit: int) -> tuple[bytes, int]:
+    """Read at most `limit` entries of the purge index after this key (b"": from the first). Return the last key, and
+    the size of what a purge of these entries would remove, which is 0 at the end."""
+    entries = view.scan(max(after + b"\0", PURGE + u64(horizon(view))), prefix_end(PURGE))
+    batch = list(islice(atomic_steps.scan(Step(view), entries), limit))
+
+    def records_of(pair: tuple[bytes, bytes]) -> list[bytes]:
+        return [version_key(pair[1][8:], read_u64(pair[1]))]
+
+    def size_of(pair: tuple[bytes, bytes]) -> int:
+        [key] = records_of(pair)
+        return len(pair[0]) + len(pair[1]) + len(key) + len(view.get(key) or b"")
+
+    sizes = list(atomic_steps.each(view, batch, size_of, records_of))
+    return sizes[-1][0][0] if sizes else after, sum([size for _, size in sizes])
 
 
 def _purge_entry(view: View, pair: tuple[bytes, bytes]) -> int:

@@ -11,6 +11,7 @@ The margin is a quarter of the disk's reserve, or 1/32 of maxmemory. A cache tha
 from __future__ import annotations
 
 from collections.abc import Callable
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 _OVERHEAD: Final = 2
@@ -47,10 +48,13 @@ class Room:
         """Whether the disk, even if it is full, has space for records that are a step towards freeing more."""
         self.shortage = 0.0
         """The greater `Left.shortage`, at the last `notice`."""
+        self.margin_bytes = 0
+        """The margin of the limit with that shortage."""
         self.on_shorter: list[Callable[[], None]] = []
 
     def notice(self) -> None:
-        before, self.shortage = self.shortage, max(self.disk.shortage, self.memory().shortage)
+        before, left = self.shortage, max(self.disk, self.memory(), key=attrgetter("shortage"))
+        self.shortage, self.margin_bytes = left.shortage, left.margin_bytes
         if self.shortage > before:
             for hook in self.on_shorter:
                 hook()

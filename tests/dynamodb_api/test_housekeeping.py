@@ -2,6 +2,7 @@ import pytest
 
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
+from elastickv.kv.room import Left
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
@@ -77,7 +78,11 @@ async def test_an_index_is_filled_when_there_is_disk_space_again() -> None:
     server.view.full = "disk full"
     while await step_all(scheduler):
         pass
-    server.view.full = ""
+    server.view.full, server.view.room.memory = "", lambda: Left(0, 100)
+    while await step_all(scheduler):
+        pass
+    assert server.run(lambda view: tables.table(view, "abc")).indexes["one"].status == "CREATING"
+    server.view.room.memory = lambda: Left(-1, 100)  # Redis is refused anyway, and DynamoDB's writes are not
     while await step_all(scheduler):
         pass
     assert server.run(lambda view: tables.table(view, "abc")).indexes["one"].status == "ACTIVE"

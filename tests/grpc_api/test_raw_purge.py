@@ -64,6 +64,25 @@ async def test_history_is_given_up_before_writes_are_refused(store: FakeStore, c
     assert raw.get(store.view, b"k") == b"new"
 
 
+async def test_history_that_takes_hardly_any_space_is_kept(store: FakeStore, clock: ManualClock) -> None:
+    def read(ts: int) -> None:
+        raw.check_timestamp(store.view, ts, 60_000)
+
+    first_ts = store.run(partial(raw.put, key=b"k", value=b"x" * 1000))
+    store.view.room.disk = Left(0, 16_000)
+    store.view.room.notice()
+    clock.advance(1)
+    await run(store, step=4)
+    assert versions(store) >= 10
+    read(first_ts)
+    for _ in range(2):
+        store.run(partial(raw.put, key=b"k", value=b"x" * 1000))
+    clock.advance(1)
+    await run(store, step=4)
+    with pytest.raises(KvError, match="cut for lack of space"):
+        read(first_ts)
+
+
 async def test_abandoned_transactions_are_purged(store: FakeStore, clock: ManualClock) -> None:
     store.run(lambda view: transactions.prewrite(view, view.timestamp(), {b"k": b"v"}, 1000, 60_000))
     clock.jump_wall(60_001 + transactions.GRACE_MS)

@@ -21,6 +21,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import dataclass
+from operator import methodcaller
 from typing import Final
 
 from elastickv.kv.interruptions import Cold
@@ -30,6 +32,7 @@ from elastickv.kv.ports import Store
 from elastickv.kv.room import Left
 from elastickv.kv.view import MAX_BUFFERED
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.values.clearing import DROP_PREFIX
 from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.eviction import NO_EVICTION
 
@@ -53,7 +56,7 @@ _SEALED_SHARE: Final = 40
 """A merge and a sealing may run at the same time, and each new segment exists beside its sources. So their sizes are
 limited to these fractions of the limit. With _TOLERATED_SHARE and the garbage, that adds up to 1.2 times the limit."""
 _EXCUSED_SHARE: Final = 5
-"""Deleted documents in indexes count for a refusal as far as they exceed this fraction of the limit."""
+"""What indexes are going to free counts for a refusal as far as it exceeds this fraction of the limit."""
 _ROOM_SHARE: Final = 32
 """The margin of `kv.room`, as a fraction of the limit."""
 _COUNTED_BYTES: Final = 4 << 20
@@ -67,6 +70,14 @@ def step_ns(tenacity: int) -> int:
     if tenacity <= 10:
         return 50_000 * tenacity
     return MAX_STEP_NS if tenacity == 100 else min(MAX_STEP_NS, int(500_000 * 1.15 ** (tenacity - 10)))
+
+
+@dataclass(slots=True)
+class _Merge:
+    size_bytes: int
+    marker: bytes
+    """The key of the record that exists until the sources are purged."""
+    purged_in: Layer | None = None
 
 
 class MemoryLimit:
@@ -105,8 +116,8 @@ class MemoryLimit:
         """The last step could not free anything, so writers would wait in vain."""
         self._outdated = False
         """The keyspace still contains a sum although nothing is counted; it must be deleted."""
-        self._replaced: list[tuple[int, Layer | None]] = []
-        """The sizes of merged segments whose sources still count, each with the layer whose flush ends that."""
+        self._merges: list[_Merge] = []
+        """Those whose sources still count."""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._timer: asyncio.TimerHandle | None = None
         store.view.room.memory = self._left
@@ -121,24 +132,27 @@ class MemoryLimit:
             return Left()
         return Left(self.maximum - self.used(), self.maximum // _ROOM_SHARE, self.eviction.possible)
 
-    def note_merged(self, size_bytes: int) -> None:
-        """A segment of this size has replaced its sources, which count until they are purged and flushed."""
+    def note_merged(self, size_bytes: int, newest_source: int) -> None:
+        """A segment of this size has replaced its sources, which count until they are purged and flushed.
+        `newest_source` is the incarnation that is purged last."""
         if self.maximum and self._bytes is None:
-            self._replaced.append((size_bytes, None))
+            self._merges.append(_Merge(size_bytes, DROP_PREFIX + u64(newest_source)))
 
-    def _follow_replaced(self) -> None:
+    def _forget_finished_merges(self) -> None:
         view = self._store.view
-        if self._replaced and not self._databases.clearing.purgeable:
-            layers = [(size, view.applied if layer is None else layer) for size, layer in self._replaced]
-            self._replaced = [
-                pair for pair in layers if pair[1] and (pair[1] is view.applied or pair[1] is view.frozen)
-            ]
+        for merge in self._merges:
+            if merge.purged_in is None and view.peek(methodcaller("get", merge.marker)) is None:
+                merge.purged_in = view.applied
+        unflushed = [layer for layer in (view.applied, view.frozen) if layer]
+        self._merges = [merge for merge in self._merges if merge.purged_in is None or merge.purged_in in unflushed]
 
     def _excused_bytes(self) -> int:
-        """A new segment is counted twice, because its pages may be half empty."""
+        """A new segment is counted twice, because its pages may be half empty. The largest one is always excused."""
         building_bytes = self._databases.indexing.building_bytes
-        copies = building_bytes + sum([size for size, _ in self._replaced])
-        return 2 * copies + min(self._garbage() - building_bytes, self.maximum // _EXCUSED_SHARE)
+        copies = [2 * building_bytes, *[2 * merge.size_bytes for merge in self._merges]]
+        garbage_bytes = self._garbage() - building_bytes
+        largest = max(copies)
+        return largest + min(sum(copies) - largest + garbage_bytes, self.maximum // _EXCUSED_SHARE)
 
     def excess(self) -> int:
         """Return the bytes that eviction still has to free."""
@@ -297,7 +311,7 @@ class MemoryLimit:
             # values, so add the largest possible keys.
             most = self._store.used_bytes() + self._store.view.unflushed * MAX_ENGINE_KEY
             self._bytes = min(self._bytes, most)
-        self._follow_replaced()
+        self._forget_finished_merges()
         view = self._store.view
         view.room.notice()
         on_disk = self.maximum > 0 and self.eviction.policy == NO_EVICTION

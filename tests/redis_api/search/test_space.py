@@ -1,10 +1,15 @@
 """The upkeep of indexes takes no space that clients need, and gives back what it can while space is short."""
 
+import asyncio
+from functools import partial
+
 import pytest
 
 from elastickv.formats import Since
+from elastickv.kv.keyspace import u64
 from elastickv.kv.room import Left
 from elastickv.problems import Code
+from elastickv.redis_api.values.clearing import DROP_PREFIX
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.resp import OK, OOM
 from tests.kit.clients.searching import SearchClient, floats
@@ -96,6 +101,21 @@ async def test_deleted_documents_are_given_up_before_a_write_is_refused(client):
     await expect_that_writes_work(client)
     assert (client.state.memory.used() < 0.99 * before, client.state.indexes.reclaimable_bytes()) == (True, 0)
     limit_memory(client, "noeviction", 0.999)
+    assert client.ask("SET", "small", "value") == OOM
+
+
+async def test_the_limit_holds_although_indexes_are_merged_and_the_purge_is_never_idle(node, client):
+    write(client)
+    limit_memory(client, "noeviction", 0.9)
+    memory, view = client.state.memory, client.store.view
+    node.server.housekeeping.purge.step = partial(asyncio.sleep, 0, 3600)
+    client.store.run(lambda _: client.databases.clearing.drop(u64(1)))
+    for _ in range(1000):
+        memory.note_merged(memory.maximum // 100, 1)
+    assert memory._excused_bytes() < memory.maximum // 4
+    client.store.run(lambda _: view.delete(DROP_PREFIX + u64(1)))
+    await pass_time(0.3)
+    assert client.databases.clearing.purgeable
     assert client.ask("SET", "small", "value") == OOM
 
 

@@ -181,7 +181,7 @@ class Compaction:
         self._running_merge = (index.prefix, len(manifest.segments))
         try:
             merging = MergingWriter(state.databases, state.search_cache, index, state.stopwatch_ns, entries)
-            await self._build(merging, live_bytes)
+            await self._build(merging, live_bytes, sources=entries)
         finally:
             self._running_merge = (b"", 0)
             self.merging.chore.report_behind(False)
@@ -225,9 +225,14 @@ class Compaction:
     # segments that are being written
 
     async def _build(
-        self, writer: SegmentWriter, size_bytes: int, prepare: Callable[[View], None] | None = None
+        self,
+        writer: SegmentWriter,
+        size_bytes: int,
+        prepare: Callable[[View], None] | None = None,
+        sources: tuple[SegmentEntry, ...] = (),
     ) -> None:
-        """`size_bytes` is the expected size of the segment, and `prepare` a part of the first step."""
+        """`size_bytes` is the expected size of the segment, `prepare` a part of the first step, and `sources` are the
+        segments that it replaces."""
         state, index = self._state, writer.index
 
         def step(view: View) -> bool:
@@ -248,8 +253,8 @@ class Compaction:
             state.indexes.note_change(index.prefix)
             state.indexes.building_bytes = sum([other.written_bytes for other in self._writers if other is not writer])
             state.indexes.building_bytes += 0 if done else writer.written_bytes
-            if done and not writer.seals:
-                state.memory.note_merged(writer.written_bytes)
+            if done and sources:
+                state.memory.note_merged(writer.written_bytes, max([entry.incarnation for entry in sources]))
             return done
 
         self._writers.append(writer)
