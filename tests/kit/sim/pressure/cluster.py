@@ -220,9 +220,6 @@ class PressureCluster(ShortRun):
         leader = self.leader()
         if leader is None or not leader.store.serving:
             return "no leader serves"
-        with leader.loop.inside():
-            for scheduler in leader.process.schedulers:
-                for chore in scheduler.chores:
-                    if backlog := scheduler.backlog_of(chore):
-                        return f"{chore.name} has a backlog of {backlog} {chore.unit}"
+        for chore, backlog in leader.backlogs().items():
+            return f"{chore.name} has a backlog of {backlog} {chore.unit}"
         return unfinished_work(leader)

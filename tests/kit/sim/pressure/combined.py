@@ -62,12 +62,8 @@ SCHEMA += ("TYPE", "FLOAT32", "DIM", DIMENSIONS, "DISTANCE_METRIC", "L2")
 def _silent_chores(leader):
     """Return the names of the chores that have a backlog, and of which no warning speaks."""
     with leader.loop.inside():
-        return [
-            chore.name
-            for scheduler in leader.process.schedulers
-            for chore in scheduler.chores
-            if scheduler.backlog_of(chore) and not any(chore.name in str(one) for one in scheduler.warnings())
-        ]
+        warnings = str([str(warning) for scheduler in leader.process.schedulers for warning in scheduler.warnings()])
+    return [chore.name for chore in leader.backlogs() if chore.name not in warnings]
 
 
 class Combined(Load):
@@ -253,9 +249,12 @@ class Combined(Load):
             )
 
     async def _keys_after_eviction(self, operator):
-        await asyncio.sleep(0.02)
-        while (await self.cluster.serving()).process.redis.housekeeping.eviction.busy_since is not None:  # noqa: ASYNC110
+        is_due = True
+        while is_due:
             await asyncio.sleep(0.02)
+            leader = await self.cluster.serving()
+            redis = leader.process.redis
+            is_due = redis.housekeeping.eviction in leader.backlogs() and redis.state.memory.eviction.possible
         return {key.decode() for key in await self.cluster.insist(operator, "KEYS", "*")}
 
     # filling

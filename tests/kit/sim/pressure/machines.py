@@ -52,6 +52,14 @@ class PressureNode(SimNode):
         free_pages = engine.size_bytes() - engine.used_bytes() if self.running else 0
         return _size_of(self.directory) + free_bytes - min(free_pages, free_bytes // 4)
 
+    def backlogs(self):
+        """Return the chores that have a backlog, with its size. `Scheduler.backlog_of` would repeat an old figure as
+        long as the pages are not cached."""
+        view = self.group.replica.view
+        with self.loop.inside():
+            chores = [chore for scheduler in self.process.schedulers for chore in scheduler.chores]
+            return {chore: size for chore in chores if (size := view.peek(lambda _, chore=chore: chore.backlog()))}
+
     def shrink_disk(self, room_bytes):
         """Leave this much room above the reserve."""
         self.disk_bytes = self._size_that_leaves(RESERVE_BYTES + room_bytes)
