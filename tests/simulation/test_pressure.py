@@ -104,8 +104,8 @@ def no_field_expires_beside_an_index_while_the_reserve_is_low(monkeypatch):
     monkeypatch.setattr(field_expiry, "expire_due", guarded)
 
 
-def history_stays_until_the_reserve_is_low(monkeypatch):
-    monkeypatch.setattr(RawPurge, "_history_ms", lambda purge, view: 0 if view.reserve_is_low else purge._retention_ms)
+def history_is_never_given_up(monkeypatch):
+    monkeypatch.setattr(RawPurge, "_weigh_some", lambda *_: False)
 
 
 def background_work_takes_the_room_of_clients(monkeypatch):
@@ -121,7 +121,7 @@ FIRST_SEEDS = {
     permitted_writes_take_what_they_want_of_the_reserve: 12,
     scripts_may_add_data_until_the_disk_has_nothing_left: 12,
     no_field_expires_beside_an_index_while_the_reserve_is_low: 1089,
-    history_stays_until_the_reserve_is_low: 202,
+    history_is_never_given_up: 202,
     background_work_takes_the_room_of_clients: 382,
     eviction_counts_only_the_header_of_a_split_value: 357,
 }
@@ -141,7 +141,7 @@ FIRST_SEEDS = {
         (writers_owe_expiry_nothing, RawVersions, "old versions are not removed"),
         (writes_of_grpc_never_wait, RawVersions, "old versions are not removed"),
         (no_field_expires_beside_an_index_while_the_reserve_is_low, Combined, "still refuses writes"),
-        (history_stays_until_the_reserve_is_low, Combined, "still refuses writes"),
+        (history_is_never_given_up, Combined, "still refuses writes"),
         (background_work_takes_the_room_of_clients, Combined, "background work alone"),
         (eviction_counts_only_the_header_of_a_split_value, Combined, "one write of at most"),
     ],
