@@ -149,7 +149,8 @@ class Chore:
             limits["maxmemory"] = memory
         step_bytes = Left().size_bytes
         for name, left in limits.items():
-            claim = self.claims.setdefault(name, Claim())
+            # The disk is measured only now and then, and all chores see the same figure, so its margin always stays.
+            claim = self.claims.setdefault(name, Claim(left.margin_bytes if left is disk else 0))
             if missing_bytes := claim.missing_bytes(left, size_bytes):
                 reached("background work waits for room")
                 if not self.is_lacking:

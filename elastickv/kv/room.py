@@ -63,8 +63,8 @@ class Room:
 class Claim:
     """What one kind of work may take of the disk or of maxmemory, from its beginning until it is done."""
 
-    def __init__(self) -> None:
-        self._kept_bytes = 0
+    def __init__(self, least_kept_bytes: int) -> None:
+        self._kept_bytes = least_kept_bytes
         """What stays for the clients."""
 
     def missing_bytes(self, left: Left, size_bytes: int) -> int:

@@ -451,14 +451,15 @@ class View:
     def _scan_cached(self, start: bytes, end: bytes, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
         """Scan the engine, and fetch the next records whenever they are not cached."""
         window = min(THRESHOLDS.first_window, THRESHOLDS.fetched_scan_records)
-        left = self._cached_records(start, end, reverse, window)
+        left = cached = self._cached_records(start, end, reverse, window)
         for pair in self.flushed.scan(start, end, reverse=reverse):
             yield pair
             left -= 1
             if not left:
                 start, end = (start, pair[0]) if reverse else (pair[0] + b"\0", end)
-                window = min(2 * window, THRESHOLDS.fetched_scan_records)
-                left = self._cached_records(start, end, reverse, window)
+                # The window shrinks if the kernel has dropped its first pages before the last ones were read.
+                window = min(2 * cached, THRESHOLDS.fetched_scan_records)
+                left = cached = self._cached_records(start, end, reverse, window)
 
     def _cached_records(self, start: bytes, end: bytes, reverse: bool, window: int) -> int:
         """Return how many records the scan may read next, after waiting for them if necessary."""

@@ -15,7 +15,7 @@ def test_each_record_is_checked():
     view, data = redis.store.view, redis.store.engine.data
     assert check_indexes(view) == 1
     kinds = {key: key[9:10] for key in data if key.startswith(b"E") and key[9:] != b"f"}
-    assert set(kinds.values()) == {b"d", b"h", b"m", b"r", b"k", b"c"}
+    assert set(kinds.values()) == {b"d", b"h", b"m", b"r", b"k", b"c", b"a", b"t"}
     for key, kind in kinds.items():
         record = data.pop(key)
         with pytest.raises(Corruption, match='the search index "index" is damaged: '):

@@ -248,7 +248,7 @@ async def test_the_limits_for_which_each_kind_of_work_waits(store, scheduler, sp
         scheduler.claim(chore, 400)
 
 
-@pytest.mark.parametrize(("at_first", "kept"), [(10_000, 2000), (3000, 1500)])
+@pytest.mark.parametrize(("at_first", "kept"), [(10_000, 2000), (3000, 1500), (1500, 1000)])
 async def test_work_that_needs_space_leaves_room_and_says_so(store, scheduler, at_first, kept):
     room = store.view.room
     room.disk = Left(at_first, 1000)

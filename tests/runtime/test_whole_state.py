@@ -4,6 +4,7 @@ import asyncio
 import os
 import signal
 import subprocess
+import threading
 from contextlib import closing, contextmanager
 from random import Random
 from types import SimpleNamespace
@@ -140,6 +141,18 @@ def test_a_child_that_is_killed_fails_the_backup(engine, whole_state):
         with pytest.raises(KvError, match="sorts the records has ended with the signal 'Killed'") as failure:
             list(steps)
     assert failure.value.fault is Fault.OVERLOAD
+
+
+def test_a_backup_can_be_ended_while_its_child_hangs(engine, whole_state):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
+        steps = state.steps()
+        next(steps)
+        child = state._sorting._child
+        child.send_signal(signal.SIGSTOP)
+        threading.Timer(0.3, state.close).start()
+        with pytest.raises(KvError, match="was stopped"):
+            list(steps)
+    assert child.returncode == -signal.SIGKILL
 
 
 def test_a_child_ends_with_its_node(engine, whole_state):

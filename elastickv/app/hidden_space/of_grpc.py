@@ -22,10 +22,10 @@ def history_bytes(survey: Survey) -> float:
     return versions + index + survey.prefix_bytes(TRANSACTION)
 
 
-def _is_old(survey: Survey, version_key: bytes) -> bool:
+def _is_old(survey: Survey, stored_key: bytes) -> bool:
     """A large value is stored as a version while it is still the present one."""
-    key = version_key[_KEY_AT:-_STAMP_BYTES]
-    return version_key != version_key(key, raw.latest_ts(survey.view, key))
+    key = stored_key[_KEY_AT:-_STAMP_BYTES]
+    return stored_key != version_key(key, raw.latest_ts(survey.view, key))
 
 
 def _version_bytes(survey: Survey, entry: Sample, _draws: int) -> float:

@@ -24,9 +24,9 @@ from elastickv.kv.keyspace import (
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY
 from elastickv.redis_api.search.rows.layout import MANIFEST, prefix_of, read_manifest
 from elastickv.redis_api.values.clearing import DROP_PREFIX, INDEXED_AT, PURGE_PREFIX
-from elastickv.redis_api.values.collections import elements, incarnations_of, read_split
-from elastickv.redis_api.values.hash.deadlines import BY_FIELD, decode_inline
-from elastickv.redis_api.values.records import PREFIX_LENGTH, Record, has_expired, parse, summary_of
+from elastickv.redis_api.values.collections import elements, incarnations_of
+from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, Record, has_expired, parse, summary_of
 from elastickv.storage.lmdb_samples import Sample
 
 _INCARNATION_END: Final = len(ELEMENT) + 8
@@ -84,7 +84,7 @@ def _key_bytes(survey: Survey, record: Record, draws: int) -> float:
     size = survey.record_bytes(record.physical)
     if record.deadline:
         size += survey.record_bytes(expiry_key(record.deadline, record.physical))
-    if record.field_deadlines:
+    if record.raw[0] & FIELD_DEADLINES:
         size += survey.record_bytes(field_expiry_key(summary_of(record.raw)[1], record.physical))
     return size + sum(survey.prefix_bytes(elements(incarnation), draws) for incarnation in incarnations_of(record.raw))
 
@@ -98,23 +98,20 @@ def _due_bytes(survey: Survey, entry: Sample, draws: int) -> float:
     is_key_due = 0 < record.deadline <= now_ms
     if entry.key.startswith(EXPIRY):
         return _key_bytes(survey, record, draws) if is_key_due else 0
-    if is_key_due or not record.field_deadlines:
+    if is_key_due or not record.raw[0] & FIELD_DEADLINES:
         return 0
     share = 1 if has_expired(record.raw, now_ms) else _expired_share(survey, record, draws)
     return share * _key_bytes(survey, record, draws)
 
 
 def _expired_share(survey: Survey, record: Record, draws: int) -> float:
-    """The part of a hash that its expired fields are: by their sizes if it is inline, and otherwise by their number."""
-    now_ms, incarnations = survey.view.now_ms, incarnations_of(record.raw)
-    if not incarnations:
-        values, deadlines = decode_inline(record.payload)
-        due = [field for field, deadline in deadlines.items() if deadline <= now_ms]
-        return sum(len(field) + len(values[field]) for field in due) / len(record.raw)
+    now_ms = survey.view.now_ms
 
-    def count_due(deadline: Sample, _draws: int) -> float:
+    def is_due(deadline: Sample, _draws: int) -> float:
         stored = survey.view.get(deadline.key)
         return int(stored is not None and read_u64(stored) <= now_ms)
 
-    prefix = elements(incarnations[1]) + BY_FIELD
-    return min(survey.sum_of_range(prefix, prefix_end(prefix), count_due, draws) / read_split(record.payload)[1], 1)
+    def count_due(prefix: bytes) -> float:
+        return survey.sum_of_range(prefix, prefix_end(prefix), is_due, draws)
+
+    return KINDS[record.type].expired_share(record, now_ms, count_due)

@@ -537,15 +537,15 @@ class Database:
             return False
         return True
 
-    def evict(self, physical: bytes, *, volatile: bool) -> tuple[int, list[bytes]]:
+    def evict(self, physical: bytes, *, volatile: bool, uncounted: list[bytes] | None = None) -> int:
         """Remove the key with this physical key to free memory. Returns the number of bytes freed, also in search
-        indexes, and the incarnations whose elements are not included in that number.
+        indexes. The incarnations whose elements are not included in that number are added to `uncounted`.
 
         0 bytes: the key does not exist any more, or `volatile` allows only keys with a deadline and it has none.
         """
         raw = self.view.get(physical)
         if raw is None or (volatile and not raw[0] & HAS_DEADLINE):
-            return 0, []
+            return 0
         self._release(raw)
         self._remove(physical, raw)
         freed = len(physical) + len(raw) + (len(expiry_key(0, physical)) if raw[0] & HAS_DEADLINE else 0)
@@ -556,7 +556,9 @@ class Database:
             freed += max(0, indexing.reclaimable_bytes() - garbage_before)
         self.notify(events.EVICTED, b"evicted", key_of(physical, raw))
         chunks = self._chunks_in(raw)
-        return (freed, incarnations_of(raw)) if chunks is None else (freed + chunks.stored, [])
+        if chunks is None and uncounted is not None:
+            uncounted += incarnations_of(raw)
+        return freed + (0 if chunks is None else chunks.stored)
 
     def remove(self, record: Record, *, keep_elements: bool = False) -> None:
         """Remove an existing key. `keep_elements`: its elements belong to another key now (`store_record`)."""

@@ -58,7 +58,7 @@ class Evictable(Protocol):
 
     def look_up_with(self, get: Get) -> None: ...
 
-    def evict(self, physical: bytes, *, volatile: bool) -> tuple[int, list[bytes]]: ...
+    def evict(self, physical: bytes, *, volatile: bool, uncounted: list[bytes] | None = None) -> int: ...
 
 
 @dataclass(slots=True)
@@ -201,7 +201,8 @@ class Eviction:
         database = by_prefix.get(physical[:PREFIX_LENGTH])
         if database is None:
             return False
-        freed, incarnations = database.evict(physical, volatile=self._volatile)
+        incarnations: list[bytes] = []
+        freed = database.evict(physical, volatile=self._volatile, uncounted=incarnations)
         self.evicted += freed > 0
         progress.freed += freed
         for incarnation in incarnations:

@@ -7,7 +7,7 @@ defaults fit a list of elements.
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import islice
 from typing import Any, Final
@@ -96,6 +96,11 @@ class Kind:
 
     def remove_expired(self, db: Database, key: bytes, record: Record, limit: int) -> int:
         """Remove about `limit` expired elements at most, and return how many were removed."""
+        raise NotImplementedError("only a type that stores records with FIELD_DEADLINES is asked")
+
+    def expired_share(self, record: Record, time_ms: int, count_due: Callable[[bytes], float]) -> float:
+        """Estimate which part of the value has expired. `count_due` estimates how many records with a prefix begin
+        with a deadline that is not after this time."""
         raise NotImplementedError("only a type that stores records with FIELD_DEADLINES is asked")
 
     # writing RDB

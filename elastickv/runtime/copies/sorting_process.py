@@ -20,13 +20,13 @@ import sys
 import threading
 import time
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import asdict
 from pathlib import Path
 from struct import Struct
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Kind, Work
@@ -38,7 +38,10 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
 
+T = TypeVar("T")
+
 _LENGTH: Final = Struct(">Q")
+_ONE_SECOND: Final = Struct("@ll").pack(1, 0)
 _PROGRESS_SECONDS: Final = 0.05
 _BLOCKS_AHEAD: Final = 6
 _SWITCH_SECONDS: Final = 0.0005
@@ -58,34 +61,42 @@ class _Refusal(NamedTuple):
 
 
 class _Channel:
-    """The methods raise EOFError when the other process has ended."""
+    """The methods raise EOFError when the other process has ended, and Stopped when `stop` is set."""
 
-    def __init__(self, connection: socket.socket) -> None:
+    def __init__(self, connection: socket.socket, stop: threading.Event) -> None:
         self._socket = connection
+        self._stop = stop
+        # With `settimeout`, each system call would return a small part, and then wait for the interpreter lock.
+        for option in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO):
+            connection.setsockopt(socket.SOL_SOCKET, option, _ONE_SECOND)
 
     def send(self, message: object) -> None:
         data = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
-        try:
-            self._socket.sendall(_LENGTH.pack(len(data)) + data)
-        except ConnectionError as error:
-            raise EOFError from error
+        rest = memoryview(_LENGTH.pack(len(data)) + data)
+        while rest:
+            rest = rest[self._until_ready(self._socket.send, rest) :]
 
     def receive(self) -> Any:
         (size,) = _LENGTH.unpack(self._read(_LENGTH.size))
         return pickle.loads(self._read(size))
 
     def _read(self, size: int) -> bytes:
-        """Mostly one system call, because after each one, the thread waits for the interpreter lock."""
         parts = []
         while size:
-            try:
-                parts.append(self._socket.recv(size, socket.MSG_WAITALL))
-            except ConnectionError as error:
-                raise EOFError from error
+            parts.append(self._until_ready(self._socket.recv, size, socket.MSG_WAITALL))
             if not parts[-1]:
                 raise EOFError
             size -= len(parts[-1])
         return b"".join(parts)
+
+    def _until_ready(self, call: Callable[..., T], *arguments: object) -> T:
+        while not self._stop.is_set():
+            try:
+                with suppress(BlockingIOError):
+                    return call(*arguments)
+            except ConnectionError as error:
+                raise EOFError from error
+        raise Stopped
 
     def close(self) -> None:
         self._socket.close()
@@ -110,7 +121,7 @@ class SortingProcess:
             except OSError:
                 own_end.close()
                 raise
-        self._channel = _Channel(own_end)
+        self._channel = _Channel(own_end, pace.stop)
 
     def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
         self._send((asdict(THRESHOLDS), tree, start))
@@ -132,8 +143,6 @@ class SortingProcess:
             self._channel.send(message)
 
     def _receive(self) -> Any:
-        if self._pace.stop.is_set():
-            raise Stopped
         try:
             message = self._channel.receive()
         except EOFError:
@@ -187,7 +196,8 @@ def serve() -> None:
     sys.setswitchinterval(_SWITCH_SECONDS)
     with suppress(OSError):  # if memory runs out, the kernel ends this process, and not the node
         Path("/proc/self/oom_score_adj").write_text("1000")
-    with closing(_Channel(socket.socket(fileno=sys.stdin.fileno()))) as channel, suppress(EOFError):
+    channel = _Channel(socket.socket(fileno=sys.stdin.fileno()), threading.Event())
+    with closing(channel), suppress(EOFError):
         try:
             _sort(channel)
         except (Corruption, OSError, MemoryError) as error:

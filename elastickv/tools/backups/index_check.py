@@ -10,8 +10,9 @@ from elastickv.kv.keyspace import prefix_end, u32, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.rows import layout
-from elastickv.redis_api.search.rows.catalog import CatalogEntry, open_index, read_catalog
+from elastickv.redis_api.search.rows.catalog import CatalogEntry, Index, open_index, read_catalog
 from elastickv.redis_api.search.rows.dictionaries import read_dictionaries
+from elastickv.redis_api.search.rows.writing import deadline_keys
 from elastickv.storage.codec import Corruption
 from elastickv.tools.migration.errors import key_text
 
@@ -58,7 +59,7 @@ def _check_index(view: View, listing: CatalogEntry) -> None:
     prefix = layout.prefix_of(listing.incarnation)
     definition = _record(view, prefix + layout.DEFINITION, "its definition")
     _require(xxh3_64_intdigest(definition) == listing.digest, "the digest of its definition")
-    open_index(view, listing)
+    index = open_index(view, listing)
     _require(len(_record(view, prefix + layout.HEAD, "its head")) == layout.HEAD_FORMAT.size, "the size of its head")
     _record(view, prefix + layout.MANIFEST, "its manifest")
     head, manifest = layout.read_head(view, prefix), layout.read_manifest(view, prefix)
@@ -66,12 +67,24 @@ def _check_index(view: View, listing: CatalogEntry) -> None:
     _require(len(unsealed) == head.open_rows + sum(rows for rows, _ in manifest.blocks), "the number of its rows")
     for number in unsealed:
         _record(view, prefix + layout.ROW + u64(number), f"row {number}")
-    keys = sum(1 for _ in view.scan(prefix + layout.KEY, prefix_end(prefix + layout.KEY)))
-    _require(keys == head.documents, "the number of its documents")
+    _check_documents(view, index, head.documents)
     for entry in manifest.segments:
         _check_segment(view, entry)
     by_terms = {(group, term) for term, group in _list_members(view, prefix + layout.SYNONYM)}
     _require(by_terms == _list_members(view, prefix + layout.SYNONYM_GROUP), "a synonym group")
+
+
+def _check_documents(view: View, index: Index, expected_count: int) -> None:
+    """The DEADLINE records are in another order than the KEY records, so the sums of their digests are compared."""
+    prefix, count, digests = index.prefix, 0, 0
+    for _, record in view.scan(prefix + layout.KEY, prefix_end(prefix + layout.KEY)):
+        count += 1
+        digests += sum(map(xxh3_64_intdigest, deadline_keys(index, record)))
+    _require(count == expected_count, "the number of its documents")
+    deadlines = view.scan(prefix + layout.DEADLINE, prefix_end(prefix + layout.DEADLINE))
+    _require(digests == sum(xxh3_64_intdigest(key) for key, _ in deadlines), "a deadline")
+    if digests:
+        _record(view, prefix + layout.HAS_DEADLINES, "the mark for its deadlines")
 
 
 def _list_members(view: View, prefix: bytes) -> set[tuple[bytes, bytes]]:

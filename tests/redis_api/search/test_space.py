@@ -23,6 +23,8 @@ DOCUMENTS = 128
 @pytest.fixture
 async def client(node):
     THRESHOLDS.block_rows, THRESHOLDS.room_retry_ns = 64, 10**8
+    node.server.housekeeping.idle_seconds = 0.1
+    node.server.housekeeping.purge.wake()
     return SearchClient(node)
 
 
@@ -77,8 +79,20 @@ async def test_a_backfill_evicts_like_a_write_but_is_no_reason_for_a_refusal(nod
     write(client)
     limit_memory(client, policy, 1.2)
     client.do(CREATE)
-    await expect_that_writes_work(client)
+    for _ in range(3):
+        await expect_that_writes_work(client)
     assert (client.info("indexing"), warnings(node)) == ((0, []) if is_completed else (1, [Code.WORK_LACKS_ROOM]))
+
+
+async def test_a_backfill_leaves_room_although_its_segments_are_larger_than_its_rows(client):
+    THRESHOLDS.filled_documents = 4
+    for number in range(300):
+        client.run("HSET", f"doc{number}", "text", " ".join(f"{word}x{number}" for word in range(30)))
+    limit_memory(client, "noeviction", 2)
+    client.do("FT.CREATE index SCHEMA text TEXT")
+    await expect_that_writes_work(client)
+    assert (client.info("indexing"), client.info("num_docs") > 30) == (1, True)
+    assert client.state.memory.peak < client.state.memory.maximum
 
 
 async def test_a_small_index_is_filled_near_the_limit(client):

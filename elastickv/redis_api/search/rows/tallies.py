@@ -20,6 +20,10 @@ class Tally(NamedTuple):
     def unsealed_rows(self) -> int:
         return self.head.next_number - self.manifest.first_unsealed
 
+    @property
+    def unsealed_bytes(self) -> int:
+        return self.head.open_bytes + sum([block_bytes for _, block_bytes in self.manifest.blocks])
+
 
 def size_records(prefixes: Iterable[bytes]) -> Iterator[bytes]:
     """Yield the keys of the heads and the manifests of these indexes."""

@@ -160,7 +160,7 @@ def _store_key(view: View, index: Index, record_key: bytes, old: bytes | None, n
     """Replace the KEY record of a document, and with it the DEADLINE records."""
     if new == old:
         return
-    old_keys, new_keys = _deadline_keys(index, old), _deadline_keys(index, new)
+    old_keys, new_keys = deadline_keys(index, old), deadline_keys(index, new)
     for deadline_key in old_keys:
         view.delete(deadline_key)
     if new is None:
@@ -173,7 +173,7 @@ def _store_key(view: View, index: Index, record_key: bytes, old: bytes | None, n
         view.put(index.prefix + HAS_DEADLINES, b"")
 
 
-def _deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
+def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
     """Return the keys of the DEADLINE records for a KEY record."""
     if known is None or len(known) == KEY_FORMAT.size:
         return []

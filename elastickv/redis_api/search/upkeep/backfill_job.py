@@ -26,6 +26,8 @@ log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
+_SEALED_GROWTH: Final = 2
+"""With the overhead that `kv.room` adds, a segment may be four times as large as its rows, as for rare words."""
 _UNREAD: Final = -1
 """Instead of the next document of a segment of which it is not known yet whether its content changes."""
 
@@ -35,7 +37,7 @@ async def backfill(state: ServerState, chore: Chore, index: Index, manifest: Man
     if manifest.backfill_from is None or not _may_add_rows(state, index, manifest):
         return False
     first, followers = scan_group(state.indexes, index)
-    most_bytes = state.scheduler.claim(chore)
+    most_bytes = _claim_rows(state, chore)
     step = partial(backfill_step, state.indexes, index=first, followers=followers, most_bytes=most_bytes)
     await _RowsJob(state, index, step).run_and_commit()
     return True
@@ -78,11 +80,17 @@ class Rewriting:
             next_docs[entry.incarnation] = entry.size if await job.run_and_commit() else 0
             return True
         # A segment is only begun if it fits, because half a copy would take room from the clients for nothing.
-        most_bytes = state.scheduler.claim(chore, 0 if first_doc else entry.size_bytes - entry.garbage_bytes)
+        most_bytes = _claim_rows(state, chore, 0 if first_doc else entry.size_bytes - entry.garbage_bytes)
         next_docs[entry.incarnation] = await _RowsJob(
             state, index, lambda db: rewrite_step(indexes, db, cache, index, entry, first_doc, most_bytes)
         ).run_and_commit()
         return True
+
+
+def _claim_rows(state: ServerState, chore: Chore, further_bytes: int = 0) -> int:
+    """Return how many bytes of rows a step may add. Sealing asks for no room, so the rows ask for their segments."""
+    unsealed_bytes = sum([tally.unsealed_bytes for tally in state.indexes.tallies.by_prefix.values()])
+    return state.scheduler.claim(chore, further_bytes + _SEALED_GROWTH * unsealed_bytes) // (1 + _SEALED_GROWTH)
 
 
 def _may_add_rows(state: ServerState, index: Index, manifest: Manifest) -> bool:

@@ -118,7 +118,7 @@ class IndexUpkeep:
             task.failures.forget(prefix)
             task.add_later(prefix, THRESHOLDS.room_retry_ns / 1e9)
             if task is not self._compaction.merging:
-                self._compaction.merging.add(prefix)  # removing its deleted documents may make the room
+                self._compaction.make_room(prefix)
         except Exception as error:
             self._note_failure(task, prefix, *_reason_and_pause(error))
         self._state.indexes.note_change(prefix)

@@ -102,6 +102,16 @@ class Compaction:
                 self.sealing.add(prefix)
                 self.merging.add(prefix)
 
+    @property
+    def _needs_space(self) -> bool:
+        view, chores = self._state.view, self._state.scheduler.chores
+        return bool(view.full or view.room.shortage) or any(chore.is_lacking for chore in chores)
+
+    def make_room(self, prefix: bytes) -> None:
+        """Seal the rows of an index whose work waits for room soon, and remove its deleted documents."""
+        self.sealing.add(prefix)
+        self.merging.add(prefix)
+
     def _visit_those_with_garbage(self) -> None:
         with suppress(KvError):  # whoever has measured the space must go on if the state cannot be read
             for prefix, tally in self._tallies.by_prefix.items():
@@ -140,6 +150,8 @@ class Compaction:
             return True
         index_count = len(self._state.indexes.by_prefix)
         lifetime = THRESHOLDS.open_block_ns / 1e9 * max(1.0, index_count / _INDEXES_PER_LIFETIME)
+        if self._needs_space:
+            lifetime = min(lifetime, lifetime * THRESHOLDS.room_retry_ns / max(THRESHOLDS.open_block_ns, 1))
         seconds_left = lifetime - self._open_blocks.seconds(prefix, manifest.first_unsealed)
         if seconds_left > 0:
             self.sealing.add_later(prefix, seconds_left)
@@ -192,9 +204,7 @@ class Compaction:
         """Return the merge that is due. If there is none, look again when there may be one."""
         view, segments, max_bytes = self._state.view, manifest.segments, self._state.memory.max_segment_bytes
         with_garbage = [entry for entry in segments if entry.deleted]
-        chores = self._state.scheduler.chores
-        needs_space = view.full or view.room.shortage or any(chore.is_lacking for chore in chores)
-        if needs_space and (entries := to_free(segments, view.spare_bytes)):
+        if self._needs_space and (entries := to_free(segments, view.spare_bytes)):
             reached("a segment is rewritten because space is short")
             return entries
         if prefix in self._reclaiming and not self._must_seal_to_reclaim(prefix, manifest):

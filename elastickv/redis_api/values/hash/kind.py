@@ -13,7 +13,7 @@ absolute deadlines. Times are Unix milliseconds, and numbers of eight bytes are 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 from struct import Struct
@@ -23,9 +23,9 @@ from elastickv.redis_api.codecs import listpack, rdb, ziplist
 from elastickv.redis_api.codecs.arguments import INT64_MAX, string_to_integer
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
-from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
+from elastickv.redis_api.values.collections import ENCODINGS, elements, encoding_of, incarnations_of, read_split
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.hash.deadlines import TimedField
+from elastickv.redis_api.values.hash.deadlines import BY_FIELD, TimedField, decode_inline
 from elastickv.redis_api.values.hash.following import REPLICATION_RULES
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
@@ -84,6 +84,14 @@ class HashKind(Kind):
         found.remove_expired(limit)
         found.save()
         return found.removed
+
+    def expired_share(self, record: Record, time_ms: int, count_due: Callable[[bytes], float]) -> float:
+        """By the sizes of the fields if the hash is inline, and otherwise by their number."""
+        if incarnations := incarnations_of(record.raw):
+            return min(count_due(elements(incarnations[1]) + BY_FIELD) / read_split(record.payload)[1], 1.0)
+        values, deadlines = decode_inline(record.payload)
+        due = [field for field, deadline in deadlines.items() if deadline <= time_ms]
+        return sum([len(field) + len(values[field]) for field in due]) / len(record.raw)
 
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, record)
