@@ -49,7 +49,7 @@ FAULTY_ONCE = (213, 493, 992, 1065, 1828)
 """In seed 992, a long read makes the database file grow into the reserve. In 1065 and 1828, a full cache needs space
 for new segments. In 493, the leader changes during FT.DROPINDEX with DD. In 213, the pages of the purge do not
 stay in the cache."""
-SEEDS_OF_MARKS = (149, 44, 250, 48, 3)
+SEEDS_OF_MARKS = (149, 44, 250, 48, 3, 105, 367)
 
 
 def test_the_seeds_pass_and_reach_the_paths_of_a_busy_node():
