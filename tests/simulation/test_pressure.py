@@ -45,10 +45,10 @@ MARKS = {
     "writers pass a chore that stays behind",
     "writers have waited long enough for their debt",
 }
-FAULTY_ONCE = (213, 493, 992, 1065, 1828)
+FAULTY_ONCE = (213, 253, 493, 992, 1065, 1828)
 """In seed 992, a long read makes the database file grow into the reserve. In 1065 and 1828, a full cache needs space
 for new segments. In 493, the leader changes during FT.DROPINDEX with DD. In 213, the pages of the purge do not
-stay in the cache."""
+stay in the cache. In 253, two chores share little room on the disk."""
 SEEDS_OF_MARKS = (149, 44, 250, 48, 3, 105, 367)
 
 
@@ -120,12 +120,19 @@ FIRST_SEEDS = {
     rows_of_evicted_keys_stay_until_their_block_is_full: 35,
     permitted_writes_take_what_they_want_of_the_reserve: 12,
     scripts_may_add_data_until_the_disk_has_nothing_left: 12,
-    no_field_expires_beside_an_index_while_the_reserve_is_low: 1089,
+    no_field_expires_beside_an_index_while_the_reserve_is_low: 1292,
     history_is_never_given_up: 202,
     background_work_takes_the_room_of_clients: 382,
     eviction_counts_only_the_header_of_a_split_value: 357,
 }
 """These seeds have found the faults and are tried first, which saves time."""
+NEEDED_FEATURES = {
+    no_field_expires_beside_an_index_while_the_reserve_is_low: "field_ttls indexes small_disk other_program",
+    history_is_never_given_up: "history small_disk",
+    background_work_takes_the_room_of_clients: "upgrade indexes policy",
+    eviction_counts_only_the_header_of_a_split_value: "large_values evicts",
+}
+"""If the first seed misses, only those with these features are tried."""
 
 
 @needs_source
@@ -150,6 +157,11 @@ def test_the_simulation_finds_the_fault(monkeypatch, inject, load, finding):
     inject(monkeypatch)
     seeds = dict.fromkeys((FIRST_SEEDS.get(inject, 0), *range(2000)))
     clusters = (build(seed, "pressure") for seed in seeds)
-    found = first_violation(cluster for cluster in clusters if isinstance(cluster.load, load))
+    needed = NEEDED_FEATURES.get(inject, "").split()
+    found = first_violation(
+        cluster
+        for cluster in clusters
+        if isinstance(cluster.load, load) and all(getattr(cluster.load.features, name) for name in needed)
+    )
     assert found is not None
     assert any(words in found[1] for words in finding.split("|")), found
