@@ -21,8 +21,6 @@ _NEW_PEAKS: Final = 9
 """A backlog keeps growing if this many of its last `_SAMPLES` samples were the highest since it was last empty."""
 _WAIT_PER_WRITE: Final = 1.5
 """Writers may wait this many times as long as the write has taken that has caused the debt."""
-_OPEN_SHARE: Final = 64
-"""While a chore stays behind, writers get this fraction of the time."""
 _LACK_RETRIES: Final = 3
 """Work that has not asked for room in the time of so many attempts no longer waits for it."""
 _LASTING_RETRIES: Final = 10
@@ -43,8 +41,9 @@ class Space(Enum):
 
 
 class NoRoom(KvError):
-    def __init__(self, reason: str) -> None:
+    def __init__(self, reason: str, missing_bytes: int) -> None:
         super().__init__(Fault.OVERLOAD, reason)
+        self.missing_bytes = missing_bytes
 
 
 class Chore:
@@ -88,9 +87,7 @@ class Chore:
         self._lacks_since = self._lacked_at = -inf
         self._peak = 0.0
         self._new_peaks: deque[bool] = deque(maxlen=_SAMPLES)
-        self._is_open = False
-        """Writers may pass for a moment, although the chore is behind."""
-        self._wait_timer: asyncio.TimerHandle | None = None
+        self._debt_timer: asyncio.TimerHandle | None = None
 
     def wake(self) -> None:
         self.due.set()
@@ -111,33 +108,26 @@ class Chore:
 
     @property
     def holds_writers(self) -> bool:
-        return not (self.is_failing or self._is_open) and (self.is_behind or self.debt > THRESHOLDS.debt_records)
+        return not self.is_failing and (self.is_behind or self.debt > THRESHOLDS.debt_records)
 
-    def bound_wait(self) -> None:
-        """Let a wait of the writers end in time. Call this whenever `holds_writers` may have changed."""
-        if not (self.holds_writers or self._is_open):
+    def bound_debt_wait(self) -> None:
+        """Let the debt be forgiven in time. Call this whenever it may have changed."""
+        if self.debt <= THRESHOLDS.debt_records:
             self.cancel_timer()
-        elif self._wait_timer is None:
-            seconds = THRESHOLDS.longest_wait_ns / 1e9
-            if not self.is_behind:  # no step has run during the write
-                seconds = min(seconds, max(THRESHOLDS.debt_wait_ns / 1e9, _WAIT_PER_WRITE * (_now() - self.stepped_at)))
-            self._wait_timer = asyncio.get_running_loop().call_later(seconds, self._end_wait)
+        elif self._debt_timer is None:
+            write_seconds = _now() - self.stepped_at  # no step has run during the write
+            seconds = max(THRESHOLDS.debt_wait_ns / 1e9, _WAIT_PER_WRITE * write_seconds)
+            self._debt_timer = asyncio.get_running_loop().call_later(seconds, self._forgive_debt)
 
-    def _end_wait(self) -> None:
-        self.debt, self._wait_timer = 0, None
-        self._is_open = self.is_behind and not self._is_open
-        if self._is_open:
-            reached("writers pass a chore that stays behind")
-            seconds = THRESHOLDS.longest_wait_ns / 1e9 / _OPEN_SHARE
-            self._wait_timer = asyncio.get_running_loop().call_later(seconds, self._end_wait)
-        elif not self.is_behind:
-            reached("writers have waited long enough for their debt")
+    def _forgive_debt(self) -> None:
+        reached("writers have waited long enough for their debt")
+        self.debt, self._debt_timer = 0, None
         self.on_change()
 
     def cancel_timer(self) -> None:
-        if self._wait_timer is not None:
-            self._wait_timer.cancel()
-        self._wait_timer, self._is_open = None, False
+        if self._debt_timer is not None:
+            self._debt_timer.cancel()
+        self._debt_timer = None
 
     # space
 
@@ -159,7 +149,7 @@ class Chore:
                     f"{name} must have {-(-missing_bytes >> 20)} MiB more free, so that clients keep their room"
                 )
                 self._lacked_at = _now()
-                raise NoRoom(self._lack)
+                raise NoRoom(self._lack, missing_bytes)
             step_bytes = min(step_bytes, claim.step_bytes(left))
         self._lack = ""
         return step_bytes

@@ -50,6 +50,8 @@ T = TypeVar("T")
 SAMPLE_SECONDS: Final = 10.0
 """How often the backlogs are measured, to find those that keep growing."""
 _DEBT_PER_RECORD: Final = 2
+_OPEN_SHARE: Final = 64
+"""While chores stay behind, writers get this fraction of the time."""
 _SHORT_SLICE_DIVISOR: Final = 4
 _SHORT_SLICES_SECONDS: Final = 1.0
 _TEMPORARY: Final = frozenset(
@@ -60,6 +62,31 @@ _TEMPORARY: Final = frozenset(
 def is_temporary(error: Exception) -> bool:
     """Whether a step has failed for a reason such as an election, which is not logged as an error."""
     return isinstance(error, KvError) and error.fault in _TEMPORARY
+
+
+class _Gate:
+    """Lets the writers pass for a moment whenever they have waited for `longest_wait_ns`, for whichever chores."""
+
+    def __init__(self, on_change: Callable[[], None]) -> None:
+        self._on_change = on_change
+        self._is_open = False
+        self._timer: asyncio.TimerHandle | None = None
+
+    def holds(self, is_behind: bool) -> bool:
+        """Return whether writers wait. Call this whenever `is_behind` may have changed."""
+        if not is_behind:
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer, self._is_open = None, False
+        elif self._timer is None:
+            seconds = THRESHOLDS.longest_wait_ns / 1e9 / (_OPEN_SHARE if self._is_open else 1)
+            self._timer = asyncio.get_running_loop().call_later(seconds, self._turn)
+        return is_behind and not self._is_open
+
+    def _turn(self) -> None:
+        reached("writers pass a chore that stays behind")
+        self._timer, self._is_open = None, not self._is_open
+        self._on_change()
 
 
 class Scheduler:
@@ -79,6 +106,7 @@ class Scheduler:
         self._unfinished: WeakKeyDictionary[asyncio.Task[Any], list[bytes | Span]] = WeakKeyDictionary()
         """The tasks whose last step was cut short, with the records that their next step needs from the disk."""
         self._misses: WeakKeyDictionary[asyncio.Task[Any], RecentMisses] = WeakKeyDictionary()
+        self._gate = _Gate(self._update_writes_wait)
         self._precedence = ReadPriority(self._load_changed)
         self.slice_divisor = 1
         """Pipelines and the steps that write segments get this fraction of `THRESHOLDS.slice_ns`."""
@@ -285,8 +313,9 @@ class Scheduler:
     def _update_writes_wait(self) -> None:
         is_behind = False
         for chore in self.chores if self._tasks else ():
-            chore.bound_wait()
+            chore.bound_debt_wait()
             is_behind = is_behind or chore.holds_writers
+        is_behind = self._gate.holds(is_behind)
         if is_behind:
             reached("writes wait for background work")
         must_wait = is_behind or bool(self._turns) or self._store.view.overloaded or self._precedence.is_given

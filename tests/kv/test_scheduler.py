@@ -202,7 +202,9 @@ async def test_writers_pass_a_chore_that_stays_behind_now_and_then(jobs, schedul
         return WHEN_WOKEN
 
     log = []
+    other = scheduler.add(Chore("other", step, int, "records"))
     started(scheduler, step).report_behind(True)
+    asyncio.get_running_loop().call_later(500, other.report_behind, True)
     for number in (1, 2):
         Transaction(jobs, log, 0)
         await pass_time(900)

@@ -114,11 +114,11 @@ class IndexUpkeep:
         try:
             await self._work_on(prefix, task.work)
             task.failures.forget(prefix)
-        except NoRoom:
+        except NoRoom as lack:
             task.failures.forget(prefix)
             task.add_later(prefix, THRESHOLDS.room_retry_ns / 1e9)
             if task is not self._compaction.merging:
-                self._compaction.make_room(prefix)
+                self._compaction.make_room(prefix, lack.missing_bytes)
         except Exception as error:
             self._note_failure(task, prefix, *_reason_and_pause(error))
         self._state.indexes.note_change(prefix)

@@ -13,6 +13,7 @@ import asyncio
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
@@ -43,6 +44,10 @@ if TYPE_CHECKING:
 _GONE: Final = "the index was dropped or changed"
 _INDEXES_PER_LIFETIME: Final = 100
 """No more blocks are closed by age in `open_block_ns`, because each costs milliseconds however small it is."""
+_ASKED_RETRIES: Final = 3
+"""A request for room holds for the time of so many attempts."""
+_ROOM_PER_BYTE: Final = 6
+"""The most that a byte of rows or of deleted documents takes from the room of a backfill."""
 _UNMERGED_FACTOR: Final = 2
 """Writes wait during a merge in an index that has this many times `unmerged_segments` small segments."""
 
@@ -64,6 +69,7 @@ class Compaction:
         """The prefix of the index in which a merge is running, and the number of its segments at the beginning."""
         self._open_blocks = Ages()
         self._last_sealings = Ages()
+        self._room_asked_at: dict[bytes, float] = {}
         self._reclaiming: dict[bytes, int] = {}
         """The indexes that must give memory back, with the number of the first row that need not be sealed for it."""
         state.indexes.unreclaimable = self.unreclaimable
@@ -74,6 +80,7 @@ class Compaction:
         """The index was dropped."""
         self._open_blocks.forget(prefix)
         self._last_sealings.forget(prefix)
+        self._room_asked_at.pop(prefix, None)
         self.stop_reclaiming(prefix)
 
     def stop_reclaiming(self, prefix: bytes) -> None:
@@ -102,13 +109,18 @@ class Compaction:
                 self.sealing.add(prefix)
                 self.merging.add(prefix)
 
-    @property
-    def _needs_space(self) -> bool:
-        view, chores = self._state.view, self._state.scheduler.chores
-        return bool(view.full or view.room.shortage) or any(chore.is_lacking for chore in chores)
+    def _needs_space(self, prefix: bytes) -> bool:
+        view, asked_at = self._state.view, self._room_asked_at.get(prefix, -inf)
+        is_asked = (asyncio.get_running_loop().time() - asked_at) * 1e9 < _ASKED_RETRIES * THRESHOLDS.room_retry_ns
+        return bool(view.full or view.room.shortage) or is_asked
 
-    def make_room(self, prefix: bytes) -> None:
-        """Seal the rows of an index whose work waits for room soon, and remove its deleted documents."""
+    def make_room(self, prefix: bytes, missing_bytes: int) -> None:
+        """Seal the rows of an index whose work waits for room soon, and remove its deleted documents, if that may be
+        enough. Otherwise an index would be rewritten again and again for as long as the work waits."""
+        tally = self._tallies.by_prefix.get(prefix)
+        if tally is None or _ROOM_PER_BYTE * (tally.garbage_bytes + tally.unsealed_bytes) < missing_bytes:
+            return
+        self._room_asked_at[prefix] = asyncio.get_running_loop().time()
         self.sealing.add(prefix)
         self.merging.add(prefix)
 
@@ -150,7 +162,7 @@ class Compaction:
             return True
         index_count = len(self._state.indexes.by_prefix)
         lifetime = THRESHOLDS.open_block_ns / 1e9 * max(1.0, index_count / _INDEXES_PER_LIFETIME)
-        if self._needs_space:
+        if self._needs_space(prefix):
             lifetime = min(lifetime, lifetime * THRESHOLDS.room_retry_ns / max(THRESHOLDS.open_block_ns, 1))
         seconds_left = lifetime - self._open_blocks.seconds(prefix, manifest.first_unsealed)
         if seconds_left > 0:
@@ -204,7 +216,7 @@ class Compaction:
         """Return the merge that is due. If there is none, look again when there may be one."""
         view, segments, max_bytes = self._state.view, manifest.segments, self._state.memory.max_segment_bytes
         with_garbage = [entry for entry in segments if entry.deleted]
-        if self._needs_space and (entries := to_free(segments, view.spare_bytes)):
+        if self._needs_space(prefix) and (entries := to_free(segments, view.spare_bytes)):
             reached("a segment is rewritten because space is short")
             return entries
         if prefix in self._reclaiming and not self._must_seal_to_reclaim(prefix, manifest):
