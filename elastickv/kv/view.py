@@ -57,6 +57,7 @@ BATCH_SIZE_DIVISOR: Final = 8
 """A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
 
 _REMEMBERED_RANGES: Final = 256
+_REMEMBERED_RECORDS: Final = 8192
 
 NO_ATTEMPT: Final = 0
 READ_ATTEMPT: Final = 1
@@ -100,6 +101,7 @@ class View:
         "_later_steps",
         "_pause",
         "_range_bytes",
+        "_removed_bytes",
         "applied",
         "attempt",
         "buffer",
@@ -136,6 +138,7 @@ class View:
         would never be committed or dropped, and would hide the replicated values."""
         self._range_bytes: dict[tuple[bytes, bytes], int] = {}
         """The sizes that were given for the latest deleted ranges."""
+        self._removed_bytes: dict[bytes, int] = {}
         self.most_bytes = MAX_BYTES
         """How many bytes one request may write, because all its writes are in one log entry."""
         self.most_buffered = MAX_BUFFERED
@@ -373,6 +376,7 @@ class View:
                     old = self.repeatably(partial(self.get, key)) if self.cold.is_active else self.get(key)
                 except Cold:  # the request has not read it, so it is a new record, or the deleted entry of an index
                     old = b"" if value is None else None
+                    grown -= self._removed_bytes.get(key, 0) if value is None else 0
                 if old is not None:
                     grown -= len(key) + len(old)
                 if value is not None:
@@ -393,6 +397,14 @@ class View:
             return grown
         finally:
             self.forming, self.dependency = forming, dependency
+            self._removed_bytes.clear()
+
+    def note_removed(self, key: bytes, value: bytes) -> None:
+        """Tell `growth` the value of a deleted record, whose page may leave the cache before the proposal."""
+        if self.cold.is_active:
+            if len(self._removed_bytes) >= _REMEMBERED_RECORDS:
+                self._removed_bytes.clear()
+            self._removed_bytes[key] = len(value)
 
     # records that are not in the page cache
 

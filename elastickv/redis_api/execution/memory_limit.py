@@ -73,7 +73,7 @@ def step_ns(tenacity: int) -> int:
 
 
 @dataclass(slots=True)
-class _Merge:
+class _NewSegment:
     size_bytes: int
     marker: bytes
     """The key of the record that exists until the sources are purged."""
@@ -116,7 +116,7 @@ class MemoryLimit:
         """The last step could not free anything, so writers would wait in vain."""
         self._outdated = False
         """The keyspace still contains a sum although nothing is counted; it must be deleted."""
-        self._merges: list[_Merge] = []
+        self._new_segments: list[_NewSegment] = []
         """Those whose sources still count."""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -132,24 +132,26 @@ class MemoryLimit:
             return Left()
         return Left(self.maximum - self.used(), self.maximum // _ROOM_SHARE, self.eviction.possible)
 
-    def note_merged(self, size_bytes: int, newest_source: int) -> None:
+    def note_segment(self, size_bytes: int, newest_source: int) -> None:
         """A segment of this size has replaced its sources, which count until they are purged and flushed.
-        `newest_source` is the incarnation that is purged last."""
+        `newest_source` is the incarnation that is purged last, or 0 for rows."""
         if self.maximum and self._bytes is None:
-            self._merges.append(_Merge(size_bytes, DROP_PREFIX + u64(newest_source)))
+            self._new_segments.append(_NewSegment(size_bytes, DROP_PREFIX + u64(newest_source)))
 
-    def _forget_finished_merges(self) -> None:
+    def _forget_freed_sources(self) -> None:
         view = self._store.view
-        for merge in self._merges:
-            if merge.purged_in is None and view.peek(methodcaller("get", merge.marker)) is None:
-                merge.purged_in = view.applied
+        for segment in self._new_segments:
+            if segment.purged_in is None and view.peek(methodcaller("get", segment.marker)) is None:
+                segment.purged_in = view.applied
         unflushed = [layer for layer in (view.applied, view.frozen) if layer]
-        self._merges = [merge for merge in self._merges if merge.purged_in is None or merge.purged_in in unflushed]
+        self._new_segments = [
+            segment for segment in self._new_segments if segment.purged_in is None or segment.purged_in in unflushed
+        ]
 
     def _excused_bytes(self) -> int:
         """A new segment is counted twice, because its pages may be half empty. The largest one is always excused."""
         building_bytes = self._databases.indexing.building_bytes
-        copies = [2 * building_bytes, *[2 * merge.size_bytes for merge in self._merges]]
+        copies = [2 * building_bytes, *[2 * segment.size_bytes for segment in self._new_segments]]
         garbage_bytes = self._garbage() - building_bytes
         largest = max(copies)
         return largest + min(sum(copies) - largest + garbage_bytes, self.maximum // _EXCUSED_SHARE)
@@ -311,7 +313,7 @@ class MemoryLimit:
             # values, so add the largest possible keys.
             most = self._store.used_bytes() + self._store.view.unflushed * MAX_ENGINE_KEY
             self._bytes = min(self._bytes, most)
-        self._forget_finished_merges()
+        self._forget_freed_sources()
         view = self._store.view
         view.room.notice()
         on_disk = self.maximum > 0 and self.eviction.policy == NO_EVICTION

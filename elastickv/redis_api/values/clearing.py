@@ -190,7 +190,7 @@ class Clearing:
         seen = len(found)
         if seen:
             end = found[-1][0] + b"\0"
-            self._view.delete_range(start, end)
+            self._view.delete_range(start, end, size + sum([len(key) for key, _ in found]))
             self._purged_to[prefix] = end
         self.purged += seen
         if seen < limit and size < THRESHOLDS.cleared_bytes and not step.is_cut_short:
@@ -218,11 +218,12 @@ class Clearing:
             bytes_left -= size
             complete = len(found) < left and bytes_left > 0 and not scan.is_cut_short
             if start == prefix and complete:
-                for key, _ in found:
+                for key, value in found:
                     view.delete(key)
+                    view.note_removed(key, value)
             elif found:
                 end = found[-1][0] + b"\0"
-                view.delete_range(start, end)
+                view.delete_range(start, end, size + sum([len(key) for key, _ in found]))
                 self._purged_to[prefix] = end
             if complete:
                 view.delete(drop_key)

@@ -125,7 +125,7 @@ async def test_the_limit_holds_although_indexes_are_merged_and_the_purge_is_neve
     node.server.housekeeping.purge.step = partial(asyncio.sleep, 0, 3600)
     client.store.run(lambda _: client.databases.clearing.drop(u64(1)))
     for _ in range(1000):
-        memory.note_merged(memory.maximum // 100, 1)
+        memory.note_segment(memory.maximum // 100, 1)
     assert memory._excused_bytes() < memory.maximum // 4
     client.store.run(lambda _: view.delete(DROP_PREFIX + u64(1)))
     await pass_time(0.3)

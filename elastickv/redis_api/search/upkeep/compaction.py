@@ -273,16 +273,14 @@ class Compaction:
             writer.slice_divisor = state.scheduler.slice_divisor
             done = writer.step(view)
             state.indexes.note_change(index.prefix)
-            state.indexes.building_bytes = sum([other.written_bytes for other in self._writers if other is not writer])
-            state.indexes.building_bytes += 0 if done else writer.written_bytes
-            if done and sources:
-                state.memory.note_merged(writer.written_bytes, max([entry.incarnation for entry in sources]))
+            state.indexes.building_bytes = sum([other.written_bytes for other in self._writers])
             return done
 
         self._writers.append(writer)
         try:
             while not await state.scheduler.execute(step):  # noqa: ASYNC110  # other work runs between the steps
                 await asyncio.sleep(0)
+            state.memory.note_segment(writer.written_bytes, max([0, *[entry.incarnation for entry in sources]]))
         except Exception:
             self._state.indexes.on_work(index.prefix)  # the incomplete segment must be dropped
             raise

@@ -65,5 +65,9 @@ class PressureNode(SimNode):
         self.disk_bytes = self._size_that_leaves(RESERVE_BYTES + room_bytes)
 
     def take_space(self, free_bytes):
-        """Let another program take all space but this."""
-        self.left_by_other_program = min(self.left_by_other_program, self._size_that_leaves(free_bytes))
+        """Let another program take all space but this, and but that for the writes that the node has acknowledged. A
+        node cannot flush these into space that is gone, whatever it does."""
+        view = self.group.replica.view
+        unflushed = view.unflushed_bytes + view.buffer.size_bytes if self.running else _size_of(self.directory / "log")
+        left_bytes = self._size_that_leaves(free_bytes) + 3 * unflushed // 2
+        self.left_by_other_program = min(self.left_by_other_program, left_bytes)
