@@ -238,9 +238,9 @@ class Scheduler:
     # space
 
     def claim(self, chore: Chore, size_bytes: int = 0) -> int:
-        """Ask whether the chore may add records of this size, in one or more steps. Return how many bytes
-        its next step may add; a step that is running ends after them. Raises NoRoom; the chore must then ask again
-        after `THRESHOLDS.room_retry_ns`."""
+        """Ask whether the chore may add records of this size, in one or more steps. Return how many bytes its next
+        step may add; a step that is running ends after them. Raises NoRoom; the chore must then ask again after
+        `THRESHOLDS.room_retry_ns`."""
         view = self._store.view
         disk = view.room.disk.exhausted() if view.full else view.room.disk
         step_bytes = chore.claim(disk, view.room.memory(), size_bytes)
