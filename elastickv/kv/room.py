@@ -43,6 +43,8 @@ class Room:
 
     def __init__(self) -> None:
         self.disk = Left()
+        self.free_page_bytes = 0
+        """The part of `disk` that is within the database file, which a long read may keep from being used again."""
         self.memory: Callable[[], Left] = Left
         self.can_lend = True
         """Whether the disk, even if it is full, has space for records that are a step towards freeing more."""

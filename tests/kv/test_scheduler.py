@@ -250,6 +250,16 @@ async def test_the_limits_for_which_each_kind_of_work_waits(store, scheduler, sp
         scheduler.claim(chore, 400)
 
 
+async def test_free_pages_are_no_room_while_a_long_read_may_hold_them(store, jobs, scheduler):
+    store.view.room.disk, store.view.room.free_page_bytes = Left(1000, 100), 950
+    chore = Chore("tidying", None, int, "records", space=Space.NEEDS)
+    assert scheduler.claim(chore) > 0
+    jobs.running[read := Job(jobs, False)] = None
+    read.snapshot = store.snapshot(lambda: None)
+    with pytest.raises(NoRoom):
+        scheduler.claim(chore)
+
+
 @pytest.mark.parametrize(("at_first", "kept"), [(10_000, 2000), (3000, 1500), (1500, 1000)])
 async def test_work_that_needs_space_leaves_room_and_says_so(store, scheduler, at_first, kept):
     room = store.view.room

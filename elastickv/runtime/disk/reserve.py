@@ -118,6 +118,7 @@ class Reserve:
         room, state_room = self._replica.view.room, space.rooms[0]
         left = Left(state_room.free - state_room.reserve, state_room.reserve // 4)
         room.disk = left.exhausted() if self.problem else left
+        room.free_page_bytes = space.reusable_bytes
         has_half = all(part.free >= part.reserve // 2 for part in (state_room, space.log_room))
         room.can_lend = has_half and self.accepts_deletes
         room.notice()

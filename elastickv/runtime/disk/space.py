@@ -55,6 +55,8 @@ class DiskSpace:
 
     log_room: Room
     """The space for the log. On a shared file system, it may be more or less than that for the state."""
+    reusable_bytes: int = 0
+    """The free pages that count as space for the state."""
 
     @property
     def spare_for_log(self) -> int:
@@ -128,7 +130,8 @@ def measure(replica: Replica) -> DiskSpace:
     in_place = overwrites_in_place(state_dir / DATA_FILE)
     # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
     unflushed = replica.view.unflushed_bytes + replica.view.buffer.size_bytes
-    state_room = room(state_disk, (unused if in_place else 0) - unflushed)
+    reusable = unused if in_place else 0
+    state_room = room(state_disk, reusable - unflushed)
     log_room = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
     rooms = [state_room]
     # A shared file system has one reserve. A part of it must be outside of the file of the state, for the log.
@@ -144,4 +147,6 @@ def measure(replica: Replica) -> DiskSpace:
     only_deletions_fit = log_lacks_room or state_room.free < state_room.reserve // _LOG_SHARE
     allowance = min(state_room.reserve, log_room.reserve, max(log_room.free, 0)) // _ALLOWANCE_SHARE
     allowance = max(allowance, _PAGE_BYTES)
-    return DiskSpace(tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, allowance, log_room)
+    return DiskSpace(
+        tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, allowance, log_room, reusable
+    )

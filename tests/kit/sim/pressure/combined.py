@@ -164,9 +164,17 @@ class Combined(Load):
                 else:
                     node.disk_bytes += disk_room_bytes - self._disk_room_bytes
             self._disk_room_bytes = disk_room_bytes
+            self._equalize_disks()
         if self.features.policy:
             maxmemory = self._first_memory_bytes + memory_room_bytes
             await self.cluster.insist(operator, "CONFIG", "SET", "maxmemory", maxmemory)
+
+    def _equalize_disks(self):
+        """A node may still have had old log files. A leader with a much larger disk would fill those of the others."""
+        sizes = [node.disk_bytes for node in self.cluster.nodes.values()]
+        if max(sizes) - min(sizes) > RESERVE_BYTES // 4:
+            for node in self.cluster.nodes.values():
+                node.disk_bytes = max(sizes)
 
     async def _measure_first_data(self):
         nodes = self.cluster.nodes.values()
@@ -237,6 +245,7 @@ class Combined(Load):
         writer, kinds = careful_writer(self), self._other_kinds()
         keys = await self._keys_after_eviction(operator)
         for kind in self.rng.choices(kinds, k=CACHED_WRITES):
+            excused_bytes = await self._garbage_of_indexes()
             self._data.append(written := await kind(writer))
             expect(b"OOM" not in written.refusal, f"a cache with keys to evict answers {written.refusal}")
             before, keys = {*keys, written.key}, await self._keys_after_eviction(operator)
@@ -244,9 +253,15 @@ class Combined(Load):
             sizes = sorted(datum.least_bytes for datum in (*self._first_data, *self._data) if datum.key in evicted)
             cluster.counts["writes that have evicted"] += bool(sizes)
             expect(
-                sum(sizes[:-1]) <= written.most_bytes,
+                sum(sizes[:-1]) <= written.most_bytes + excused_bytes // 2,
                 f"one write of at most {written.most_bytes} bytes has evicted keys with {sizes} bytes",
             )
+
+    async def _garbage_of_indexes(self):
+        """Until they are sealed, removals count up to twice (`tallies`), so eviction may have to catch up by half."""
+        leader = await self.cluster.serving()
+        with leader.loop.inside():
+            return leader.process.redis.state.indexes.reclaimable_bytes()
 
     async def _keys_after_eviction(self, operator):
         is_due = True
