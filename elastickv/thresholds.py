@@ -47,6 +47,8 @@ class Thresholds:
     """After a short write, they wait at most this long for that."""
     longest_wait_ns: int = _threshold(1_000_000_000, least=10_000_000)
     """No single wait of writers for a chore takes longer."""
+    flush_yield_ns: int = _threshold(500_000_000, least=0)
+    """A flush waits at most this long before a commit, while all writers wait for one long write."""
     room_retry_ns: int = _threshold(1_000_000_000, least=10_000_000)
     """Work that waits for room asks again after this time. While space is short, work that frees it does, too."""
     least_history_ns: int = _threshold(5_000_000_000, least=0)

@@ -113,6 +113,7 @@ class Scheduler:
         self._slices_timer: asyncio.TimerHandle | None = None
         jobs.on_writer_ended = self._give_turns
         store.hooks.on_overload.append(self._load_changed)
+        store.hooks.has_long_write.append(lambda: jobs.writer is not None and not jobs.writer.is_asleep)
         store.view.room.on_shorter.append(self._hurry)
 
     def add(self, chore: Chore) -> Chore:

@@ -41,6 +41,7 @@ from elastickv.runtime.states import Condition
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.threads import Threads, Worker
+from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
@@ -54,6 +55,10 @@ _INTERVAL_WHEN_SCARCE = 0.5
 _KEPT_ALLOWANCES = 3
 _RETRY_SECONDS = 1.0
 _LONGEST_PAUSE_SECONDS = 0.02
+_YIELD_POLL_SECONDS = 0.01
+_YIELD_SHARE = 4
+_YIELDING_MEMTABLES = 4
+"""Flushes wait for long writes for at most 1/4 of the time, and not when half of the allowed changes are unflushed."""
 _MAX_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
@@ -87,6 +92,7 @@ class Flusher:
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
         self._retry_at = 0.0
+        self._next_yield_at = 0.0
         self._idle: list[asyncio.Future[None]] = []
         self._callers = 0
         """How many calls of `flush` wait for a state that has no newer changes than its index."""
@@ -248,6 +254,7 @@ class Flusher:
         replica = self._replica
         engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
         await self._fetch_pages(batch)
+        await self._yield_to_long_write()
         began = replica.clock.monotonic()
         if replica.stopping:
             if began > self._stop_at:
@@ -273,6 +280,23 @@ class Flusher:
         view = self._replica.view
         if view.cold.is_active and batch.puts:
             await view.cold.wait_for(view.flushed, list(batch.puts), is_own=True)
+
+    async def _yield_to_long_write(self) -> None:
+        """Beside a commit, a long write takes three times as long: both give up the interpreter lock for each key."""
+        replica, monotonic = self._replica, self._replica.clock.monotonic
+
+        def should_yield() -> bool:
+            is_behind = replica.view.unflushed_bytes > _YIELDING_MEMTABLES * replica.settings.memtable_bytes
+            is_urgent = is_behind or self._callers or replica.stopping or self._reserve.scarce
+            return not is_urgent and any(has_long_write() for has_long_write in self._executor.hooks.has_long_write)
+
+        began = monotonic()
+        if began < self._next_yield_at or not should_yield():
+            return
+        reached("a flush waits for a long write")
+        while should_yield() and (monotonic() - began) * 1e9 < THRESHOLDS.flush_yield_ns:  # noqa: ASYNC110  # no event
+            await asyncio.sleep(_YIELD_POLL_SECONDS)
+        self._next_yield_at = began + _YIELD_SHARE * (monotonic() - began)
 
     async def _pause(self, began: float) -> None:
         """Leave the clients as much time as a step has taken, unless the next flush is due already."""
