@@ -45,11 +45,11 @@ MARKS = {
     "writers pass a chore that stays behind",
     "writers have waited long enough for their debt",
 }
-FAULTY_ONCE = (213, 253, 293, 451, 493, 992, 1065, 1828)
+FAULTY_ONCE = (213, 253, 293, 451, 493, 992, 1065, 1440, 1828)
 """In seed 992, a long read makes the database file grow into the reserve. In 1065 and 1828, a full cache needs space
 for new segments. In 493, the leader changes during FT.DROPINDEX with DD. In 213, the pages of the purge do not
 stay in the cache. In 253, two chores share little room on the disk. In 293, sealed rows count until their flush. In
-451, purged records leave the cache before they are counted."""
+451, purged records leave the cache before they are counted. In 1440, a step ends right after it has written a chunk."""
 SEEDS_OF_MARKS = (149, 44, 250, 48, 3, 105, 367)
 
 

@@ -33,10 +33,9 @@ from elastickv.thresholds import THRESHOLDS
 class _Stream:
     """Cuts what is appended into chunks."""
 
-    def __init__(self, view: View, incarnation: int, wrote: Callable[[int], None]) -> None:
-        self._view = view
+    def __init__(self, view: View, incarnation: int, put_chunk: Callable[[bytes, bytes], None]) -> None:
         self._prefix = prefix_of(incarnation) + CHUNK
-        self._wrote = wrote
+        self._put_chunk = put_chunk
         self.chunk_bytes = min(THRESHOLDS.segment_chunk_bytes, view.most_bytes // BATCH_SIZE_DIVISOR)
         self._waiting = bytearray()
         self._chunks = 0
@@ -60,20 +59,24 @@ class _Stream:
         chunk = bytes(self._waiting[: self.chunk_bytes])
         del self._waiting[: self.chunk_bytes]
         if chunk:
-            self._view.put(self._prefix + u32(self._chunks), chunk)
             self._chunks += 1
-            self._wrote(len(chunk))
+            self._put_chunk(self._prefix + u32(self._chunks - 1), chunk)
 
 
 class SegmentSerializer:
     def __init__(
-        self, view: View, definition: Definition, sources: list[Segment], incarnation: int, wrote: Callable[[int], None]
+        self,
+        view: View,
+        definition: Definition,
+        sources: list[Segment],
+        incarnation: int,
+        put_chunk: Callable[[bytes, bytes], None],
     ) -> None:
-        """`wrote` is called with the size of each chunk. The sources are in the order of their rows."""
+        """`put_chunk` writes a record to the view. The sources are in the order of their rows."""
         self._view = view
         self._definition = definition
         self._incarnation = incarnation
-        self._stream = _Stream(view, incarnation, wrote)
+        self._stream = _Stream(view, incarnation, put_chunk)
         self._directory: dict[str, Any] = {}
         self._largest_page_bytes = 0
         self._bounds: dict[Component, tuple[int, int]] = {}

@@ -138,7 +138,7 @@ class SegmentWriter(ABC):
 
     def _write(self) -> None:
         serializer = SegmentSerializer(
-            self._view, self.index.definition, self._sources(), self.incarnation, self._wrote
+            self._view, self.index.definition, self._sources(), self.incarnation, self._put_chunk
         )
         assert serializer.size <= MAX_DOCUMENTS
         self._kept = serializer.kept
@@ -148,8 +148,9 @@ class SegmentWriter(ABC):
         if self._stopwatch_ns() >= self._step_end_ns:
             self._worker.parent.switch()
 
-    def _wrote(self, size: int) -> None:
-        self.written_bytes += size
+    def _put_chunk(self, key: bytes, chunk: bytes) -> None:
+        self.written_bytes += len(chunk)  # first, because the step may end in `put`, and eviction must excuse the chunk
+        self._view.put(key, chunk)
         if self.written_bytes >= self._step_end_bytes:
             self._worker.parent.switch()
 
