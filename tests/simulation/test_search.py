@@ -31,8 +31,9 @@ SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[numbe
 OF_PRESSURE = {
     "an index must give memory back",
     "an empty index shares the scan of another one",
+    "a segment is rewritten because space is short",
 }
-"""These need maxmemory or many indexes. test_pressure.py checks that its seeds reach them."""
+"""These need maxmemory, a small disk or many indexes. test_pressure.py checks that its seeds reach them."""
 COUNTED = {
     "refused before finalize",
     *[f"FT.{name} with results" for name in ("HYBRID", "PROFILE", "SPELLCHECK", "TAGVALS")],
