@@ -26,7 +26,7 @@ from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
-QUICK = (2, 17, 5, 21, 22, 37, 168, 190, 2_000_013, 2_000_030, 2_000_043, 2_000_049, 2_000_069, 2_000_088, 2_000_093)
+QUICK = (2000093, 2000043, 190, 22, 17, 2, 5, 168, 2000049, 2000088, 4)
 SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
