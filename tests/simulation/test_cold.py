@@ -17,8 +17,8 @@ from tests.kit.sim.pinned import not_reached
 from tests.kit.sim.runner import first_violation, run_seed
 
 HOUR_NS = 3600 * 10**9
-QUICK = ()
-QUICK_WITH_FAULTS = ()
+QUICK = (18,)
+QUICK_WITH_FAULTS = (13, 25)
 MARKS = {
     "the event loop has waited for the disk",
     "a request is interrupted at a cold record",

@@ -205,7 +205,7 @@ def the_time_is_set_back_before_expired_keys_are_deleted(monkeypatch: pytest.Mon
     monkeypatch.setattr(Housekeeping, "_expire_all", lambda *_: True)
 
 
-@inject(1, "wall_clock", redis=True)
+@inject(4, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -227,7 +227,7 @@ def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Reserve, "_set_problem", set_problem)
 
 
-@inject(5, "crash", reads=0.3)
+@inject(4, "crash", reads=0.3)
 def an_entry_may_have_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "check_size", lambda view, size=-1: None)
 
@@ -244,7 +244,7 @@ def info_on_a_new_node_invents_the_hash_seed(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(info, "databases_with_sizes", counted)
 
 
-@inject(0, "pace", redis=True, delay_seconds=0.01, disk_seconds=0.03)
+@inject(1, "pace", redis=True, delay_seconds=0.01, disk_seconds=0.03)
 def a_follower_decides_that_a_key_has_expired(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "confirm_expiry", View.depend_on_all)
 
@@ -316,7 +316,7 @@ def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.Mo
 # -- missing rules of Raft --------------------------------------------------------------------------------------------
 
 
-@inject(2)
+@inject(7)
 def entries_of_older_terms_are_committed_by_counting(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.2, figure 3.7."""
 
@@ -339,7 +339,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(1, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(4, "isolate_leader", "repeated_leader_loss", **WRITES)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -418,7 +418,7 @@ def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pyt
     monkeypatch.setattr(candidate, "leader_disconnected", leader_disconnected)
 
 
-@inject(7, "paused_leader", **LEASES | {"delay_seconds": 0.04})
+@inject(5, "paused_leader", **LEASES | {"delay_seconds": 0.04})
 def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     original = replication.acknowledge_round
 
@@ -430,7 +430,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(2, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
+@inject(8, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:

@@ -82,7 +82,7 @@ def a_script_that_lacks_memory_keeps_its_writes(monkeypatch):
     monkeypatch.setattr(engine, "_no_memory", lambda: RedisError(b"ERR not enough memory"))
 
 
-@inject(507, "state: write")
+@inject(415, "state: write")
 def a_failed_flush_changes_the_layer_that_long_reads_share(monkeypatch):
     class SharingLayer(Layer):
         def copy_from(self, other):
@@ -102,7 +102,7 @@ def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
     monkeypatch.setattr(Replica, "distrust_memory", Replica.begin_to_stop)
 
 
-@inject(170, "state: put")
+@inject(996, "state: put")
 def a_fast_write_that_fails_halfway_is_committed(monkeypatch):
     monkeypatch.setattr(View, "spoil_all", lambda view: None)
 
