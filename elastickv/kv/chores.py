@@ -31,13 +31,13 @@ class Space(Enum):
     """What a chore does with the disk and with maxmemory. All but those that free space ask `Scheduler.claim`."""
 
     FREES = auto()
-    """It hurries while space is short, and may use the reserve."""
+    """The chore hurries while space is short, and may use the reserve."""
     BORROWS = auto()
-    """It writes a copy, and then frees the original. Meanwhile, the copy does not count towards maxmemory."""
+    """The chore writes a copy, and then frees the original. Meanwhile, the copy does not count towards maxmemory."""
     NEEDS = auto()
-    """It leaves room for clients, and evicts nothing."""
+    """The chore leaves room for clients, and evicts nothing."""
     FILLS = auto()
-    """It adds what a client has ordered, such as a new index. Like `NEEDS`, but a cache evicts keys as for a write."""
+    """The chore adds what a client has ordered, such as an index. Like `NEEDS`, but a cache may evict keys."""
 
 
 class NoRoom(KvError):
@@ -82,7 +82,7 @@ class Chore:
         self.last_backlog: float = 0
         """The last result of `backlog`, which stands in while a new one would need the disk."""
         self.claims: dict[str, Claim] = {}
-        """Those of the present backlog, by the name of the limit."""
+        """The claims for the present backlog, by the name of the limit."""
         self._lack = ""
         self._lacks_since = self._lacked_at = -inf
         self._peak = 0.0

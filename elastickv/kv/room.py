@@ -6,6 +6,7 @@
 | less than one margin: space is *short* | Work that frees space hurries, and gives up history that nothing promises. |
 
 The margin is a quarter of the disk's reserve, or 1/32 of maxmemory. A cache that can evict keys is never short.
+Work that needs space always leaves one margin of the disk.
 """
 
 from __future__ import annotations

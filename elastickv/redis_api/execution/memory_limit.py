@@ -117,7 +117,7 @@ class MemoryLimit:
         self._outdated = False
         """The keyspace still contains a sum although nothing is counted; it must be deleted."""
         self._new_segments: list[_NewSegment] = []
-        """Those whose sources still count."""
+        """The new segments whose sources still count as used memory."""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._timer: asyncio.TimerHandle | None = None
         store.view.room.memory = self._left
