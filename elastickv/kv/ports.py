@@ -15,7 +15,7 @@ from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.turns import Turns
 from elastickv.kv.view import View
 from elastickv.long_work import LongWork
-from elastickv.observability.status import ClusterStatus
+from elastickv.observability.status import ClusterStatus, RaftStatus
 from elastickv.process.budget import Budget
 
 T = TypeVar("T")
@@ -204,7 +204,26 @@ class TimeCorrection:
     after_ms: int
 
 
-class ClusterControl(Protocol):
+class NodeControl(Protocol):
+    """The part of `ClusterControl` for the requests of clients. It lacks `status`, which is too expensive for them."""
+
+    def raft_status(self) -> RaftStatus: ...
+
+    async def snapshot(self, *, timeout: float | None = None) -> int:
+        """Flush the data and truncate the log. Returns the index of the state on disk. Works on every node."""
+        ...
+
+    async def shutdown(self) -> None:
+        """Start the graceful shutdown of this node. Does not wait for its end."""
+        ...
+
+    def watch(self, callback: Callable[[], None]) -> Callable[[], None]:
+        """Call `callback` whenever the role, leader, term or membership changes. Returns a function that
+        unsubscribes."""
+        ...
+
+
+class ClusterControl(NodeControl, Protocol):
     """Administration of the cluster. Changes of the configuration return the log index of the committed change.
 
     They work on the leader only and raise KvError: NOT_LEADER (with the leader), CONFLICT (the configuration has
@@ -297,17 +316,4 @@ class ClusterControl(Protocol):
         """Return some log entries (see `storage.log_archive`) that this node has applied after an index, and the index
         from which to go on; nothing when there are no newer ones. When the wanted entries have been truncated, return a
         record without entries for a later one. Works on every node."""
-        ...
-
-    async def snapshot(self, *, timeout: float | None = None) -> int:
-        """Flush the data and truncate the log. Returns the index of the state on disk. Works on every node."""
-        ...
-
-    async def shutdown(self) -> None:
-        """Start the graceful shutdown of this node. Does not wait for its end."""
-        ...
-
-    def watch(self, callback: Callable[[], None]) -> Callable[[], None]:
-        """Call `callback` whenever the role, leader, term or membership changes. Returns a function that
-        unsubscribes."""
         ...

@@ -200,7 +200,7 @@ class MemberStatus:
 
 
 @dataclass(frozen=True, slots=True)
-class ClusterStatus:
+class RaftStatus:
     """The state of one node and what it knows of its Raft group. An index or term is 0 when there is none."""
 
     group_id: int
@@ -239,6 +239,12 @@ class ClusterStatus:
     """Why this node does not work normally ("amnesiac: …", "waiting for …", "disk full"); empty when it does."""
     transferring_to: str = ""
     """The member to which this leader is transferring the leadership."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterStatus(RaftStatus):
+    """The report of a node for operators. It asks every part of the node, which costs more than several requests."""
+
     counters: dict[str, int] = field(default_factory=dict)
     """Counts of events since the node has started, such as leader changes. They are only for people to read."""
     facts: Facts = field(default_factory=Facts)

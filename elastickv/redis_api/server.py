@@ -11,7 +11,7 @@ from typing import Final
 from elastickv.clock import Clock
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
-from elastickv.kv.ports import ClusterControl, Store
+from elastickv.kv.ports import NodeControl, Store
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
 from elastickv.network.nodes import Network
@@ -55,7 +55,7 @@ class RedisServer:
         settings: RedisSettings,
         facts: NodeFacts,
         store: Store,
-        control: ClusterControl,
+        control: NodeControl,
         relay: Relay,
         network: Network,
         databases: Databases,

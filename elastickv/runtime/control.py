@@ -2,13 +2,13 @@
 
 from collections.abc import Callable
 
-from elastickv.observability.status import ClusterStatus, Facts
+from elastickv.observability.status import ClusterStatus, Facts, RaftStatus
 from elastickv.runtime.group import Group
 from elastickv.runtime.operations.copies import Copies
 from elastickv.runtime.operations.leadership import Leadership
 from elastickv.runtime.operations.member_changes import MemberChanges
 from elastickv.runtime.operations.time_correction import TimeCorrections
-from elastickv.runtime.status import status_of
+from elastickv.runtime.status import raft_status_of, status_of
 
 
 class GroupControl(MemberChanges, Leadership, Copies, TimeCorrections):
@@ -16,6 +16,9 @@ class GroupControl(MemberChanges, Leadership, Copies, TimeCorrections):
         super().__init__(group)
         self._shutdown = shutdown
         self._facts = facts
+
+    def raft_status(self) -> RaftStatus:
+        return raft_status_of(self._group)
 
     def status(self) -> ClusterStatus:
         return status_of(self._group, self._facts())

@@ -2,10 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, fields
 from typing import cast
 
-from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus, WorkReport, with_warnings
+from elastickv.observability.status import (
+    ClusterStatus,
+    Facts,
+    Lag,
+    MemberStatus,
+    RaftStatus,
+    WorkReport,
+    with_warnings,
+)
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
@@ -13,8 +21,7 @@ from elastickv.runtime.identity.upgrades import Upgrade, next_upgrade
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 
 
-def status_of(group: Group, own: Facts) -> ClusterStatus:
-    """Return the status of the node. `own` are the facts from outside the group, such as warnings about the flags."""
+def raft_status_of(group: Group) -> RaftStatus:
     replica = group.replica
     node = replica.node
     status = node.status()
@@ -51,14 +58,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
         contact = now - heard[status.leader] if status.leader in heard else None
     snapshot = group.snapshots.meta
     upgrade = upgrade_of(group) if is_leader else Upgrade(0)
-    free, total = group.reserve.free_and_total or (0, 0)
-    warnings = [Problem(Code.WRONG_CLOCK, replica.clock.problem)] if replica.clock.problem else []
-    warnings += [Problem(Code.MEMBER_ELSEWHERE, text) for text in replica.peers.addresses.warnings(now)]
-    if group.damaged_log.reason:
-        warnings.append(Problem(Code.LOG_DAMAGED, f"the log is being repaired: {group.damaged_log.reason}"))
-    time_error = replica.clock.error(replica.peers.voters) if group.executor.serving else None
-    agreeing = replica.clock.agreeing(replica.settings.node_id, replica.peers.voters) if time_error else []
-    return ClusterStatus(
+    return RaftStatus(
         group_id=replica.settings.group_id,
         node_id=replica.settings.node_id,
         instance=replica.data_dir.instance,
@@ -86,6 +86,24 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
         upgrade_obstacle=upgrade.obstacle,
         problem=_problem(group),
         transferring_to=status.transferring,
+    )
+
+
+def status_of(group: Group, own: Facts) -> ClusterStatus:
+    """Return the status of the node. `own` are the facts from outside the group, such as warnings about the flags."""
+    replica, raft = group.replica, raft_status_of(group)
+    now = replica.clock.monotonic()
+    is_leader = replica.node.role is Role.LEADER
+    stuck = group.stragglers.reasons if is_leader else {}
+    free, total = group.reserve.free_and_total or (0, 0)
+    warnings = [Problem(Code.WRONG_CLOCK, replica.clock.problem)] if replica.clock.problem else []
+    warnings += [Problem(Code.MEMBER_ELSEWHERE, text) for text in replica.peers.addresses.warnings(now)]
+    if group.damaged_log.reason:
+        warnings.append(Problem(Code.LOG_DAMAGED, f"the log is being repaired: {group.damaged_log.reason}"))
+    time_error = replica.clock.error(replica.peers.voters) if group.executor.serving else None
+    agreeing = replica.clock.agreeing(replica.settings.node_id, replica.peers.voters) if time_error else []
+    return ClusterStatus(
+        **{field.name: getattr(raft, field.name) for field in fields(raft)},
         counters={
             "leader_changes": group.leader_changes,
             "proposals_failed": group.proposals_failed,
@@ -109,7 +127,8 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "leader_zone_obstacle": group.succession.obstacle,
             "successor": group.succession.successor() if is_leader else "",
             "member_lags": {
-                member_id: _lag(group, member_id, progress.match) for member_id, progress in status.progress.items()
+                member_id: _lag(group, member_id, progress.match)
+                for member_id, progress in replica.node.status().progress.items()
             },
             "absence_seconds_left": group.catching_up.absence_seconds_left(),
             "long_work": [cast(WorkReport, asdict(work)) for work in replica.long_work.progress()],

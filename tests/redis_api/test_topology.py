@@ -209,3 +209,14 @@ async def test_keys_of_slots(cluster: RedisCluster) -> None:
     async with cluster.client("n2") as other:
         await other.ask(f"CLUSTER COUNTKEYSINSLOT {slot}", ":2")
     assert b"Raft manages" in client.send("CLUSTER MEET 127.0.0.1 6379")
+
+
+@pytest.mark.parametrize("command", [SLOTS, ADDRESS, "CLUSTER NODES", "ROLE", "INFO", "WAIT 0 0", "WAITAOF 0 0 0"])
+async def test_no_command_builds_the_status_for_operators(cluster: RedisCluster, command: str) -> None:
+    control = cluster.nodes["n1"].server.state.control
+    client = DirectClient(cluster.nodes["n1"])
+    reports_before = control.reports
+    client.send("MULTI" if command.startswith("WAIT") else "PING")
+    assert not isinstance(decode(client.send(command)), ErrorLine)
+    client.send("EXEC" if command.startswith("WAIT") else "PING")
+    assert control.reports == reports_before

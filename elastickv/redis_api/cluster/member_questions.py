@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, cast
 
-from elastickv.kv.ports import ClusterControl
+from elastickv.kv.ports import NodeControl
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
 from elastickv.redis_api.codecs.errors import RedisError
@@ -60,7 +60,7 @@ class MemberQuestions:
     """Implements `state.Members`."""
 
     def __init__(
-        self, network: Network, control: ClusterControl, answer: Callable[[Words], bytes], timeout_seconds: float
+        self, network: Network, control: NodeControl, answer: Callable[[Words], bytes], timeout_seconds: float
     ) -> None:
         """`answer` executes the commands of other members."""
         self._network = network
@@ -72,7 +72,7 @@ class MemberQuestions:
         network.watch(self._give_up_on_silent_members)
 
     async def ask(self, argv: Words, *, first: bool = False) -> list[bytes]:
-        status, encoded = self._control.status(), encode_command(argv)
+        status, encoded = self._control.raft_status(), encode_command(argv)
         questions: dict[_Question, str] = {}
         for member in status.members:
             if member.id != status.node_id:

@@ -79,7 +79,7 @@ class Peers:
         if not self._running:
             return
         state = self._state
-        status = state.control.status()
+        status = state.control.raft_status()
         self._members = {member.id: state.redis_address(member) for member in status.members}
         self._members.pop(self._id, "")
         self._voters = [member.id for member in status.members if member.voter]

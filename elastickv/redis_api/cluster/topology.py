@@ -64,7 +64,7 @@ class Topology:
 
 def topology(state: ServerState) -> Topology:
     """Return what this node knows now."""
-    status = state.control.status()
+    status = state.control.raft_status()
     leader = state.leader()
     lost = {member.id for member in status.members if member.refused or not member.connected}
     lost |= state.pubsub.nodes.unreachable

@@ -392,7 +392,7 @@ def myid(call: Call) -> Reply:
 @command("cluster|myshardid", 2, _QUERY_FLAGS | Flag.LOADING)
 def myshardid(call: Call) -> Reply:
     """All nodes are in the same shard."""
-    return run_id(call.state.control.status().cluster_id).encode()
+    return run_id(call.state.control.raft_status().cluster_id).encode()
 
 
 # keys

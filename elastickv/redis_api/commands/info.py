@@ -117,7 +117,7 @@ def _server(call: Call) -> Lines:
     yield "gcc_version", "0.0.0"
     yield "process_id", os.getpid()
     yield "process_supervised", "no"
-    yield "run_id", run_id(state.facts.id, state.control.status().instance)
+    yield "run_id", run_id(state.facts.id, state.control.raft_status().instance)
     yield "tcp_port", state.port
     yield "server_time_usec", state.clock.wall_us()
     yield "uptime_in_seconds", uptime
@@ -233,7 +233,7 @@ def _memory(call: Call) -> Lines:
 
 def _persistence(call: Call) -> Lines:
     state = call.state
-    status = state.control.status()
+    status = state.control.raft_status()
     yield "loading", 0
     yield "async_loading", 0
     yield from _unused("current_cow_peak current_cow_size current_cow_size_age")
@@ -325,7 +325,7 @@ def _stats(call: Call) -> Lines:
 
 def _replication(call: Call) -> Lines:
     state = call.state
-    status = state.control.status()
+    status = state.control.raft_status()
     if state.store.serving:
         members = replicas(state)
         yield "role", "master"
@@ -475,7 +475,7 @@ def _average_ttl(call: Call, database: Database) -> int:
 def _elastickv(call: Call) -> Lines:
     # Clients merge all sections into one map, so these names must differ from those of Redis.
     state = call.state
-    status = state.control.status()
+    status = state.control.raft_status()
     stats = state.stats
     yield "elastickv_version", state.facts.version
     yield "node_id", state.facts.id

@@ -156,7 +156,7 @@ def redis_address(state: ServerState, member: Leader | MemberStatus) -> tuple[st
 
 def replicas(state: ServerState) -> list[MemberStatus]:
     """The members that are connected to the leader. Clients wait with WAIT for as many as INFO shows."""
-    members = state.control.status().members
+    members = state.control.raft_status().members
     return [member for member in members if member.id != state.facts.id and member.connected and not member.refused]
 
 
@@ -174,7 +174,7 @@ def replicas(state: ServerState) -> list[MemberStatus]:
 )
 def role(call: Call) -> Reply:
     state = call.state
-    status = state.control.status()
+    status = state.control.raft_status()
     if state.store.serving:
         slaves = []
         for member in replicas(state):
@@ -202,7 +202,7 @@ def wait(call: Call) -> Reply:
         raise NOT_AN_INTEGER
     timeout = timeout_milliseconds(call.argv[2], call.now_ms)
     if call.session.in_exec:
-        return _acknowledged(call.state, call.state.control.status().last_log_index)
+        return _acknowledged(call.state, call.state.control.raft_status().last_log_index)
     return AsyncReply(_wait(call.session, number, _remaining_seconds(call, timeout)))
 
 
@@ -229,7 +229,7 @@ def waitaof(call: Call) -> Reply:
     number = positive(call.argv[2])
     timeout = timeout_milliseconds(call.argv[3], call.now_ms)
     if call.session.in_exec:
-        return [1, _acknowledged(call.state, call.state.control.status().last_log_index)]
+        return [1, _acknowledged(call.state, call.state.control.raft_status().last_log_index)]
     return AsyncReply(_wait_synced(call.session, number, _remaining_seconds(call, timeout)))
 
 
@@ -256,7 +256,7 @@ async def _wait(session: Session, number: int, timeout: float) -> object:
     # First wait until all writes of this client are committed. Its replies have been sent then.
     while session.link.stats().output_parts and state.store.serving:  # noqa: ASYNC110 - no event signals this condition
         await asyncio.sleep(_POLL_SECONDS)
-    index = state.control.status().last_log_index
+    index = state.control.raft_status().last_log_index
     while True:
         count = _acknowledged(state, index)
         if count >= number or loop.time() >= deadline:
@@ -391,7 +391,7 @@ def _is_needed(state: ServerState) -> bool:
     """Whether the other nodes cannot serve clients without this one. A node without other voters is like a standalone
     server, on which SAFE has no effect."""
     now = topology(state)
-    votes = any(member.voter and member.id == state.facts.id for member in state.control.status().members)
+    votes = any(member.voter and member.id == state.facts.id for member in state.control.raft_status().members)
     return votes and now.quorum > 1 and now.voters_up <= now.quorum
 
 

@@ -13,7 +13,7 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.jobs import Jobs
 from elastickv.kv.last_known import LastKnown
-from elastickv.kv.ports import ClusterControl, Leader, Store
+from elastickv.kv.ports import Leader, NodeControl, Store
 from elastickv.kv.scheduler import Scheduler
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
@@ -142,7 +142,7 @@ class ServerState:
         settings: RedisSettings,
         facts: NodeFacts,
         store: Store,
-        control: ClusterControl,
+        control: NodeControl,
         databases: Databases,
         clock: Clock,
         routes: Routes,

@@ -55,6 +55,8 @@ class FakeControl:
         self.current = status or healthy_status()
         self.store = store
         self.index = 43
+        self.reports = 0
+        """How often the whole status was built."""
         self.fault: Exception | None = None
         self.gate: asyncio.Event | None = None
         self.calls: list[tuple[object, ...]] = []
@@ -63,6 +65,10 @@ class FakeControl:
         self.callbacks: list[Callable[[], None]] = []
 
     def status(self) -> ClusterStatus:
+        self.reports += 1
+        return self.raft_status()
+
+    def raft_status(self) -> ClusterStatus:
         if self.store is None:
             return self.current
         leader = self.store.known_leader or Leader("", "")
