@@ -69,7 +69,8 @@ FORMATS: Final = {
         "Packets of the relay have a deadline, after which the leader asks which writes are still wanted. "
         "Search indexes have the spellings of synonyms, and shapes of more than 128 KB. "
         "They have all deadlines beside their rows, and the setting search-erase-delay. "
-        "Snapshots are sent in one pass, and their receivers check them.",
+        "Snapshots are sent in one pass, and their receivers check them. "
+        "RawKV has calls for batches, and the records of its deleted keys are apart from the others.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
@@ -142,6 +143,9 @@ class Since:
     """Nodes need not wait for it: older leaders ignore a deadline, and older followers send none."""
     ONE_PASS_SNAPSHOTS: Final = 6
     """The file of a snapshot has no checksum, because the receiver checks its records."""
+    RAW_BATCHES: Final = 6
+    """A leader of an earlier release does not know RawBatchGet and RawBatchWrite."""
+    SEPARATE_TOMBSTONES: Final = 6
 
 
 def needs_finalize(what: str, version: int) -> str:

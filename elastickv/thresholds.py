@@ -345,6 +345,8 @@ class Thresholds:
     """A step that deletes expired items ends after this many bytes. Streams and backups write the items again."""
     inline_raw_bytes: int = _threshold(1024, least=0)
     """A larger value of RawKV is written as a version at once. Each record says where its value is."""
+    recent_raw_changes: int = _threshold(256, least=0)
+    """A scan of RawKV at a timestamp reads all tombstones of its range if more keys were replaced or deleted since."""
 
     # caches
 

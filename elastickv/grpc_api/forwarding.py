@@ -55,6 +55,8 @@ class Method:
     without_link: bool = False
     """Whether the call is repeated over a gRPC connection if the link fails. This is for calls that are safe to repeat,
     and must work when one of the two nodes is excluded or has just been removed."""
+    format_version: int = 0
+    """`LeaderCalls` refuses the call while the cluster has an older format, because the leader may not know it."""
 
 
 class Forwarder:

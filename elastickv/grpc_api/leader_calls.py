@@ -16,6 +16,7 @@ from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import needs_finalize
 from elastickv.grpc_api.calls import is_forwarded, time_limit
 from elastickv.grpc_api.disk_waits import DiskWaits
 from elastickv.grpc_api.errors import Context
@@ -80,8 +81,9 @@ class LeaderCalls:
 
     @property
     def index(self) -> int:
-        """The index of a committed entry that is at least as new as every response that the leader has sent here."""
-        return self._relay.index
+        """The index of a committed entry that is at least as new as every response so far, of this node or of the
+        leader."""
+        return max(self._store.applied.index, self._relay.index)
 
     def add(self, method: Method, body: Body) -> Call:
         """Return the function that has the leader execute a request of this method."""
@@ -200,12 +202,23 @@ class LeaderCalls:
 
     async def _call(self, method: Method, here: LongRead, request: Message, context: Context) -> Any:
         timeout = time_limit(context, self._timeout)
+        if self._store.view.format_version < method.format_version:
+            timeout = await self._require_format(method, timeout)
         if is_forwarded(context):
             return await here(request, timeout)
         forward = partial(self._forward if self._relay.usable else self._forwarder.send, method, request)
         return await execute_at_leader(
             self._store, partial(here, request), forward, timeout=timeout, write=method.write
         )
+
+    async def _require_format(self, method: Method, timeout: float) -> float:
+        """Return the rest of the timeout, or raise KvError(CONFLICT) if the cluster's format is too old."""
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + timeout
+        await self._store.read_barrier(timeout=timeout)  # this node may not have applied the newest format yet
+        if self._store.view.format_version < method.format_version:
+            raise KvError(Fault.CONFLICT, needs_finalize(method.path.rpartition("/")[2], method.format_version))
+        return deadline - loop.time()
 
     async def _forward(self, method: Method, message: Message, leader: Leader, timeout: float) -> Any:
         outcome = _Outcome()

@@ -7,35 +7,48 @@ same timestamp, so the result is a consistent snapshot.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, Protocol
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.kv import raw, transactions
 from elastickv.kv.jobs import NO_MEMORY
-from elastickv.kv.ports import ClusterControl, Store
+from elastickv.kv.ports import Store
 from elastickv.kv.view import View
 from elastickv.pb import rawkv_pb2 as pb
 from elastickv.thresholds import THRESHOLDS
 
 MAX_SCAN: Final = 1025
+MAX_BATCH_KEYS: Final = 1024
+"""A batch is executed in one step, for which other requests wait."""
 RESPONSE_OVERHEAD: Final = 64 << 10
 """Bytes of a response that are reserved for other things than pairs."""
 PAIR_BYTES: Final = 24
 """An upper limit for the bytes of a pair besides its key and value."""
 _COPIES: Final = 3
-"""A scan holds each pair three times: in its list, in the response, and in the serialized response."""
+"""A scan or a batch holds each pair three times: in its list, in the response, and in the serialized response."""
 
 _PUT = Method("/RawKV/RawPut", pb.RawPutResponse, write=True)
 _GET = Method("/RawKV/RawGet", pb.RawGetResponse, write=False)
 _DELETE = Method("/RawKV/RawDelete", pb.RawDeleteResponse, write=True)
 _LATEST = Method("/RawKV/RawLatestCommitTS", pb.RawLatestCommitTSResponse, write=False)
 _SCAN = Method("/RawKV/RawScanAt", pb.RawScanAtResponse, write=False)
+_BATCH_GET = Method("/RawKV/RawBatchGet", pb.RawBatchGetResponse, write=False, format_version=Since.RAW_BATCHES)
+_BATCH_WRITE = Method("/RawKV/RawBatchWrite", pb.RawBatchWriteResponse, write=True, format_version=Since.RAW_BATCHES)
+
+
+class Mutation(Protocol):
+    """The fields that the mutations of RawBatchWrite and of PreWrite have."""
+
+    key: bytes
+    value: bytes
+    delete: bool
 
 
 class _Scan:
@@ -62,7 +75,6 @@ class RawKv:
     def __init__(
         self,
         store: Store,
-        control: ClusterControl,
         calls: LeaderCalls,
         *,
         group_id: int = 1,
@@ -72,7 +84,6 @@ class RawKv:
         keys_per_turn: int = 4096,
     ) -> None:
         self._store = store
-        self._control = control
         self._calls = calls
         self._group_id = group_id
         self._max_value_bytes = max_value_bytes
@@ -86,6 +97,8 @@ class RawKv:
         self._delete = calls.add(_DELETE, _delete)
         self._latest = calls.add(_LATEST, _latest)
         self._scan_at = calls.add_long_read(_SCAN, self._scan)
+        self._batch_get = calls.add(_BATCH_GET, self._read_batch)
+        self._batch_write = calls.add(_BATCH_WRITE, _write_batch)
 
     def methods(self) -> Methods:
         return {
@@ -94,12 +107,32 @@ class RawKv:
             "RawDelete": Rpc(self.delete, Callers.WRITERS),
             "RawLatestCommitTS": Rpc(self.latest_commit_ts, Callers.READERS),
             "RawScanAt": Rpc(self.scan_at, Callers.READERS),
+            "RawBatchGet": Rpc(self.batch_get, Callers.READERS),
+            "RawBatchWrite": Rpc(self.batch_write, Callers.WRITERS),
         }
 
     def check_pair(self, key: bytes, value: bytes) -> None:
         raw.check_key(key)
         if len(value) > self._max_value_bytes:
             raise KvError(Fault.TOO_LARGE, f"the value has {len(value)} bytes; the limit is {self._max_value_bytes}")
+
+    def check_mutations(self, mutations: Iterable[Mutation]) -> None:
+        keys = set()
+        for number, mutation in enumerate(mutations, 1):
+            key, value = mutation.key, mutation.value
+            try:
+                self.check_pair(key, value)
+            except KvError as error:
+                raise KvError(error.fault, f"mutation {number}: {error.message}") from None
+            if value and mutation.delete:
+                raise KvError(Fault.BAD_REQUEST, f"mutation {number} has both a value and delete")
+            if key in keys:
+                raise KvError(Fault.BAD_REQUEST, f"mutation {number} has the key of an earlier one")
+            keys.add(key)
+
+    def _pair_bytes_allowed(self) -> int:
+        """The limit for the keys and values of one response."""
+        return min(self._max_response_bytes, self._store.budget.limit // _COPIES)
 
     def _check_group(self, asked: int) -> None:
         if asked not in (0, self._group_id):
@@ -110,7 +143,7 @@ class RawKv:
     def commit_index(self, reported: int) -> int:
         """Return a committed index that includes the write that was just answered. `reported` is the index
         in the write's response."""
-        return max(reported, self._control.status().commit_index, self._calls.index)
+        return max(reported, self._calls.index)
 
     async def put(self, request: pb.RawPutRequest, context: Context) -> pb.RawPutResponse:
         self.check_pair(request.key, request.value)
@@ -122,7 +155,7 @@ class RawKv:
         raw.check_key(request.key)
         self._check_group(request.group_id)
         response: pb.RawGetResponse = await self._get(request, context)
-        response.read_at_index = max(response.read_at_index, self._control.status().applied_index, self._calls.index)
+        response.read_at_index = max(response.read_at_index, self._calls.index)
         return response
 
     def _read(self, view: View, request: pb.RawGetRequest) -> pb.RawGetResponse:
@@ -133,6 +166,32 @@ class RawKv:
         raw.check_key(request.key)
         response: pb.RawDeleteResponse = await self._delete(request, context)
         response.commit_index = self.commit_index(response.commit_index)
+        return response
+
+    async def batch_get(self, request: pb.RawBatchGetRequest, context: Context) -> pb.RawBatchGetResponse:
+        _check_batch_size(len(request.keys))
+        for number, key in enumerate(request.keys, 1):
+            try:
+                raw.check_key(key)
+            except KvError as error:
+                raise KvError(error.fault, f"key {number}: {error.message}") from None
+        response: pb.RawBatchGetResponse = await self._batch_get(request, context)
+        response.read_at_index = self._calls.index
+        return response
+
+    def _read_batch(self, view: View, request: pb.RawBatchGetRequest) -> pb.RawBatchGetResponse:
+        keys, max_bytes = list(request.keys), self._pair_bytes_allowed()
+        response = pb.RawBatchGetResponse()
+        add = response.values.add
+        for value in raw.get_all(view, keys, request.ts, max_bytes=max_bytes, retention_ms=self.retention_ms):
+            add(value=value, exists=value is not None)
+        return response
+
+    async def batch_write(self, request: pb.RawBatchWriteRequest, context: Context) -> pb.RawBatchWriteResponse:
+        _check_batch_size(len(request.mutations))
+        self.check_mutations(request.mutations)
+        response: pb.RawBatchWriteResponse = await self._batch_write(request, context)
+        response.commit_index = self._calls.index
         return response
 
     async def latest_commit_ts(self, request: pb.RawLatestCommitTSRequest, context: Context) -> Any:
@@ -164,7 +223,7 @@ class RawKv:
     async def _read_pairs(self, scan: _Scan, request: pb.RawScanAtRequest, timeout: float) -> pb.RawScanAtResponse:
         pairs = scan.pairs
         start, end, ts = request.start_key, request.end_key, request.ts
-        remaining_bytes = min(self._max_response_bytes, self._store.budget.limit // _COPIES)
+        remaining_bytes = self._pair_bytes_allowed()
         retention_ms = self.retention_ms
         while True:
             body = partial(
@@ -206,6 +265,20 @@ def _delete(view: View, request: pb.RawDeleteRequest) -> pb.RawDeleteResponse:
     transactions.admit_write(view, request.key)
     raw.delete(view, key=request.key)
     return pb.RawDeleteResponse(success=True)  # this API also reports success when the key does not exist
+
+
+def _write_batch(view: View, request: pb.RawBatchWriteRequest) -> pb.RawBatchWriteResponse:
+    transactions.write_batch(view, new_values(request.mutations))
+    return pb.RawBatchWriteResponse(success=True)
+
+
+def new_values(mutations: Iterable[Mutation]) -> transactions.Mutations:
+    return {mutation.key: None if mutation.delete else mutation.value for mutation in mutations}
+
+
+def _check_batch_size(keys: int) -> None:
+    if keys > MAX_BATCH_KEYS:
+        raise KvError(Fault.TOO_LARGE, f"the batch has {keys} keys; the limit is {MAX_BATCH_KEYS}")
 
 
 def _latest(view: View, request: pb.RawLatestCommitTSRequest) -> pb.RawLatestCommitTSResponse:

@@ -123,7 +123,6 @@ class GrpcServer:
         self._health = Health(store, control, lambda: ready().ok)
         raw = RawKv(
             store,
-            control,
             calls,
             group_id=settings.group_id,
             max_value_bytes=settings.raw_max_value_bytes,

@@ -15,7 +15,7 @@ from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context, Relayed
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import Call, LeaderCalls
-from elastickv.grpc_api.raw_kv import RawKv, check_limit
+from elastickv.grpc_api.raw_kv import RawKv, check_limit, new_values
 from elastickv.kv import raw, transactions
 from elastickv.kv.transactions import MAX_TTL_MS, Failure
 from elastickv.kv.view import View
@@ -73,18 +73,11 @@ class TransactionalKv:
         if not request.mutations:
             raise KvError(Fault.BAD_REQUEST, "there are no mutations; a transaction that only reads needs no PreWrite")
         transactions.check_count(len(request.mutations))
-        keys = set()
-        for number, mutation in enumerate(request.mutations, 1):
-            self._raw.check_pair(mutation.key, mutation.value)
-            if mutation.delete and mutation.value:
-                raise KvError(Fault.BAD_REQUEST, f"mutation {number} has both a value and delete")
-            keys.add(mutation.key)
-            if len(keys) < number:
-                raise KvError(Fault.BAD_REQUEST, f"mutation {number} has the key of an earlier one")
+        self._raw.check_mutations(request.mutations)
         return await self._prewrite(request, context)
 
     def _execute_prewrite(self, view: View, request: pb.PreWriteRequest) -> pb.PreCommitResponse:
-        mutations = {mutation.key: None if mutation.delete else mutation.value for mutation in request.mutations}
+        mutations = new_values(request.mutations)
         ttl_ms = request.lock_ttl or DEFAULT_TTL_MS
         failures = transactions.prewrite(view, request.start_ts, mutations, ttl_ms, self._raw.retention_ms)
         return pb.PreCommitResponse(errors=map(_key_error, failures))

@@ -8,7 +8,7 @@ Each package decides what follows its prefix. All prefixes are listed here, so t
     X <deadline ms:8> <the R key>                deadlines of whole keys, for expiry, eviction and the tools; no value
     F <deadline ms:8> <the R key>                the first deadline of the fields of each hash; no value
     D <kind:1> …                                 DynamoDB's catalog, items, indexes and streams (dynamodb_api.tables)
-    r <key> / h <key> <inverted ts> / p …        RawKV: current records, versions, purge index (see kv.raw)
+    r <key> / d <key> / h <key> <ts> / p …       RawKV: current records, tombstones, versions, purge index (see kv.raw)
     t <kind:1> …                                 TransactionalKV: transactions, mutations, locks (see kv.transactions)
     m <name>                                     metadata of the cluster, such as the newest timestamp
 

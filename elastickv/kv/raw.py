@@ -1,9 +1,10 @@
 """The data of RawKV: keys and values with older versions.
 
-There are three kinds of records (the prefixes are listed in `keyspace`):
+There are four kinds of records (the prefixes are listed in `keyspace`):
 
     r <key>                                    the current record: commit timestamp, timestamp of the previous version,
-                                               and the value or a mark that the key is deleted
+                                               and the value
+    d <key>                                    the current record of a deleted key, a *tombstone*
     h <key length:2> <key> <inverted ts:8>     a version: the value, or a mark that the key was deleted
     p <ts:8> [<number:4>]                      purge index: the key and the timestamp of the version that was replaced
                                                at this timestamp
@@ -11,6 +12,9 @@ There are three kinds of records (the prefixes are listed in `keyspace`):
 The current records are in the order of their keys, for scans. The versions of a key are next to each other, the newest
 first, so a read at a timestamp needs one step of a scan. Most such reads only need a get, because the current record
 has the timestamp of the previous version.
+
+Tombstones have a range of their own, so that a scan of the present does not read them. Before format 6, they were among
+the other current records, where they stay until they are purged or replaced.
 
 A small value is in the current record and is copied to a version when it is replaced. A larger one is written as a
 version at once, and the current record refers to it. Otherwise each overwrite would add the old value to the log again.
@@ -27,24 +31,28 @@ has reached the timestamp but the hybrid clock has not, the hybrid clock is adva
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import heapq
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv import atomic_steps
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, prefix_end, read_u64, u32, u64
 from elastickv.kv.steps import Step
+from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
     from elastickv.kv.view import View
 
 CURRENT: Final = b"r"
+TOMBSTONE: Final = b"d"
 VERSION: Final = b"h"
 PURGE: Final = b"p"
 HORIZON: Final = META + b"raw.horizon"
@@ -56,7 +64,6 @@ order."""
 
 DEFAULT_RETENTION_MS: Final = 30 * 60 * 1000
 
-_CURRENT_END: Final = prefix_end(CURRENT)
 _LAST: Final = (1 << 64) - 1
 
 # The kinds of records. The kind is the byte after the timestamps.
@@ -86,6 +93,15 @@ def version_key(key: bytes, ts: int) -> bytes:
     return VERSION + len(key).to_bytes(2, "big") + key + u64(_LAST - ts)
 
 
+def record_keys(key: bytes) -> tuple[bytes, bytes]:
+    """Return the two places at which the current record of a key may be. At most one of them has a record."""
+    return CURRENT + key, TOMBSTONE + key
+
+
+def _current_record(view: View, key: bytes) -> bytes | None:
+    return view.get(CURRENT + key) or view.get(TOMBSTONE + key)
+
+
 def check_key(key: bytes) -> None:
     """Raise KvError when the key is empty or too long."""
     if not key:
@@ -109,8 +125,7 @@ def put(view: View, key: bytes, value: bytes) -> int:
 def delete(view: View, key: bytes) -> bool:
     """Delete a key. Returns False when it does not exist."""
     check_key(key)
-    record = view.get(CURRENT + key)
-    if record is None or record[16] == DELETED:
+    if not exists(view, key):
         return False
     _write(view, key, None, view.timestamp())
     return True
@@ -127,27 +142,31 @@ def write_all(view: View, values: Mapping[bytes, bytes | None]) -> int:
 
 
 def _write(view: View, key: bytes, value: bytes | None, ts: int, number: bytes = b"") -> None:
-    before = _supersede(view, key)
+    is_tombstone = value is None and view.format_version >= Since.SEPARATE_TOMBSTONES
+    record_key = (TOMBSTONE if is_tombstone else CURRENT) + key
+    before = _supersede(view, key, record_key)
     if before or value is None:
         view.put(PURGE + u64(ts) + number, u64(before) + key)
     if value is None:
-        view.put(CURRENT + key, Current(ts, before, DELETED, b"").encode())
+        view.put(record_key, Current(ts, before, DELETED, b"").encode())
     elif len(value) <= THRESHOLDS.inline_raw_bytes:
-        view.put(CURRENT + key, Current(ts, before, _INLINE, value).encode())
+        view.put(record_key, Current(ts, before, _INLINE, value).encode())
     else:
         view.put(version_key(key, ts), bytes((_INLINE,)) + value)
-        view.put(CURRENT + key, Current(ts, before, _AT_VERSION, b"").encode())
+        view.put(record_key, Current(ts, before, _AT_VERSION, b"").encode())
 
 
-def _supersede(view: View, key: bytes) -> int:
+def _supersede(view: View, key: bytes, new_record_key: bytes) -> int:
     """Keep the current record as a version. Returns its timestamp, or 0 when the key has no record."""
-    record = view.get(CURRENT + key)
-    if record is None:
-        return 0
-    current = Current.decode(record)
-    if current.kind != _AT_VERSION:
-        view.put(version_key(key, current.ts), bytes((current.kind,)) + current.inline)
-    return current.ts
+    for record_key in record_keys(key):
+        if record := view.get(record_key):
+            current = Current.decode(record)
+            if current.kind != _AT_VERSION:
+                view.put(version_key(key, current.ts), bytes((current.kind,)) + current.inline)
+            if record_key != new_record_key:
+                view.delete(record_key)
+            return current.ts
+    return 0
 
 
 # ---- reading --------------------------------------------------------------------------------------------------------
@@ -157,8 +176,38 @@ def get(view: View, key: bytes, ts: int = 0, *, retention_ms: int = DEFAULT_RETE
     """Return the value at the timestamp `ts` (0: now), or None."""
     check_key(key)
     check_timestamp(view, ts, retention_ms)
-    record = view.get(CURRENT + key)
+    record = _record_for(view, key, ts)
     return None if record is None else _value_at(view, key, record, ts)
+
+
+def get_all(
+    view: View, keys: Sequence[bytes], ts: int, *, max_bytes: int, retention_ms: int = DEFAULT_RETENTION_MS
+) -> list[bytes | None]:
+    """Like `get`, for several valid keys. Raises TOO_LARGE when the values have more than `max_bytes`."""
+    check_timestamp(view, ts, retention_ms)
+    if view.cold.is_active:
+        view.expect(prefix + key for key in keys for prefix in ((CURRENT, TOMBSTONE) if ts else (CURRENT,)))
+    records = [(key, _record_for(view, key, ts)) for key in keys]
+    if view.cold.is_active:
+        view.expect(version for key, record in records if record for version in _versions_read(key, record, ts, False))
+    values: list[bytes | None] = []
+    for key, record in records:
+        value = None if record is None else _value_at(view, key, record, ts)
+        max_bytes -= len(value or b"")
+        if max_bytes < 0:
+            raise KvError(Fault.TOO_LARGE, "the response would be too large; request fewer keys at a time")
+        values.append(value)
+    return values
+
+
+def _record_for(view: View, key: bytes, ts: int) -> bytes | None:
+    """Return the record from which a read at `ts` starts. A read of the present needs no tombstone."""
+    return _current_record(view, key) if ts else view.get(CURRENT + key)
+
+
+def exists(view: View, key: bytes) -> bool:
+    record = view.get(CURRENT + key)
+    return record is not None and record[16] != DELETED
 
 
 def latest_ts(view: View, key: bytes = b"") -> int:
@@ -170,7 +219,7 @@ def latest_ts(view: View, key: bytes = b"") -> int:
         _depend_on_clock(view)
         return view.last_timestamp
     check_key(key)
-    record = view.get(CURRENT + key)
+    record = _current_record(view, key)
     return 0 if record is None else read_u64(record)
 
 
@@ -214,8 +263,11 @@ def scan(
         return Page(pairs, None, ts, 0)
     size = 0
     # Keys have at most MAX_KEY_BYTES, so one byte more of a bound is enough.
-    low, high = CURRENT + start[: MAX_KEY_BYTES + 1], CURRENT + end[: MAX_KEY_BYTES + 1] if end else _CURRENT_END
-    records = view.scan(low, high, reverse=reverse)
+    start, end = start[: MAX_KEY_BYTES + 1], end[: MAX_KEY_BYTES + 1]
+    records = _records(view, CURRENT, start, end, reverse)
+    if ts:
+        tombstones = _tombstones(view, start, end, reverse, ts)
+        records = heapq.merge(records, tombstones, key=lambda pair: pair[0][1:], reverse=reverse)
     if view.cold.is_active:
         records = _expecting_versions(view, records, limit, ts, keys_only)
     stopwatch_ns = view.cold.stopwatch_ns
@@ -242,6 +294,26 @@ def scan(
     if ts == 0:
         _depend_on_clock(view)
     return Page(pairs, last_key if reverse else last_key + b"\0", ts or view.last_timestamp, size)
+
+
+def _records(view: View, prefix: bytes, start: bytes, end: bytes, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
+    return view.scan(prefix + start, prefix + end if end else prefix_end(prefix), reverse=reverse)
+
+
+def _tombstones(view: View, start: bytes, end: bytes, reverse: bool, ts: int) -> Iterator[tuple[bytes, bytes]]:
+    """Yield at least those tombstones of a range that are newer than `ts`.
+
+    A transaction reads at a recent timestamp, and so does a scan of the present after its first page. The purge index
+    names the few keys that have changed since then, so these scans need not read all tombstones either."""
+    changes = list(islice(view.scan(PURGE + u64(ts + 1), prefix_end(PURGE)), THRESHOLDS.recent_raw_changes + 1))
+    if len(changes) > THRESHOLDS.recent_raw_changes:
+        reached("a scan of the past reads all tombstones")
+        yield from _records(view, TOMBSTONE, start, end, reverse)
+        return
+    for key in sorted({entry[8:] for _, entry in changes}, reverse=reverse):
+        if start <= key and (not end or key < end) and (record := view.get(TOMBSTONE + key)):
+            reached("a scan of the past finds a tombstone by the purge index")
+            yield TOMBSTONE + key, record
 
 
 def _expecting_versions(
@@ -336,7 +408,7 @@ def purge(view: View, before_ts: int, limit: int) -> int:
     # There are no entries before the horizon. Starting there saves the engine from skipping over deleted ones.
     entries = view.scan(PURGE + u64(horizon(view)), PURGE + u64(min(before_ts + 1, _LAST)))
     batch = list(islice(atomic_steps.scan(Step(view), entries), limit))
-    removed = list(atomic_steps.each(view, batch, partial(_purge_entry, view), lambda pair: [CURRENT + pair[1][8:]]))
+    removed = list(atomic_steps.each(view, batch, partial(_purge_entry, view), lambda pair: record_keys(pair[1][8:])))
     if removed:
         view.put(HORIZON, u64(removed[-1][1]))
     return len(removed)
@@ -364,8 +436,15 @@ def _purge_entry(view: View, pair: tuple[bytes, bytes]) -> int:
     index_key, entry = pair
     began, ended, key = read_u64(entry), read_u64(index_key, 1), entry[8:]
     view.delete(version_key(key, began))
-    record = view.get(CURRENT + key)
-    if record is not None and record[16] == DELETED and read_u64(record) == ended:
-        view.delete(CURRENT + key)
+    if tombstone_key := find_tombstone(view, key, ended):
+        view.delete(tombstone_key)
     view.delete(index_key)
     return ended
+
+
+def find_tombstone(view: View, key: bytes, ts: int) -> bytes | None:
+    """Return where the key's tombstone is, if the last write of the key was a deletion at `ts`."""
+    for record_key in record_keys(key):
+        if record := view.get(record_key):
+            return record_key if record[16] == DELETED and read_u64(record) == ts else None
+    return None

@@ -118,7 +118,7 @@ def prewrite(view: View, start_ts: int, mutations: Mutations, ttl_ms: int, reten
     """Add the mutations to a transaction, and keep all its locks for at least `ttl_ms`. If there are failures, add
     none. The keys must be valid."""
     record = _find(view, start_ts, retention_ms) or _Record(_State.PENDING)
-    _expect(view, mutations, MUTATION + u64(start_ts), raw.CURRENT, LOCK)
+    _expect(view, mutations, MUTATION + u64(start_ts), raw.CURRENT, raw.TOMBSTONE, LOCK)
     if record.state != _State.PENDING:
         return [_ENDED[record.state]]
     # Conflicts with older deletions could not be found, because these are purged.
@@ -164,7 +164,7 @@ def commit(view: View, start_ts: int, keys: Collection[bytes], retention_ms: int
         else:
             message = "no PreWrite with this start_ts has locked this key"
         return Failure(Reason.MISMATCH, message, key)
-    _expect(view, mutations, LOCK, raw.CURRENT)
+    _expect(view, mutations, LOCK, raw.CURRENT, raw.TOMBSTONE)
     if not _release(view, start_ts, mutations):
         _store(view, start_ts, _Record(_State.EXPIRED))
         return _ENDED[_State.EXPIRED]
@@ -185,8 +185,25 @@ def rollback(view: View, start_ts: int, retention_ms: int) -> bool:
 
 def admit_write(view: View, key: bytes) -> None:
     """Call this before a key is written outside of a transaction. Raises KvError(CONFLICT) if it is locked."""
-    if view.cold.is_active:
-        view.expect((raw.CURRENT + key,))
+    _expect(view, (key,), raw.CURRENT, raw.TOMBSTONE)
+    _remove_expired_lock(view, key)
+
+
+def write_batch(view: View, mutations: Mutations) -> None:
+    """Write valid keys outside of a transaction, at one timestamp. Raises KvError: CONFLICT if one is locked, or
+    DISK_FULL. The caller must undo the changes then."""
+    _expect(view, mutations, LOCK, raw.CURRENT, raw.TOMBSTONE)
+    for key in mutations:
+        _remove_expired_lock(view, key)
+    changes = {key: value for key, value in mutations.items() if value is not None or raw.exists(view, key)}
+    if any(value is not None for value in changes.values()):
+        view.check_space()
+    if changes:
+        raw.write_all(view, changes)
+
+
+def _remove_expired_lock(view: View, key: bytes) -> None:
+    """Raises KvError(CONFLICT) if the key has a lock that has not expired."""
     lock = view.get(LOCK + key)
     if lock is None:
         return
@@ -289,8 +306,8 @@ def _mutations(view: View, start_ts: int) -> Mutations:
 
 
 def _commit_bytes(key: bytes, value: bytes | None) -> int:
-    """Return an upper bound for the bytes that committing a mutation writes: up to six records with the key, one of
-    which may hold the previous value."""
+    """Return an upper bound for the bytes that committing a mutation writes: up to six records with the key, and
+    either the previous value or the removal of a tombstone."""
     return 6 * (len(key) + 64) + THRESHOLDS.inline_raw_bytes + len(value or b"")
 
 

@@ -101,3 +101,51 @@ class RawScanAtResponse(_message.Message):
     KV_FIELD_NUMBER: _ClassVar[int]
     kv: _containers.RepeatedCompositeFieldContainer[RawKVPair]
     def __init__(self, kv: _Optional[_Iterable[_Union[RawKVPair, _Mapping]]] = ...) -> None: ...
+
+class RawBatchGetRequest(_message.Message):
+    __slots__ = ("keys", "ts")
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    TS_FIELD_NUMBER: _ClassVar[int]
+    keys: _containers.RepeatedScalarFieldContainer[bytes]
+    ts: int
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., ts: _Optional[int] = ...) -> None: ...
+
+class RawBatchValue(_message.Message):
+    __slots__ = ("value", "exists")
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    EXISTS_FIELD_NUMBER: _ClassVar[int]
+    value: bytes
+    exists: bool
+    def __init__(self, value: _Optional[bytes] = ..., exists: _Optional[bool] = ...) -> None: ...
+
+class RawBatchGetResponse(_message.Message):
+    __slots__ = ("values", "read_at_index")
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    READ_AT_INDEX_FIELD_NUMBER: _ClassVar[int]
+    values: _containers.RepeatedCompositeFieldContainer[RawBatchValue]
+    read_at_index: int
+    def __init__(self, values: _Optional[_Iterable[_Union[RawBatchValue, _Mapping]]] = ..., read_at_index: _Optional[int] = ...) -> None: ...
+
+class RawMutation(_message.Message):
+    __slots__ = ("key", "value", "delete")
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    key: bytes
+    value: bytes
+    delete: bool
+    def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., delete: _Optional[bool] = ...) -> None: ...
+
+class RawBatchWriteRequest(_message.Message):
+    __slots__ = ("mutations",)
+    MUTATIONS_FIELD_NUMBER: _ClassVar[int]
+    mutations: _containers.RepeatedCompositeFieldContainer[RawMutation]
+    def __init__(self, mutations: _Optional[_Iterable[_Union[RawMutation, _Mapping]]] = ...) -> None: ...
+
+class RawBatchWriteResponse(_message.Message):
+    __slots__ = ("commit_index", "success")
+    COMMIT_INDEX_FIELD_NUMBER: _ClassVar[int]
+    SUCCESS_FIELD_NUMBER: _ClassVar[int]
+    commit_index: int
+    success: bool
+    def __init__(self, commit_index: _Optional[int] = ..., success: _Optional[bool] = ...) -> None: ...

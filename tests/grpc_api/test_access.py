@@ -42,8 +42,9 @@ OPEN = (
     | paths_of("grpc.reflection.v1.ServerReflection", "ServerReflectionInfo")
     | paths_of("grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo")
 )
-READS = paths_of("RawKV", "RawGet RawScanAt RawLatestCommitTS") | paths_of("TransactionalKV", "Get Scan")
-WRITES = paths_of("RawKV", "RawPut RawDelete") | paths_of("TransactionalKV", "Put Delete PreWrite Commit Rollback")
+READS = paths_of("RawKV", "RawGet RawBatchGet RawScanAt RawLatestCommitTS") | paths_of("TransactionalKV", "Get Scan")
+WRITES = paths_of("RawKV", "RawPut RawDelete RawBatchWrite")
+WRITES |= paths_of("TransactionalKV", "Put Delete PreWrite Commit Rollback")
 FOR_MEMBERS = (
     paths_of("RaftAdmin", "AddVoter AddNonvoter DemoteVoter RemoveServer LeadershipTransfer LeadershipTransferToServer")
     | paths_of("RaftAdmin", "Snapshot Shutdown AddLearner PromoteLearner TransferLeadership FinalizeUpgrade")

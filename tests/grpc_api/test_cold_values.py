@@ -85,7 +85,9 @@ def calls(stamps):
         ("TransactionalKV/Commit", {"start_ts": start_ts}),
         ("RawKV/RawPut", {"key": KEYS[0], "value": b"put"}),
         ("RawKV/RawDelete", {"key": KEYS[1]}),
-        ("TransactionalKV/Scan", {"limit": 100}),
+        ("RawKV/RawBatchWrite", {"mutations": [*MUTATIONS[:2], *({"key": key, "delete": True} for key in KEYS[9:])]}),
+        *[("RawKV/RawBatchGet", {"keys": KEYS, "ts": ts}) for ts in (0, *stamps)],
+        *[("TransactionalKV/Scan", {"limit": 100, "ts": ts}) for ts in (0, *stamps)],
     ]
 
 
@@ -122,6 +124,17 @@ async def test_the_records_of_a_call_are_fetched_together_and_others_go_on(relay
             assert not call.done()
         await call
         assert disk.fetcher.waits.count == 1
+
+
+@pytest.mark.parametrize(
+    ("method", "fields", "waits"), [("RawBatchGet", {"keys": KEYS}, 2), ("RawBatchWrite", {"mutations": MUTATIONS}, 1)]
+)
+async def test_a_batch_waits_once_for_its_records_and_once_for_large_values(method, fields, waits):
+    store, _ = filled_store()
+    async with slow_disk(store) as disk, grpc_node(store=store) as node:
+        disk.evict(lambda key: False)
+        await node.call(f"RawKV/{method}", **fields)
+        assert disk.fetcher.waits.count == waits
 
 
 @pytest.mark.parametrize("relayed", [False, True])

@@ -83,7 +83,7 @@ async def test_status_of_the_second_generation(node: Node) -> None:
 async def test_raw_kv(node: Node) -> None:
     assert (await call(node, "RawKV/RawPut", '{"key": "aw==", "value": "dg=="}'))["success"]
     assert await call(node, "RawKV/RawGet", '{"key": "aw=="}') == {
-        "readAtIndex": "88",
+        "readAtIndex": "90",
         "value": "dg==",
         "exists": True,
     }

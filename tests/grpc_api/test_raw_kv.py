@@ -29,12 +29,25 @@ async def test_put_get_delete(node: Node) -> None:
     put = await node.call("RawKV/RawPut", key=b"k", value=b"v")
     assert (put.success, put.commit_index) == (True, 90)
     got = await node.call("RawKV/RawGet", key=b"k")
-    assert (got.exists, got.value, got.read_at_index) == (True, b"v", 88)
+    assert (got.exists, got.value, got.read_at_index) == (True, b"v", 90)
     deleted = await node.call("RawKV/RawDelete", key=b"k")
     assert (deleted.success, deleted.commit_index) == (True, 90)
     got = await node.call("RawKV/RawGet", key=b"k")
     assert (got.exists, got.value) == (False, b"")
     assert (await node.call("RawKV/RawDelete", key=b"k")).success
+
+
+async def test_no_call_builds_the_status_for_operators(node: Node) -> None:
+    await node.call("RawKV/RawPut", key=b"k")
+    for method in ("RawGet", "RawDelete", "RawLatestCommitTS"):
+        await node.call(f"RawKV/{method}", key=b"k")
+    await node.call("RawKV/RawScanAt", limit=1)
+    await node.call("RawKV/RawBatchGet", keys=[b"k"])
+    await node.call("RawKV/RawBatchWrite", mutations=[{"key": b"k"}])
+    start_ts = (await node.call("Distribution/GetTimestamp")).timestamp
+    await node.call("TransactionalKV/PreWrite", start_ts=start_ts, mutations=[{"key": b"k"}])
+    assert (await node.call("TransactionalKV/Commit", start_ts=start_ts)).success
+    assert node.control.reports == 0
 
 
 async def test_an_empty_value_exists(node: Node) -> None:

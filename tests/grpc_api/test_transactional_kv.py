@@ -32,10 +32,10 @@ async def test_single_calls_use_the_data_of_raw_kv(node: Node) -> None:
     assert await call(node, "Put", key=b"a", value=b"1") == pb.PutResponse(commit_index=90, success=True)
     assert (await node.call("RawKV/RawGet", key=b"a")).value == b"1"
     await node.call("RawKV/RawPut", key=b"b")
-    assert await call(node, "Get", key=b"b") == pb.GetResponse(read_at_index=88, exists=True)
+    assert await call(node, "Get", key=b"b") == pb.GetResponse(read_at_index=90, exists=True)
     before = await begin(node)
     assert await call(node, "Delete", key=b"a") == pb.DeleteResponse(commit_index=90, success=True)
-    assert await call(node, "Get", key=b"a") == pb.GetResponse(read_at_index=88)
+    assert await call(node, "Get", key=b"a") == pb.GetResponse(read_at_index=90)
     assert (await call(node, "Get", key=b"a", ts=before)).value == b"1"
     assert await scan(node, limit=5) == await scan(node, start_key=b"b", limit=5, ts=before) == {b"b": b""}
     assert await scan(node, limit=1, ts=before) == await scan(node, end_key=b"b", limit=5, ts=before) == {b"a": b"1"}

@@ -158,6 +158,12 @@ GOLDEN: list[tuple[Message, str]] = [
     ),
     (raw.RawScanAtRequest(limit=-1), "18ffffffffffffffffff01"),
     (raw.RawScanAtResponse(kv=[raw.RawKVPair(key=b"k", value=b"v")]), "0a06 0a016b 120176"),
+    (raw.RawBatchGetRequest(keys=[b"a", b"b"], ts=2), "0a0161 0a0162 1002"),
+    (raw.RawBatchGetResponse(values=[{}, {"exists": True}], read_at_index=2), "0a00 0a021001 1002"),
+    (raw.RawBatchValue(value=b"v", exists=True), "0a0176 1001"),
+    (raw.RawMutation(key=b"k", value=b"v", delete=True), "0a016b 120176 1801"),
+    (raw.RawBatchWriteRequest(mutations=[{"key": b"k"}]), "0a03 0a016b"),
+    (raw.RawBatchWriteResponse(commit_index=1, success=True), "0801 1001"),
     # TransactionalKV
     (txn.PutRequest(key=b"k", value=b"v"), "0a016b 120176"),
     (txn.PutResponse(commit_index=1, success=True), "0801 1001"),
@@ -227,7 +233,7 @@ METHODS = {
         "Defragment Digest "
         "Backup Entries RecordBackup RecordBackupResult RecordArchive SetAccessKey DeleteAccessKey ListAccessKeys",
     ),
-    raw: ("RawKV", "RawPut RawGet RawDelete RawLatestCommitTS RawScanAt"),
+    raw: ("RawKV", "RawPut RawGet RawDelete RawLatestCommitTS RawScanAt RawBatchGet RawBatchWrite"),
     txn: ("TransactionalKV", "Put Get Delete Scan PreWrite Commit Rollback"),
     dist: ("Distribution", "GetTimestamp GetRoute ListRoutes"),
 }

@@ -12,7 +12,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv import raw
+from elastickv.formats import Since
+from elastickv.kv import raw, transactions
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, prefix_end
@@ -61,6 +62,31 @@ class RawMachine(RuleBasedStateMachine):
         self.model = Model()
         self.stamps = [0]
         self.horizon = 0
+        self.view.format_version = Since.SEPARATE_TOMBSTONES - 1
+        self.recent_raw_changes = THRESHOLDS.recent_raw_changes
+
+    @rule()
+    def finalize(self) -> None:
+        self.view.format_version = Since.SEPARATE_TOMBSTONES
+
+    @rule(changes=st.sampled_from([0, 2, 256]))
+    def choose_how_scans_find_tombstones(self, changes: int) -> None:
+        THRESHOLDS.recent_raw_changes = changes
+
+    @rule(mutations=st.dictionaries(KEYS, st.none() | VALUES, max_size=4))
+    def write_batch(self, mutations: dict[bytes, bytes | None]) -> None:
+        present = self.model.at(0)
+        self.view.run(lambda view: transactions.write_batch(view, mutations))
+        for key, value in mutations.items():
+            if value is not None or key in present:
+                self.model.versions.setdefault(key, []).append((self.view.last_timestamp, value))
+                self.stamps.append(self.view.last_timestamp)
+
+    @rule(keys=st.lists(KEYS, max_size=5), data=st.data())
+    def get_all(self, keys: list[bytes], data: st.DataObject) -> None:
+        ts = self.pick(data)
+        values = self.view.run(lambda view: raw.get_all(view, keys, ts, max_bytes=1 << 20, retention_ms=ALWAYS))
+        assert values == [*map(self.model.at(ts).get, keys)]
 
     @rule(key=KEYS, value=VALUES)
     def put(self, key: bytes, value: bytes) -> None:
@@ -153,12 +179,13 @@ class RawMachine(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         """After a complete purge, only the current data is left."""
+        THRESHOLDS.recent_raw_changes = self.recent_raw_changes
         while self.view.run(lambda view: raw.purge(view, max(self.stamps), 3)):
             pass
         state = self.model.at(0)
         dump = self.view.dump()
         assert [key[1:] for key in dump if key[:1] == raw.CURRENT] == sorted(state)
-        assert [key for key in dump if key[:1] == raw.PURGE] == []
+        assert [key for key in dump if key[:1] in (raw.PURGE, raw.TOMBSTONE)] == []
         large = sum(len(value) > THRESHOLDS.inline_raw_bytes for value in state.values())
         assert sum(key[:1] == raw.VERSION for key in dump) == large
         assert all(len(key) <= MAX_ENGINE_KEY for key in dump)
@@ -298,6 +325,35 @@ def test_a_scan_fails_when_its_result_is_too_large() -> None:
         raw.scan(view, b"", b"", 10, max_bytes=150)
     assert caught.value.fault is Fault.TOO_LARGE
     assert len(raw.scan(view, b"", b"", 10, max_bytes=150, keys_only=True).pairs) == 2
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+def test_a_scan_of_the_present_or_of_a_recent_timestamp_visits_no_older_tombstone(reverse: bool) -> None:
+    view = FakeView()
+    view.format_version = Since.SEPARATE_TOMBSTONES
+    keys = [b"job %04d" % number for number in range(1000)]
+    view.run(lambda v: raw.write_all(v, dict.fromkeys(keys, b"waits")))
+    before_deletions = view.last_timestamp
+    view.run(lambda v: raw.write_all(v, dict.fromkeys(keys[:500] + keys[502:])))
+    recently = view.last_timestamp
+    view.run(lambda v: raw.delete(v, keys[501]))
+
+    def scanned(ts: int, max_visited: int) -> list[bytes]:
+        page = raw.scan(view, b"job", b"jobs", 1000, ts, reverse=reverse, max_visited=max_visited)
+        assert page.resume is None
+        return sorted(key for key, _ in page.pairs)
+
+    assert scanned(0, max_visited=2) == keys[500:501]
+    assert scanned(recently, max_visited=3) == keys[500:502]
+    assert scanned(before_deletions, max_visited=1000) == keys
+
+
+def test_a_tombstone_stays_among_the_current_records_until_the_upgrade_is_finalized() -> None:
+    view = FakeView()
+    view.format_version = 5
+    view.run(lambda v: raw.put(v, b"k", b"1"))
+    view.run(lambda v: raw.delete(v, b"k"))
+    assert {key[:1] for key in view.dump()} - {b"m"} == {raw.CURRENT, raw.VERSION, raw.PURGE}
 
 
 def test_versions_of_keys_with_a_common_prefix_are_separate() -> None:

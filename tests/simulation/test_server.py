@@ -40,7 +40,7 @@ def check_what_is_reached(results):
     assert all(counts[f"request: {kind}"] for kind in ("multi", "watch", "scripts", "large", "wait", "examples")), (
         counts
     )
-    assert all(counts[f"{api}: committed"] for api in ("DynamoDB", "TransactionalKV")), counts
+    assert all(counts[f"{api}: committed"] for api in ("DynamoDB", "TransactionalKV", "RawBatches")), counts
     assert all(counts[f"Redis: {outcome}"] for outcome in ("outcome unknown", "nothing was done")), counts
     assert all(counts[f"tracking: {option}"] for option in ("NOLOOP", "OPTIN", "OPTOUT", "BCAST", "REDIRECT")), counts
     assert counts["clients closed by their IDs"], counts

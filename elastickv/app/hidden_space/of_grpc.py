@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.app.hidden_space.survey import DRAWS, Survey
 from elastickv.kv import raw
 from elastickv.kv.keyspace import TRANSACTION, prefix_end, read_u64
-from elastickv.kv.raw import DELETED, Current, version_key
+from elastickv.kv.raw import version_key
 from elastickv.storage.lmdb_samples import Sample
 
 _STAMP_BYTES: Final = 8
@@ -35,9 +35,6 @@ def _version_bytes(survey: Survey, entry: Sample, _draws: int) -> float:
 
 def _entry_bytes(survey: Survey, entry: Sample, _draws: int) -> float:
     """The space of an entry of the purge index, and of the record that marks its key as deleted."""
-    record_key = raw.CURRENT + (survey.view.get(entry.key) or b"")[_STAMP_BYTES:]
-    if (record := survey.view.get(record_key)) is not None:
-        current = Current.decode(record)
-        if current.kind == DELETED and current.ts == read_u64(entry.key, len(raw.PURGE)):
-            return entry.size_bytes + survey.record_bytes(record_key)
-    return entry.size_bytes
+    key = (survey.view.get(entry.key) or b"")[_STAMP_BYTES:]
+    tombstone_key = raw.find_tombstone(survey.view, key, read_u64(entry.key, len(raw.PURGE)))
+    return entry.size_bytes + (survey.record_bytes(tombstone_key) if tombstone_key else 0)

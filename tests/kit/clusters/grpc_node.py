@@ -88,7 +88,10 @@ async def grpc_node(
     network: FakeNetwork | None = None,
     **options: Any,
 ) -> AsyncIterator[Node]:
-    store, control = store or FakeStore(), control or FakeControl()
+    if store is None:
+        store = FakeStore()
+        store.applied.index = 90
+    control = control or FakeControl()
     finished: list[tuple[str, str]] = []
     options.setdefault("ready", lambda: readiness(control.status(), contact_limit_seconds=5))
     server = GrpcServer(

@@ -22,7 +22,6 @@ from elastickv.long_work import LongWork
 from elastickv.process.budget import Budget
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
-from tests.kit.fakes.view import atomically
 
 T = TypeVar("T")
 
@@ -175,7 +174,8 @@ class FakeStore:
 
     def run(self, body: Callable[[View], T]) -> T:
         """Call `body` and commit its writes at once, whoever the leader is."""
-        result = atomically(self.view, body, self.clock.wall_ms())
+        self.view.now_ms = self.clock.wall_ms()
+        result = self.view.atomically(body)
         self.settle()
         return result
 

@@ -85,9 +85,12 @@ class RawKeys(Load):
         await asyncio.gather(*map(self._put, NUMBERS))
 
     async def run(self):
-        if self.rng.random() < 0.4:
+        chance = self.rng.random()
+        if chance < 0.3:
             reply = await self.call("RawScanAt", pb.RawScanAtRequest(limit=RECORDS))
             expect({pair.value for pair in reply.kv} == {*map(value, NUMBERS)}, "RawScanAt returns wrong values")
+        elif chance < 0.6:
+            await asyncio.gather(*map(self.rng.choice([self._get_batch, self._write_batch]), self.shares(CLIENTS)))
         else:
             await asyncio.gather(*map(self.rng.choice([self._get, self._put]), self.shuffled()))
 
@@ -97,6 +100,14 @@ class RawKeys(Load):
     async def _get(self, number):
         reply = await self.call("RawGet", pb.RawGetRequest(key=key(number)))
         expect(reply.value == value(number), "RawGet returns a wrong value")
+
+    async def _write_batch(self, numbers):
+        mutations = [{"key": key(number), "value": value(number)} for number in numbers]
+        await self.call("RawBatchWrite", pb.RawBatchWriteRequest(mutations=mutations))
+
+    async def _get_batch(self, numbers):
+        reply = await self.call("RawBatchGet", pb.RawBatchGetRequest(keys=map(key, numbers)))
+        expect([one.value for one in reply.values] == [*map(value, numbers)], "RawBatchGet returns wrong values")
 
 
 OTHER_LOADS = (DynamoItems, RawKeys)

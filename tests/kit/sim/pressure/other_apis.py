@@ -92,10 +92,18 @@ class GrpcClient(ApiClient):
         """RawKV needs no table."""
 
     async def put(self, number, text):
+        if number % 2:
+            return await self._write_batch(key=b"%d" % number, value=text.encode())
         return await self.write("RawKV/RawPut", pb.RawPutRequest(key=b"%d" % number, value=text.encode()))
 
     async def delete(self, number):
+        if number % 2:
+            return await self._write_batch(key=b"%d" % number, delete=True)
         return await self.write("RawKV/RawDelete", pb.RawDeleteRequest(key=b"%d" % number))
+
+    async def _write_batch(self, **mutation):
+        mutations = [{"key": b"missing", "delete": True}, mutation]
+        return await self.write("RawKV/RawBatchWrite", pb.RawBatchWriteRequest(mutations=mutations))
 
 
 class DiskOfOtherApis(Load):

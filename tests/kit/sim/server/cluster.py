@@ -26,6 +26,7 @@ from tests.kit.sim.server.faults import FAULTS, AimedFaults
 from tests.kit.sim.server.history import History
 from tests.kit.sim.server.journals import DynamoDB, Journals, TransactionalKV, check_journals
 from tests.kit.sim.server.judge import Judge
+from tests.kit.sim.server.raw_batches import RawBatches
 from tests.kit.sim.server.reference import reference
 from tests.kit.sim.server.replies import succeeded
 from tests.kit.sim.server.users import UserChanges
@@ -119,10 +120,10 @@ class ServerCluster(ShortRun):
         self.history = History()
         self.aimed_faults = AimedFaults(self)
         self._journals: list[Journals] = [DynamoDB(self)] * ("dynamodb" in self.features)
-        if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
-            self._journals.append(TransactionalKV(self))
         self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 and not modules else []
         """These nodes run an earlier release."""
+        if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
+            self._journals.append(RawBatches(self) if seed % 2 and not self._older else TransactionalKV(self))
         self._clients: list[Client] = []
         self._exchanges_left = EXCHANGES
 

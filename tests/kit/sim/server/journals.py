@@ -167,7 +167,7 @@ def _item(name: str) -> dict[str, object]:
     return {"TableName": TABLE, "Key": {"id": {"S": name}}}
 
 
-class TransactionalKV(Journals):
+class GrpcJournals(Journals):
     LEAST_ENTRY_BYTES = 4 << 10
 
     async def _call(self, node: SimNode, path: str, request: object) -> Any:
@@ -176,7 +176,7 @@ class TransactionalKV(Journals):
         error = task.exception()
         explained = getattr(error, "fault", None) in (Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN)
         if self._cluster.aimed_faults.lacks_memory and isinstance(error, KvError):
-            explained |= error.fault is Fault.OVERLOAD or (error.fault is Fault.TOO_LARGE and path.endswith("Scan"))
+            explained |= error.fault is Fault.OVERLOAD or "response would be too large" in error.message
         if self._cluster.operations_fail and isinstance(error, InjectedMemoryError):
             raise KvError(Fault.INTERNAL)  # the status of the call
         if self._cluster.operations_fail and isinstance(error, KvError):
@@ -187,9 +187,11 @@ class TransactionalKV(Journals):
     async def prepare(self, node: SimNode) -> None:
         """A missing key is an empty list."""
 
+
+class TransactionalKV(GrpcJournals):
     async def _begin(self, node: SimNode) -> tuple[int, Lists]:
         ts = (await self._call(node, "Distribution/GetTimestamp", distribution_pb2.GetTimestampRequest())).timestamp
-        found = await self._call(node, "TransactionalKV/Scan", pb.ScanRequest(limit=10, ts=ts))
+        found = await self._call(node, "TransactionalKV/Scan", pb.ScanRequest(start_key=b"x", limit=10, ts=ts))
         return ts, {name: [] for name in NAMES} | {one.key.decode(): one.value.decode().split() for one in found.kv}
 
     async def _append(self, node: SimNode, names: list[str], token: str) -> Trouble | None:
