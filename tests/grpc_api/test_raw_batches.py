@@ -1,4 +1,4 @@
-"""RawBatchGet and RawBatchWrite follow the rules of the single calls. tests/kv/test_raw.py has a model of their data."""
+"""RawBatchGet and RawBatchWrite follow the rules of the single calls. tests/kv/test_raw.py has a model of the data."""
 
 import pytest
 from grpc import StatusCode
