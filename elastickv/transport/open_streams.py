@@ -7,12 +7,15 @@ no limit for either. The frames are described in RFC 9113, section 4.1.
 from __future__ import annotations
 
 from collections.abc import Callable
+from struct import Struct
 from typing import Final
 
 CALL_BYTES: Final = 32 << 10
 """The memory for the objects of one call, including a small response."""
 _PREFACE_BYTES: Final = 24
 _HEADER_BYTES: Final = 9
+_HEADER: Final = Struct(">IBI")
+"""The length with the type as its last byte, the flags, and the stream."""
 _DATA: Final = 0
 _HEADERS: Final = 1
 _RST_STREAM: Final = 3
@@ -32,8 +35,9 @@ class _Frames:
             data, self._header = self._header + data, b""
         at = self._skipped
         while at + _HEADER_BYTES <= len(data):
-            length = int.from_bytes(data[at : at + 3])
-            self._found(data[at + 3], data[at + 4], int.from_bytes(data[at + 5 : at + 9]) & 0x7FFFFFFF, length)
+            length_and_type, flags, stream = _HEADER.unpack_from(data, at)
+            length = length_and_type >> 8
+            self._found(length_and_type & 0xFF, flags, stream & 0x7FFFFFFF, length)
             at += _HEADER_BYTES + length
         self._header, self._skipped = data[at:], max(0, at - len(data))
 
