@@ -19,6 +19,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from elastickv.formats import SUPPORTED
+
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.path.insert(0, str(ROOT / "images"))
@@ -31,8 +33,13 @@ import dockerd  # noqa: E402  images/dockerd.py
 
 MACHINES = [f"{debian}-{kind}" for debian in ("bookworm", "trixie") for kind in ("bare", "docker", "full")]
 NODE = "molecule-elastickv:built"
-RELEASED_COMMIT = "6aa08b68"
 BUILD = ROOT / "build" / "molecule"
+
+
+def previous_release() -> str:
+    """Return the commit of the last release that has an older format, from which `day2` and `clusters` upgrade."""
+    commits = dict(map(str.split, (ROOT / "tests/formats/data/commits.txt").read_text(encoding="utf-8").splitlines()))
+    return commits[str(SUPPORTED.newest - 1)]
 
 
 def machine(name: str) -> None:
@@ -104,7 +111,7 @@ def main() -> int:
                 machine(name)
             archive(BUILD / "image", [NODE])
             if arguments.upgrades:
-                archive(BUILD / "upgrades", [NODE, release("broken"), release("released", RELEASED_COMMIT)])
+                archive(BUILD / "upgrades", [NODE, release("broken"), release("released", previous_release())])
     except (build.BuildError, dockerd.NoDocker, subprocess.TimeoutExpired) as error:
         build.say(str(error))
         return 1

@@ -62,7 +62,8 @@ def restore(capsys, node, source, answers, moment):
 def check_after_finalize(capsys, cluster, version, answers):
     """Each node then writes all its records again, with checksums. The first node is asked for them."""
     nodes = cluster.running
-    assert f"changed from {max(version, 1)} to {SUPPORTED.newest}" in run(capsys, nodes[0], "finalize")
+    is_changed = f"changed from {max(version, 1)} to {SUPPORTED.newest}" in run(capsys, nodes[0], "finalize")
+    assert is_changed == (version < SUPPORTED.newest)
     cluster.wait_until(lambda: not any(node.status()["lacks_checksums"] for node in nodes), "checksums", pause=0.2)
     assert contents.read(nodes[0], version) == answers
 

@@ -17,7 +17,7 @@ from botocore.config import Config
 from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.pb import distribution_pb2, rawkv_pb2, transactionalkv_pb2
-from tests.formats import filters_and_extensions, json_and_search
+from tests.formats import deadlines_and_spellings, filters_and_extensions, json_and_search
 from tests.kit.eventually import wait_until
 
 FLAG_PASSWORD = "in the flag"
@@ -110,6 +110,14 @@ def write(node, step, version):
     if version >= 5:
         with _connect_for_search(node, filters_and_extensions.DATABASE) as client:
             filters_and_extensions.write(client.execute_command, step)
+    if version >= 6:
+        with _connect_for_search(node, deadlines_and_spellings.DATABASE) as client:
+            deadlines_and_spellings.write(client.execute_command, step)
+        changes = [
+            {"key": b"job %d" % step, "value": b"%d" % step * 2000},
+            {"key": b"job %d" % (step - 1), "delete": True},
+        ]
+        call(node, "RawKV/RawBatchWrite", mutations=changes)
     if version >= 2:
         with connect(node) as client:
             _write_redis_of_format_2(client.execute_command, step)
@@ -219,6 +227,9 @@ def _write_what_expires_soon(node, version):
     if version >= 5:
         with _connect_for_search(node, filters_and_extensions.DATABASE) as client:
             filters_and_extensions.write_what_expires(client.execute_command, deadline)
+    if version >= 6:
+        with _connect_for_search(node, deadlines_and_spellings.DATABASE) as client:
+            deadlines_and_spellings.write_what_expires(client.execute_command, deadline)
     with connect(node, db=EXPIRING_DATABASE) as client:
         for key, value in (("small", 1), ("large", "x" * 10_000)):
             client.execute_command("HSETEX", key, "EXAT", deadline, "FIELDS", 2, "a", value, "b", value)
@@ -309,6 +320,15 @@ def read(node, version):
     if version >= 5:
         with _connect_for_search(node, filters_and_extensions.DATABASE) as client:
             found |= filters_and_extensions.read(client.execute_command)
+    if version >= 6:
+        with _connect_for_search(node, deadlines_and_spellings.DATABASE) as client:
+            found |= deadlines_and_spellings.read(client.execute_command)
+        jobs = [b"job 1", b"job 2", b"job 3"]
+        last_written_at = call(node, "RawKV/RawLatestCommitTS", key=jobs[0]).ts  # from step 2 on, of its tombstone
+        for ts in (0, last_written_at - 1):
+            found[f"jobs at {ts}"] = [
+                (job.exists, job.value) for job in call(node, "RawKV/RawBatchGet", keys=jobs, ts=ts).values
+            ]
     return {name: repr(answer) for name, answer in found.items()}
 
 
@@ -400,6 +420,9 @@ def check_further_work(node, version):
     if version >= 5:
         with _connect_for_search(node, filters_and_extensions.DATABASE) as client:
             filters_and_extensions.check_further_work(client.execute_command)
+    if version >= 6:
+        with _connect_for_search(node, deadlines_and_spellings.DATABASE) as client:
+            deadlines_and_spellings.check_further_work(client.execute_command)
     if version < 2:
         return
     with pytest.raises(grpc.RpcError, match="FAILED_PRECONDITION"):

@@ -1,6 +1,6 @@
 """What the released commits have really written: data/format-N.tar.xz.
 
-python -m tests.formats.released 0 1 2 3 4 5   writes these files again; needs the history of the repository
+python -m tests.formats.released 4 5   writes these files again; needs the history of the repository
 
 killed/n1 … n3    data directories after kill -9. Their states end at different entries, the rest is only in the
                   logs, n3 lacks the last writes, and the last entry of the leader is on no other node
@@ -32,9 +32,10 @@ from tests.formats import contents, json_and_search
 from tests.kit import object_storage
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY, LocalCluster
 
-COMMITS = {0: "eccaadb3", 1: "9c6147a4", 2: "9de5d4c1", 3: "a9d0b4e0", 4: "82c2a5ca", 5: "6aa08b68"}
-"""The released commit of each format version."""
-ROLLING = [version for version in COMMITS if version in SUPPORTED]
+DATA = Path(__file__).with_name("data")
+COMMITS = {int(version): commit for version, commit in map(str.split, (DATA / "commits.txt").read_text().splitlines())}
+"""The released commit of each format version. release/mark.py adds the commit that it marks."""
+ROLLING = [version for version in COMMITS if SUPPORTED.oldest <= version < SUPPORTED.newest]
 """The versions from which a cluster is upgraded node by node."""
 ARCHIVE_PASSWORD = "of the recorded archive"
 EAGER_MERGES = """
@@ -54,7 +55,7 @@ raise SystemExit(cli.main())
 
 
 def path_of(version):
-    return Path(__file__).with_name("data") / f"format-{version}.tar.xz"
+    return DATA / f"format-{version}.tar.xz"
 
 
 def unpack(version, directory):

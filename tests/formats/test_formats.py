@@ -10,7 +10,7 @@ from elastickv.redis_api.values.records import TYPE_NAMES
 from tests.formats import released
 from tests.formats.recording import APIS, LATER_TYPES, REDIS_WRITES, path_of, read, record, records
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clusters.local_cluster import REPOSITORY
+from tests.surface.format_versions import last_released
 
 VERSIONS = range(SUPPORTED.oldest, SUPPORTED.newest + 1)
 
@@ -57,12 +57,9 @@ def test_the_program_does_not_have_the_number_of_a_release_that_lacks_its_format
     assert own >= needed, "run release/version.py (docs/recipes.md)"
 
 
-def test_the_data_of_each_earlier_release_are_kept() -> None:
-    recipe = 'follow "Keep the data of a release" in docs/recipes.md'
+def test_the_data_of_each_release_are_kept() -> None:
     kept = {version for version in released.COMMITS if released.path_of(version).exists()}
-    assert kept >= set(range(SUPPORTED.newest)), recipe
-    last_commit = released.COMMITS[max(kept)]
-    assert f'RELEASED_COMMIT = "{last_commit}"' in (REPOSITORY / "molecule/node/make.py").read_text(), recipe
+    assert kept >= set(range(last_released() + 1)), "mark a release with release/mark.py (docs/releasing.md)"
 
 
 def test_every_type_is_recorded() -> None:

@@ -9,6 +9,7 @@ import pytest
 from elastickv.clock import SystemClock
 from elastickv.formats import FORMATS
 from elastickv.kv import effects
+from elastickv.kv import raw as raw_kv
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import prefix_end, redis_prefix
 from elastickv.kv.view import View
@@ -27,10 +28,12 @@ from tests.formats import released
 from tests.formats.filters_and_extensions import SEALED
 from tests.formats.json_and_search import INDEXES
 
-only_format_5 = pytest.mark.parametrize("version", [5], indirect=True)
+VERSIONS = [version for version in released.COMMITS if version >= 4]
+from_format_5 = pytest.mark.parametrize("version", VERSIONS[1:], indirect=True)
+from_format_6 = pytest.mark.parametrize("version", VERSIONS[2:], indirect=True)
 
 
-@pytest.fixture(scope="module", params=[4, 5])
+@pytest.fixture(scope="module", params=VERSIONS)
 def version(request):
     return request.param
 
@@ -123,7 +126,8 @@ def test_a_merged_segment_has_deleted_documents_and_all_types_of_fields(name, ve
     expected = {"lengths", "stems", "order", "present", "codes", "signs" if version == 4 else "centres"}
     assert {part.rstrip("0123456789") for part in parts} >= expected
     later_parts = set(directory_of(view, sealed))
-    assert later_parts - parts >= {f"terms{added.number}", "expires"}, "FT.ALTER and EXPIRE came after the merge"
+    assert f"terms{added.number}" in later_parts - parts, "FT.ALTER came after the merge"
+    assert ("expires" in later_parts - parts) == (version < 6), "EXPIRE came after the merge"
 
 
 @pytest.mark.parametrize("version", [4], indirect=True)
@@ -138,7 +142,7 @@ def test_the_bucket_has_merged_objects_and_objects_that_stay_where_they_are(file
     assert {"=" in path.name for path in files.glob("bucket/clusters/*/*/merged/*")} == {True, False}
 
 
-@only_format_5
+@from_format_5
 def test_a_bloom_filter_lacks_its_empty_pages(view):
     record = records_beside(view, "places")[b"bloom:sparse"]
     pages = values_below(view, prefix_of_elements(record))
@@ -146,7 +150,7 @@ def test_a_bloom_filter_lacks_its_empty_pages(view):
     assert 400 < len(pages) <= 450, "of more than 5,000"
 
 
-@only_format_5
+@from_format_5
 def test_the_tree_of_suggestions_has_three_levels(view):
     record = records_beside(view, "places")[b"suggestions:large"]
     nodes = map(json.loads, values_below(view, prefix_of_elements(record) + b"n"))
@@ -154,7 +158,7 @@ def test_the_tree_of_suggestions_has_three_levels(view):
     assert sum(not is_leaf for is_leaf, *_ in nodes) > 1
 
 
-@only_format_5
+@from_format_5
 def test_shapes_and_vectors_with_centres_are_in_a_segment_of_version_1_and_in_rows(view):
     index = index_named(view, "places")
     (segment,) = layout.read_manifest(view, index.prefix).segments
@@ -165,7 +169,7 @@ def test_shapes_and_vectors_with_centres_are_in_a_segment_of_version_1_and_in_ro
     assert values_below(view, index.prefix + layout.ROW)
 
 
-@only_format_5
+@from_format_5
 def test_a_segment_of_version_1_has_signs_and_several_centres(view):
     (segment,) = layout.read_manifest(view, index_named(view, "embeddings").prefix).segments
     parts = {name.rstrip("0123456789"): part for name, part in directory_of(view, segment).items()}
@@ -174,11 +178,21 @@ def test_a_segment_of_version_1_has_signs_and_several_centres(view):
     assert centres > 1
 
 
-@only_format_5
+@from_format_5
 def test_large_documents_have_their_deadlines_beside_their_rows(view):
     assert len(values_below(view, index_named(view, "manuals").prefix + layout.DEADLINE)) == 2
 
 
-@only_format_5
+@from_format_5
 def test_the_reports_of_archives_have_the_field_for_object_lock(view):
     assert {"unprotected" in report for report in json.loads(view.get(ARCHIVES_KEY)).values()} == {True}
+
+
+@from_format_6
+def test_small_documents_and_fields_have_their_deadlines_beside_their_rows(view):
+    assert len(values_below(view, index_named(view, "notes").prefix + layout.DEADLINE)) == 4
+
+
+@from_format_6
+def test_tombstones_are_apart_from_the_current_records(view):
+    assert [view.get(key) is not None for key in raw_kv.record_keys(b"job 1")] == [False, True]
