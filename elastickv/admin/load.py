@@ -18,6 +18,15 @@ from elastickv.pb import console_pb2 as pb
 
 SECONDS: Final = 11
 """The figures are about the last ten seconds: there is a sample every two seconds, and the first one is the start."""
+LOADS: Final = {
+    "redis reads": "Redis reads",
+    "redis writes": "Redis writes",
+    "dynamodb reads": "DynamoDB reads",
+    "dynamodb writes": "DynamoDB writes",
+    "grpc reads": "gRPC reads",
+    "grpc writes": "gRPC writes",
+}
+"""The title of each kind of request, in the order of the console (`APIS` in console/static/history.js)."""
 
 Figures = Mapping[str, Any]
 
@@ -75,6 +84,7 @@ class Requests:
 
 
 def requests(nodes: Iterable[Figures]) -> dict[str, Requests]:
+    """Add up the requests by their title. A kind that only a later release knows comes last, with its plain name."""
     found: dict[str, Requests] = {}
     for node in nodes:
         samples = node["samples"]
@@ -84,4 +94,5 @@ def requests(nodes: Iterable[Figures]) -> dict[str, Requests]:
                 total.per_second += sum(durations.values()) / _seconds(samples)
                 for bits, count in durations.items():
                     total.buckets[int(bits)] += count
-    return dict(sorted(found.items(), reverse=True))  # Redis first
+    known = {title: found.pop(name) for name, title in LOADS.items() if name in found}
+    return known | found

@@ -140,11 +140,9 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
         free = size_text(report["disk_free_bytes"])
         nodes.append([report["id"], report["state"], *load, free, *clients, lag, report["version"]])
     apis = [["REQUESTS", "PER SECOND", "MEDIAN", "99 %", "99.9 %"]]
-    for name, traffic in requests(figures.values()).items():
+    for title, traffic in requests(figures.values()).items():
         times = [_time(traffic.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
-        apis.append(
-            [name.replace("redis", "Redis").replace("dynamodb", "DynamoDB"), f"{traffic.per_second:,.0f}", *times]
-        )
+        apis.append([title, f"{traffic.per_second:,.0f}", *times])
     attention = notice_lines(examine(reports, figures, time.time(), playbooks))
     idle = ["No client has sent a request in the last ten seconds."]
     return [

@@ -95,6 +95,27 @@ def test_the_load_of_the_last_seconds() -> None:
     assert 0.5e-3 < reads.quantile(0.5) < 1.1e-3
 
 
+def test_top_names_the_requests_of_all_apis_also_if_the_nodes_know_different_ones() -> None:
+    def node(*names: str) -> dict[str, Any]:
+        return NODE | {"samples": [sample(0, 0), sample(2000, 0, **{name: {"20": 40} for name in names})]}
+
+    figures = {
+        "n1": node("future_reads", "grpc_writes", "grpc_reads"),
+        "n2": node("grpc_reads", "dynamodb_writes", "redis_writes", "redis_reads"),
+        "n3": node(),
+    }
+    reports = three(**{node_id: report(node_id, disk_free_bytes=80e9) for node_id in figures})
+    rows = [line.split()[:3] for line in top._cluster(reports, figures, PLAIN) if line.endswith(" ms")]
+    assert [" ".join(row) for row in rows] == [
+        "Redis reads 20",
+        "Redis writes 20",
+        "DynamoDB writes 20",
+        "gRPC reads 40",
+        "gRPC writes 20",
+        "future reads 20",
+    ]
+
+
 def test_the_pages_of_top() -> None:
     reports = three(n1=report("n1", disk_free_bytes=80e9), n2=report("n2", disk_free_bytes=80e9), n3=silent("n3"))
     lines = "\n".join(top._cluster(reports, {"n1": NODE}, PLAIN))

@@ -9,12 +9,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import grpc
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
 from elastickv import cli
 from elastickv.config import WITHOUT_TLS
 from elastickv.drill.recording import END, EVENTS, RUN, append_event
+from elastickv.pb.rawkv_pb2 import RawPutRequest
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.browser import TIMEOUT_MS, browser_tab
 from tests.kit.clients.dynamo_client import client as dynamodb
@@ -79,6 +81,8 @@ def fill(node: Node) -> None:
     for number in range(30):
         item = {"customer": {"S": f"c{number % 3}"}, "number": {"N": str(number)}, "note": {"S": HOSTILE}}
         tables.put_item(TableName="orders", Item=item)
+    with grpc.insecure_channel(node.address) as channel:
+        channel.unary_unary("/RawKV/RawPut")(RawPutRequest(key=b"raw").SerializeToString(), timeout=30)
 
 
 @pytest.fixture(scope="module")
@@ -187,7 +191,9 @@ def test_members_and_load(page: Page, cluster: LocalCluster) -> None:
     expect(page.locator(".attention h1")).to_have_text(
         re.compile(r"^(Nothing needs attention|\d+ things? to look at)$")
     )
-    expect(page.get_by_role("row").filter(has_text="Redis writes")).to_be_visible()
+    for api in ("Redis", "DynamoDB", "gRPC"):
+        expect(page.get_by_role("row").filter(has_text=f"{api} writes")).to_be_visible()
+    expect(page.get_by_role("row").filter(has_text="gRPC reads")).to_have_count(0)  # the console's calls do not count
     expect(page.locator("time-chart canvas")).to_have_count(2)
     expect(page.locator(".tile .sign")).to_have_count(0)
     expect(tile(page, "Verified backup").locator("b")).to_have_text("none yet")

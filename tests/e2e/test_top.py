@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pty
 import re
@@ -9,11 +10,17 @@ import select
 import subprocess
 import sys
 import time
+from collections import Counter
+from typing import Any
 
+import grpc
 import pytest
+from grpc_health.v1.health_pb2 import HealthCheckRequest
 
 from elastickv import cli
+from elastickv.admin.client import AdminClient
 from elastickv.admin.cluster import ask_members
+from elastickv.pb import console_pb2, rawkv_pb2, transactionalkv_pb2
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import Node
 from tests.kit.forks import elastickv
@@ -67,6 +74,50 @@ def test_what_the_tools_say_about_the_data_and_the_clients(
     node.restart()
     cluster.wait_until_ready()
     assert "send `SWAPDB 5 6` again" in run("doctor")
+
+
+def test_each_call_that_reads_or_writes_data_counts_once_at_the_node_of_its_client(
+    make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
+) -> None:
+    cluster = make_cluster(3)
+    leader, (follower, idle) = cluster.wait_for_leader(), cluster.followers()
+    requests = {
+        "/grpc.health.v1.Health/Check": HealthCheckRequest(),
+        "/RawKV/RawPut": rawkv_pb2.RawPutRequest(key=b"a"),
+        "/RawKV/RawBatchWrite": rawkv_pb2.RawBatchWriteRequest(mutations=[{"key": b"b"}, {"key": b"c"}]),
+        "/TransactionalKV/Put": transactionalkv_pb2.PutRequest(key=b"d"),
+        "/RawKV/RawGet": rawkv_pb2.RawGetRequest(key=b"a"),
+        "/RawKV/RawBatchGet": rawkv_pb2.RawBatchGetRequest(keys=[b"b", b"c"]),
+    }
+
+    def figures(node: Node) -> dict[str, Any]:
+        secret = json.loads((node.data_dir / "identity.json").read_text())["cluster_secret"]
+        with AdminClient(node.address, 30, secret) as client:
+            return json.loads(client.call(console_pb2.ObserveRequest(seconds=600), console_pb2.ObserveResponse).figures)
+
+    def counted(node: Node, after_ms: float) -> Counter[str]:
+        cluster.wait_until(lambda: any(at > after_ms for at, *_ in figures(node)["samples"]), "a sample", pause=0.3)
+        counts: Counter[str] = Counter()
+        for *_, loads in figures(node)["samples"]:
+            counts.update({name: sum(durations.values()) for name, durations in loads.items()})
+        return counts
+
+    def call_all(node: Node) -> None:
+        with grpc.insecure_channel(node.address) as channel:
+            for path, request in requests.items():
+                channel.unary_unary(path)(request.SerializeToString(), timeout=30)
+
+    def top_shows_them() -> bool:
+        call_all(follower)
+        assert cli.main(["top", *flags(idle)]) == 0
+        return bool(re.search(r"\ngRPC reads +\d+ .*s\ngRPC writes +\d+ .*s\n", capsys.readouterr().out))
+
+    assert doctor(idle).stderr == ""
+    call_all(leader)
+    call_all(follower)
+    now_ms, each = time.time() * 1000, {"grpc reads": 2, "grpc writes": 3}
+    assert [counted(node, now_ms) for node in (leader, follower, idle)] == [each, each, {}]
+    cluster.wait_until(top_shows_them, "top shows the calls", pause=0.5)
 
 
 def test_machines_that_return_after_a_recovery(
