@@ -135,6 +135,8 @@ class Since:
     """A search of an earlier release fails if it reads a shape of more than 128 KB."""
     ALL_DEADLINES_BESIDE_ROWS: Final = 6
     """Also those of small documents and of hash fields, so that no change of a TTL writes a row."""
+    SETTLED_DEADLINES: Final = 6
+    """A leader of an earlier release would change deadlines that searches have remembered, without saying so."""
     ERASE_DELAY: Final = 6
     """A leader of an earlier release would ignore the setting search-erase-delay."""
     DYNAMODB_STORED_FORM: Final = 6

@@ -245,6 +245,8 @@ class Thresholds:
     large_row_bytes: int = _threshold(4096, least=1)
     """For a row of this size, even the first EXPIRE does not read the document. In format 5, only such a row has the
     deadline of its key beside it."""
+    remembered_deadlines: int = _threshold(128, least=1)
+    """If so many documents have expired and are not removed yet, searches remember them in runs of this size."""
     recent_rows: int = _threshold(32, least=1)
     """A query inverts fewer than this many rows again after each write."""
     scanned_terms: int = _threshold(32, least=0)

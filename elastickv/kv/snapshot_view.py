@@ -46,6 +46,14 @@ class SnapshotView(View):
         self.hash_seed = view.hash_seed
         self.format_version = view.format_version
 
+    def without_uncommitted(self, read: Callable[[], None]) -> None:
+        """Call `read` while this view shows only what was committed when it was taken."""
+        inflight, self.inflight = self.inflight, []
+        try:
+            read()
+        finally:
+            self.inflight = inflight
+
     def close(self) -> None:
         self.buffer.close()
         self._flushed.close()

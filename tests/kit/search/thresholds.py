@@ -6,6 +6,7 @@ _CHOICES = {
     "large_row_bytes": (1, 1, 100, None),
     "open_block_ns": (1_000_000, None, None, None),
     "deleted_data_ns": (10_000_000, None, None, None),
+    "remembered_deadlines": (1, 2, None),
     "recent_rows": (1, 2, 4, None),
     "unsealed_blocks": (1, 2, 4, None),
     "unmerged_segments": (1, 2, None),

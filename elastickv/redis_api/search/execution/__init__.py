@@ -7,6 +7,7 @@ highlighting  marks the words of a query in a text, and cuts fragments from it
 vocabulary    the words and tags that live documents have
 spelling      suggests words for those that no document has
 expiry        hides what has expired
+due_rows      the rows whose deadlines have passed
 ordering      the first matches by score, by a field or by a distance
 scorers       the formulas of BM25, TFIDF and the other scorers
 scoring       adds up the scores of a query's terms

@@ -8,11 +8,12 @@ import numpy as np
 
 from elastickv.marks import reached
 from elastickv.redis_api.search.execution.context import Matches, SearchContext
+from elastickv.redis_api.search.execution.due_rows import due_rows
 from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, NotIndexable
 from elastickv.redis_api.search.rows.layout import segment_version
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
-from elastickv.redis_api.search.rows.writing import body_of, due_rows
-from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, steps_for
+from elastickv.redis_api.search.rows.writing import body_of
+from elastickv.redis_api.search.segments.arrays import Array, steps_for
 from elastickv.redis_api.search.segments.segment import Component, Segment
 from elastickv.redis_api.search.segments.unsealed import Rows, UnsealedSegment
 
@@ -23,10 +24,9 @@ def hide_expired(context: SearchContext) -> Matches:
     A hash with an expired field is deleted, too, and appears in a further segment with the fields that are left."""
     expired: Matches = []
     changed: list[Row] = []
-    expired_rows, changed_rows = due_rows(context.view, context.index)
-    expired_numbers, changed_numbers = _ascending(expired_rows), _ascending(changed_rows)
+    expired_numbers, changed_numbers = due_rows(context)
     for segment in context.segments:
-        if not (expired_rows or changed_rows or 0 < segment.first_deadline <= context.view.now_ms):
+        if not (len(expired_numbers) or len(changed_numbers) or 0 < segment.first_deadline <= context.view.now_ms):
             continue
         if len(doc_ids := _delete_due(context, segment, expired_numbers, Component.EXPIRES)):
             reached("a search hides a key that has expired")
@@ -39,10 +39,6 @@ def hide_expired(context: SearchContext) -> Matches:
         rows = Rows(changed, [], 0, segment_version(context.view))
         context.segments.append(UnsealedSegment(context.view, context.definition, rows))
     return expired
-
-
-def _ascending(numbers: list[int]) -> Array:
-    return np.sort(np.array(numbers, np.intp)) if numbers else EMPTY_ARRAY
 
 
 def _delete_due(context: SearchContext, segment: Segment, numbers: Array, component: Component) -> Array:

@@ -20,7 +20,7 @@ from elastickv.redis_api.search.rows.catalog import (
     write_definition,
 )
 from elastickv.redis_api.search.rows.dictionaries import drop_dictionaries
-from elastickv.redis_api.search.rows.layout import HEAD, HEAD_FORMAT, MANIFEST, Head, Manifest, prefix_of
+from elastickv.redis_api.search.rows.layout import HAS_DEADLINES, HEAD, HEAD_FORMAT, MANIFEST, Head, Manifest, prefix_of
 from elastickv.redis_api.search.rows.prefixes import Prefixes
 from elastickv.redis_api.search.rows.tallies import Tallies
 from elastickv.redis_api.search.rows.writing import index_edit, index_key, key_record
@@ -188,7 +188,8 @@ class Indexes(Indexing):
         keys = [physical]
         for index in self._of_all.covering(physical[HASH_END:]):
             if physical.startswith(redis_prefix(index.listing.generation)):
-                keys += [key_record(index, physical), index.prefix + HEAD, index.prefix + MANIFEST]
+                keys.append(key_record(index, physical))
+                keys += [index.prefix + name for name in (HEAD, MANIFEST, HAS_DEADLINES)]
         return keys
 
     def covering(self, db: Database, physical: bytes) -> list[Index]:

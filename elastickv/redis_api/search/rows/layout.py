@@ -8,7 +8,7 @@
     E <index:8> k <key>       the number of the document's row, a digest of that row, and maybe `expires` and `changes`
     E <index:8> t <expires:8> <number:8>     empty; a row whose document has a deadline
     E <index:8> t <changes:8> <number:8> f   empty; a row that has a field with a deadline
-    E <index:8> a             empty; exists once the index has had a `t` record
+    E <index:8> a             the `Settled` deadlines, or empty; exists once the index has had a `t` record
     E <index:8> s <term>      the IDs of the synonym groups that have the term (`synonyms`)
     E <index:8> g <ID>        the terms of a synonym group
     E <index:8> w <term>      the spelling of a synonym, if the case-folded term does not tell it
@@ -52,6 +52,7 @@ DELETED: Final = b"d"
 
 HEAD_FORMAT: Final = Struct(">QQQQQQ")
 KEY_FORMAT: Final = Struct(">QQ")
+SETTLED_FORMAT: Final = Struct(">QQ")
 
 
 def prefix_of(incarnation: int) -> bytes:
@@ -67,6 +68,20 @@ class Head(NamedTuple):
     documents: int = 0
     """Includes the documents that have expired, but are not removed yet."""
     failures: int = 0
+
+
+class Settled(NamedTuple):
+    """Within one era, no `t` record up to `until_ms` is added, and none is removed unless its row is replaced. So
+    searches may remember these records."""
+
+    era: int = 0
+    until_ms: int = 0
+
+
+def read_settled(view: View, prefix: bytes) -> Settled | None:
+    """Return None if the index has never had a `t` record."""
+    record = view.get(prefix + HAS_DEADLINES)
+    return None if record is None else Settled(*SETTLED_FORMAT.unpack(record)) if record else Settled()
 
 
 class SegmentEntry(NamedTuple):

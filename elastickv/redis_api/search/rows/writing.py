@@ -23,14 +23,17 @@ from elastickv.redis_api.search.rows.layout import (
     KEY_FORMAT,
     OF_FIELD,
     ROW,
+    SETTLED_FORMAT,
+    Settled,
     existing,
     read_head,
     read_manifest,
+    read_settled,
 )
 from elastickv.redis_api.search.rows.row import LINK, encode_body, split_deadlines
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.indexing import ONLY_DEADLINE
-from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, key_of, parse
+from elastickv.redis_api.values.records import FIELD_DEADLINES, NEVER, PREFIX_LENGTH, key_of, parse
 from elastickv.thresholds import THRESHOLDS
 
 DRAFT_MARK: Final = b":elastickv-undo:"
@@ -99,7 +102,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
     replaced = 0
     if known is not None:
         replaced, former_digest = KEY_FORMAT.unpack_from(known)
-        if former_digest == digest and not renew:
+        if former_digest == digest and not renew and not _has_expired(view, known):
             _store_key(view, index, record_key, known, known[: KEY_FORMAT.size] + beside)
             return False
     if body and view.reserve_is_low and view.step_limits is None:  # expiry asks `Room.can_lend` beforehand
@@ -107,6 +110,14 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
     number, has_work = _append(db, index, body, digest, replaced)
     _store_key(view, index, record_key, known, KEY_FORMAT.pack(number, digest) + beside if body else None)
     return has_work
+
+
+def _has_expired(view: View, known: bytes) -> bool:
+    """Whether the document of a KEY record has expired, and is written again. It then gets a new row if there is room,
+    because a cache that is being filled again would otherwise end the era of `Settled` all the time."""
+    if len(known) == KEY_FORMAT.size or view.reserve_is_low or view.format_version < Since.SETTLED_DEADLINES:
+        return False
+    return 0 < read_u64(known, KEY_FORMAT.size) <= view.now_ms
 
 
 def _stays_in_dropped_index(view: View, index: Index, physical: bytes) -> bool:
@@ -169,8 +180,24 @@ def _store_key(view: View, index: Index, record_key: bytes, old: bytes | None, n
         view.put(record_key, new)
     for deadline_key in new_keys:
         view.put(deadline_key, b"")
-    if new_keys and not old_keys and view.get(index.prefix + HAS_DEADLINES) is None:
+    if old_keys or new_keys:
+        keeps_row = old is not None and new is not None and old[:8] == new[:8]
+        _settle(view, index, _first_deadline(index, old_keys), _first_deadline(index, new_keys), keeps_row)
+
+
+def _first_deadline(index: Index, keys: list[bytes]) -> int:
+    return read_u64(min(keys), len(index.prefix) + len(DEADLINE)) if keys else NEVER
+
+
+def _settle(view: View, index: Index, removed_ms: int, added_ms: int, keeps_row: bool) -> None:
+    """Keep `Settled` true after DEADLINE records were removed and added, and advance it when one has expired."""
+    settled = read_settled(view, index.prefix)
+    if settled is None:
         view.put(index.prefix + HAS_DEADLINES, b"")
+    elif added_ms <= settled.until_ms or (keeps_row and removed_ms <= settled.until_ms):
+        view.put(index.prefix + HAS_DEADLINES, SETTLED_FORMAT.pack(*Settled(settled.era + 1)))
+    elif max(removed_ms, settled.until_ms + 1) <= view.now_ms and view.format_version >= Since.SETTLED_DEADLINES:
+        view.put(index.prefix + HAS_DEADLINES, SETTLED_FORMAT.pack(*Settled(settled.era, view.now_ms)))
 
 
 def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
@@ -182,18 +209,6 @@ def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
     if len(known) > changes_at:
         keys.append(prefix + known[changes_at:] + number + OF_FIELD)
     return keys
-
-
-def due_rows(view: View, index: Index) -> tuple[list[int], list[int]]:
-    """Return the numbers of the rows whose DEADLINE has passed: that of the document, and that of a field."""
-    expired: list[int] = []
-    changed: list[int] = []
-    if view.get(index.prefix + HAS_DEADLINES) is not None:
-        prefix = index.prefix + DEADLINE
-        number_at = len(prefix) + 8
-        for key, _ in view.scan(prefix, prefix + u64(view.now_ms + 1)):
-            (expired if len(key) == number_at + 8 else changed).append(read_u64(key, number_at))
-    return expired, changed
 
 
 def _append(db: Database, index: Index, body: bytes, digest: int, replaced: int) -> tuple[int, bool]:
