@@ -57,7 +57,6 @@ BATCH_SIZE_DIVISOR: Final = 8
 """A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
 
 _REMEMBERED_RANGES: Final = 256
-_REMEMBERED_RECORDS: Final = 8192
 
 NO_ATTEMPT: Final = 0
 READ_ATTEMPT: Final = 1
@@ -397,14 +396,15 @@ class View:
             return grown
         finally:
             self.forming, self.dependency = forming, dependency
-            self._removed_bytes.clear()
 
-    def note_removed(self, key: bytes, value: bytes) -> None:
-        """Tell `growth` the value of a deleted record, whose page may leave the cache before the proposal."""
+    def note_removed(self, key: bytes, value_bytes: int) -> None:
+        """Tell `growth` the size of a deleted value, whose page may not be in the cache at the proposal."""
         if self.cold.is_active:
-            if len(self._removed_bytes) >= _REMEMBERED_RECORDS:
-                self._removed_bytes.clear()
-            self._removed_bytes[key] = len(value)
+            self._removed_bytes[key] = value_bytes
+
+    def forget_removed(self) -> None:
+        """Call this at each proposal, unless a suspended job may have removed records."""
+        self._removed_bytes.clear()
 
     # records that are not in the page cache
 

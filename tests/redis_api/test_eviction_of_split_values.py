@@ -1,5 +1,6 @@
 """Eviction removes no more keys than necessary, although the elements of large values are purged only later."""
 
+import asyncio
 from contextlib import closing
 
 import pytest
@@ -145,4 +146,34 @@ async def test_ranges_that_are_too_long_to_be_read_do_not_count_any_more(client,
         if is_cold:
             disk.evict(keeps=lambda key: not key.startswith(b"E"))
         assert (client.send(command) or await client.later()).startswith(b":")
+    assert counting_error(client) == 0
+
+
+@pytest.mark.parametrize("kept", ["0 1", "-2 -1", "400 403"])
+async def test_cold_chunks_that_ltrim_does_not_read_do_not_count_any_more(client, kept):
+    client.run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    client.run("RPUSH", "list", *[f"{number:300}" for number in range(1000)])
+    with closing(SlowDisk(client.store)) as disk:
+        disk.evict(keeps=lambda key: not key.startswith(b"E"))
+        client.send(f"LTRIM list {kept}")
+        while not (reply := client.wire.take()):
+            client.store.run(lambda view: view.put(b"other", b"API"))  # a batch that is proposed during the job
+            await asyncio.sleep(0)
+        assert reply == b"+OK\r\n"
+        assert disk.blocking == []
+        assert len(disk.loaded) < 100
+    assert counting_error(client) == 0
+
+
+async def test_cold_rows_that_were_sealed_do_not_count_any_more(client):
+    client.run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    client.run("FT.CREATE", "index", "SCHEMA", "text", "TEXT")
+    THRESHOLDS.block_rows = 40
+    for number in range(40):
+        client.run("HSET", f"key:{number:03}", "text", "word " * 100)
+    client.run("FT.SEARCH", "index", "word")  # sealing finds the rows in the cache of searches
+    tallies = client.state.indexes.tallies
+    with closing(SlowDisk(client.store)) as disk:
+        disk.evict(keeps=lambda key: not key.startswith(b"E"))
+        await eventually(lambda: any(tally.manifest.segments for tally in tallies.by_prefix.values()))
     assert counting_error(client) == 0

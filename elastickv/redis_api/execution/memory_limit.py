@@ -232,12 +232,16 @@ class MemoryLimit:
     def before_proposal(self) -> None:
         """Add the new sum to the batch that is about to be proposed."""
         self._counted_purges = self._databases.clearing.purged
-        if self._bytes is None and not self._outdated:
-            return
+        self._count_batch()
+        if not self._databases.in_job:
+            self._store.view.forget_removed()
+
+    def _count_batch(self) -> None:
         view = self._store.view
         if self._bytes is None:
-            self._outdated = False
-            view.delete(_USED_KEY)
+            if self._outdated:
+                self._outdated = False
+                view.delete(_USED_KEY)
             return
         writes = len(view.forming.puts)
         if not writes and not view.forming.ranges and not view.forming.unwritten:

@@ -220,7 +220,7 @@ class Clearing:
             if start == prefix and complete:
                 for key, value in found:
                     view.delete(key)
-                    view.note_removed(key, value)
+                    view.note_removed(key, len(value))
             elif found:
                 end = found[-1][0] + b"\0"
                 view.delete_range(start, end, size + sum([len(key) for key, _ in found]))

@@ -548,7 +548,7 @@ class Database:
             return 0
         self._release(raw)
         self._remove(physical, raw)
-        self.view.note_removed(physical, raw)
+        self.view.note_removed(physical, len(raw))
         freed = len(physical) + len(raw) + (len(expiry_key(0, physical)) if raw[0] & HAS_DEADLINE else 0)
         if self.databases.unindexed:
             indexing = self.databases.indexing

@@ -25,6 +25,7 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import ROW, Manifest, SegmentEntry, read_manifest, segment_version
+from elastickv.redis_api.search.rows.row import LINK
 from elastickv.redis_api.search.schema.definition import VECTOR, Field
 from elastickv.redis_api.search.segments.arrays import MAX_DOCUMENTS, Array
 from elastickv.redis_api.search.segments.opening import apply_replacements, cached_rows
@@ -196,10 +197,11 @@ class SealingWriter(SegmentWriter):
         view, prefix = self._view, self.index.prefix
         entries = [with_deleted(view, segment.entry, segment.deleted_mask) for segment in affected]
         entries += [] if self._entry is None else [self._entry]
-        for number in range(manifest.first_unsealed, self._end):
-            view.delete(prefix + ROW + u64(number))
         first = manifest.first_unsealed
-        for rows, _ in manifest.blocks[: len(self._blocks)]:
+        for rows, block_bytes in manifest.blocks[: len(self._blocks)]:
+            for at in range(rows):
+                view.delete(key := prefix + ROW + u64(first + at))
+                view.note_removed(key, LINK.size + (block_bytes + at) // rows)  # the shares add up to the block
             self._cache.discard((prefix, first))
             first += rows
         blocks = manifest.blocks[len(self._blocks) :]

@@ -27,6 +27,8 @@ LAYOUT: Final = Struct(f">{SPLIT_FIELDS}QQHQH")
 INLINE_HEAD: Final = bytes((INLINE,))
 CHUNK: Final = b"c"
 
+_SAMPLE_SHARE: Final = 8
+"""The distance between two sampled chunks is this fraction of those before them, so a million need about 100 reads."""
 _HEAD: Final = (-1, 0)
 _TAIL: Final = (-2, 0)
 ChunkPosition = tuple[int, int]
@@ -281,13 +283,25 @@ class List:
         self._cut(start, left=True)
 
     def _cut(self, count: int, *, left: bool) -> None:
-        """Remove `count` elements from one end, without reading chunks that are removed completely."""
+        """Remove `count` elements from one end, without reading chunks that are removed completely.
+
+        Eviction must know what is freed, and `View.growth` reads no cold chunks. So it gets the sizes of samples."""
+        view = self.db.view
+        needs_sizes = view.cold.is_active and self.db.databases.eviction.accesses is not None
+        removed = next_sample = sampled_bytes = 0
         while count > 0:
             at_head = left or not self._tail_count
             whole = self._head_count if at_head else self._tail_count
             if whole > count:
                 self.pop(count, left=left)
                 return
+            if needs_sizes and self._incarnation:
+                if removed == next_sample:
+                    sampled_bytes = len(self._head_chunk() if at_head else self._tail_chunk())
+                    next_sample += 1 + removed // _SAMPLE_SHARE
+                id = self._head_id if at_head else self._tail_id
+                view.note_removed(self._prefix + CHUNK + u64(id), sampled_bytes)
+                removed += 1
             count -= whole
             self.count -= whole
             if at_head:
