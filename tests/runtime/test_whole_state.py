@@ -17,7 +17,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.write_buffer import WriteBuffer
 from elastickv.long_work import Kind, Work
 from elastickv.observability.durations import Durations
-from elastickv.runtime.copies import past_state
+from elastickv.runtime.copies import past_state, sorting_process
 from elastickv.runtime.copies.guard import _Guard
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.whole_state import WholeState
@@ -141,6 +141,15 @@ def test_a_child_that_is_killed_fails_the_backup(engine, whole_state):
         with pytest.raises(KvError, match="sorts the records has ended with the signal 'Killed'") as failure:
             list(steps)
     assert failure.value.fault is Fault.OVERLOAD
+
+
+def test_a_child_does_not_leave_out_a_last_block_that_it_cannot_send():
+    def send(block):
+        if block == "last":
+            raise MemoryError
+
+    with pytest.raises(MemoryError):
+        sorting_process._send_all(SimpleNamespace(send=send), iter(["first", "last"]))
 
 
 def test_a_backup_can_be_ended_while_its_child_hangs(engine, whole_state):

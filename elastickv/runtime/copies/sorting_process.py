@@ -228,3 +228,5 @@ def _send_all(channel: _Channel, blocks: Iterator[Encoded]) -> None:
             unsent.append(sender.submit(channel.send, block))
             if len(unsent) > _BLOCKS_AHEAD:
                 unsent.popleft().result()
+        for last in unsent:  # otherwise a block that could not be sent would just be missing
+            last.result()
