@@ -190,7 +190,7 @@ def test_the_reports_of_archives_have_the_field_for_object_lock(view):
 
 @from_format_6
 def test_small_documents_and_fields_have_their_deadlines_beside_their_rows(view):
-    assert len(values_below(view, index_named(view, "notes").prefix + layout.DEADLINE)) == 4
+    assert len(values_below(view, index_named(view, "notes").prefix + layout.DEADLINE)) == 2 + 3, "keys, and fields"
 
 
 @from_format_6
