@@ -1,5 +1,6 @@
 """How `make bench` measures, and what it prints."""
 
+import sys
 import time
 from contextlib import contextmanager
 from dataclasses import replace
@@ -9,13 +10,13 @@ from types import SimpleNamespace
 import pytest
 
 from tests.bench import comparison
-from tests.bench.comparing import distance, loads, measuring, report
-from tests.bench.comparing.connections import connect_all, send_batches
+from tests.bench.comparing import distance, grpc_calls, loads, measuring, report
+from tests.bench.comparing.connections import GrpcConnection, connect_all, keep_busy, send_batches
 from tests.bench.comparing.loads import Endpoint, Latency, Load
 from tests.bench.comparing.measuring import Cost, Meter, Sample
 from tests.bench.comparing.results import Results, rate
 from tests.bench.comparing.rows import DISTANT_ROWS, ROWS, Row
-from tests.bench.comparing.servers import Server, Target, running_replicated_valkey, running_valkey
+from tests.bench.comparing.servers import Server, Target, running_bare_grpc, running_replicated_valkey, running_valkey
 
 VERSION = "elastickv 1.2.3 (Python 3.11.2, compiled)"
 OURS, THEIRS = Sample(12_345, 2.04, 9.0, (40.0, 9.0), 0.3), Sample(49_380, 0.5, 3.0, (10.0,), 0.5)
@@ -137,6 +138,16 @@ def test_the_clients_of_distant_nodes_check_each_reply(valkey):
         distance.reads(1).client(endpoint)(10)
     for load in (distance.writes(1), distance.reads(1), distance.transactions(1)):
         assert Meter(valkey, load, 0.01).sample().p99_ms > 0
+
+
+def test_the_clients_of_grpc_notice_a_failed_call_and_a_missing_value():
+    get = grpc_calls.raw_get(b"key")
+    with running_bare_grpc(sys.executable, {}) as server:
+        endpoint = server.target(loads.GET, False).endpoint
+        assert len(keep_busy(connect_all(endpoint, 2), [[get, get]] * 5, GrpcConnection.call)) == 5
+        for wrong in (grpc_calls.raw_put(b"key"), get._replace(values=2)):
+            with pytest.raises(RuntimeError, match=f"{wrong.method.decode()} answered"):
+                keep_busy(connect_all(endpoint, 1), [[get], [wrong]], GrpcConnection.call)
 
 
 def test_three_valkeys_get_one_waitaof_for_each_batch_of_writes(tmp_path):

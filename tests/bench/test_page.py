@@ -1,11 +1,13 @@
 """`make bench-page`, and which benchmarks the pages name."""
 
 import re
+import sys
 from pathlib import Path
 from zipfile import ZipFile
 
 import pytest
 
+from tests.bench.page import __main__ as command
 from tests.bench.page import builds, other_benchmarks, parts, writing
 from tests.bench.page.__main__ import PARTS
 from tests.docs.pages import PROJECT, pages, spans, text
@@ -18,8 +20,8 @@ def run(tmp_path, monkeypatch):
     return parts.Run(builds.Build.in_directory(PROJECT), tmp_path, short=False)
 
 
-def places():
-    return {place["name"]: place["text"] for page in writing.PAGES for place in writing.PLACE.finditer(text(page))}
+def places(read=text):
+    return {place["name"]: place["text"] for page in writing.PAGES for place in writing.PLACE.finditer(read(page))}
 
 
 def test_a_run_continues_with_the_parts_that_have_not_succeeded(run):
@@ -63,6 +65,17 @@ def test_a_run_replaces_all_tables_and_nothing_else(tmp_path):
         assert writing.PLACE.sub("", written) == writing.PLACE.sub("", text(page))
     with pytest.raises(ValueError, match=r"pages: summary, unknown$"):
         writing.write_pages(dict.fromkeys(places().keys() ^ {"summary", "unknown"}, "new"), tmp_path)
+
+
+def test_a_run_of_some_parts_keeps_the_other_tables_and_says_where_it_was_measured(run, monkeypatch):
+    monkeypatch.setattr(command, "OUTPUT", run.results)
+    monkeypatch.setitem(PARTS, "grpc", lambda _run: {"grpc": [["new"]]})
+    monkeypatch.setattr(sys, "argv", ["page", "--short", "--build", str(PROJECT), "grpc"])
+    assert command.main() == 0
+    (directory,) = run.results.iterdir()
+    written = places(lambda page: (directory / page).read_text(encoding="utf-8"))
+    assert written["grpc"].startswith("\n| new |\n|---|\n\nMeasured with elastickv ")
+    assert written == places() | {"grpc": written["grpc"]}
 
 
 def test_the_pages_have_all_their_figures():

@@ -70,6 +70,16 @@ def test_the_cpu_time_is_compared_with_the_release_that_needs_the_fewest_instruc
     ]
 
 
+def test_a_release_without_batches_gets_single_calls_under_the_same_names(tmp_path):
+    (tmp_path / "elastickv/pb").mkdir(parents=True)
+    (tmp_path / "elastickv/pb/rawkv_pb2.py").write_text("RawGet RawPut")
+    assert (Build("0.4.0", tmp_path).has_batches, Build(WORKING_TREE, REPOSITORY).has_batches) == (False, True)
+    earlier = [case.without_batches() for case in CASES]
+    assert [(case.name, case.reads) for case in earlier] == [(case.name, case.reads) for case in CASES]
+    methods = {request("key").method for case in earlier if case.grpc for request in (case.request, *case.fill)}
+    assert methods == {b"/RawKV/RawGet", b"/RawKV/RawPut"}
+
+
 def test_a_node_answers_the_requests_of_all_cases():
     with running(Build(WORKING_TREE, REPOSITORY), "127.79.0.11", counts_instructions=False) as subject:
         costs = subject.round(CASES, 16)

@@ -9,13 +9,15 @@ import select
 import socket
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
+from typing import Any
 
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.bench.comparing.loads import VALUE_BYTES, Endpoint, Protocol
+from tests.bench.comparing import grpc_calls
+from tests.bench.comparing.grpc_calls import VALUE, Call, short_string
+from tests.bench.comparing.loads import Endpoint, Protocol
 
-VALUE = b"x" * VALUE_BYTES
 TIMEOUT_SECONDS = 60
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
@@ -23,9 +25,9 @@ _BULK_VALUE = b"$%d\r\n%b\r\n" % (len(VALUE), VALUE)
 _WAITS = encode_command(b"WAIT 1 0".split()) + encode_command(b"WAITAOF 1 1 0".split())
 """They cover all earlier writes of the connection. Without WAIT, the WAITAOF of a lone client takes up to a second."""
 _REPLIES_TO_WAITS = [b":%d\r\n*2\r\n:1\r\n:%d\r\n" % (received, synced) for received in (1, 2) for synced in (1, 2)]
-_GRPC_METHODS = {
-    Protocol.RAW_KV: (b"/RawKV/RawPut", b"/RawKV/RawGet"),
-    Protocol.ETCD: (b"/etcdserverpb.KV/Put", b"/etcdserverpb.KV/Range"),  # Range is linearizable by default
+_GRPC_CALLS = {
+    Protocol.RAW_KV: (grpc_calls.raw_put, grpc_calls.raw_get),
+    Protocol.ETCD: (grpc_calls.etcd_put, grpc_calls.etcd_get),
 }
 _NEWEST_HEADER = 62
 """The first index of HPACK's dynamic table."""
@@ -101,30 +103,25 @@ def _frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
     return len(payload).to_bytes(3) + bytes([kind, flags]) + stream.to_bytes(4) + payload
 
 
-def _short(text: bytes) -> bytes:
-    """Encode a string of up to 126 bytes, which HPACK and Protocol Buffers do alike."""
-    assert len(text) < 127
-    return bytes([len(text)]) + text
-
-
 class GrpcConnection(Connection):
-    """The requests of a batch are concurrent calls. In RawKV and in etcd, the key is field 1 and the value field 2."""
+    """The requests of a batch are concurrent calls."""
 
     def __init__(self, endpoint: Endpoint) -> None:
         super().__init__(endpoint)
-        self._put, self._get = _GRPC_METHODS[endpoint.protocol]
+        self._put, self._get = _GRPC_CALLS[endpoint.protocol]
         self._stream = -1
         self._method = self._indexed_headers = self._unparsed = b""
         self._replies: dict[int, bytes] = {}
+        self._calls: dict[int, Call] = {}
         window = _frame(WINDOW_UPDATE, 0, 0, (1 << 30).to_bytes(4))
         self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + _frame(SETTINGS, 0, 0) + window)
         self.wait()  # for the server's settings, so that no call includes the handshake
 
     def write(self, keys: Sequence[bytes]) -> None:
-        self._call(self._put, [b"\x0a" + _short(key) + b"\x12" + _short(VALUE) for key in keys])
+        self.call(map(self._put, keys))
 
     def read(self, keys: Sequence[bytes]) -> None:
-        self._call(self._get, [b"\x0a" + _short(key) for key in keys])
+        self.call(map(self._get, keys))
 
     def _headers(self, method: bytes) -> bytes:
         """Return the headers of a call. Repeated headers are sent as indexes, as gRPC's libraries send them."""
@@ -140,15 +137,16 @@ class GrpcConnection(Connection):
         }
         self._method = method
         self._indexed_headers = bytes(0x80 | (_NEWEST_HEADER + age) for age in reversed(range(len(headers))))
-        return b"".join(b"\x40" + _short(name) + _short(value) for name, value in headers.items())
+        return b"".join(b"\x40" + short_string(name) + short_string(value) for name, value in headers.items())
 
-    def _call(self, method: bytes, requests: Sequence[bytes]) -> None:
+    def call(self, calls: Iterable[Call]) -> None:
+        """Send concurrent calls. Each message must fit into one frame of 16 KB."""
         frames = []
-        for request in requests:
+        for call in calls:
             self._stream += 2
-            self._replies[self._stream] = b""
-            frames.append(_frame(HEADERS, END_HEADERS, self._stream, self._headers(method)))
-            frames.append(_frame(DATA, END_STREAM, self._stream, len(request).to_bytes(5) + request))
+            self._calls[self._stream], self._replies[self._stream] = call, b""
+            frames.append(_frame(HEADERS, END_HEADERS, self._stream, self._headers(call.method)))
+            frames.append(_frame(DATA, END_STREAM, self._stream, len(call.message).to_bytes(5) + call.message))
         self.socket.sendall(b"".join(frames))
 
     def _parse(self, data: bytes) -> bool:
@@ -159,9 +157,11 @@ class GrpcConnection(Connection):
             if kind == DATA:
                 self._replies[stream] += payload
             elif kind == HEADERS and flags & END_STREAM:
-                reply = self._replies.pop(stream)  # a failed call has no message
-                if not reply or (self._method == self._get and VALUE not in reply):
-                    raise RuntimeError(f"{self._method.decode()} answered {reply!r}")
+                call, reply = self._calls.pop(stream), self._replies.pop(stream)
+                if not reply or reply.count(VALUE) != call.values:  # a failed call has no message
+                    raise RuntimeError(
+                        f"{call.method.decode()} answered {reply[:500]!r}, with the trailers {payload!r}"
+                    )
             elif kind in (SETTINGS, PING) and not flags & ACK:
                 self.socket.sendall(_frame(kind, ACK, 0, payload if kind == PING else b""))
             elif kind == GOAWAY or (kind == RST_STREAM and stream in self._replies):
@@ -171,23 +171,36 @@ class GrpcConnection(Connection):
 
 
 def connect(endpoint: Endpoint) -> Connection:
-    return GrpcConnection(endpoint) if endpoint.protocol in _GRPC_METHODS else RedisConnection(endpoint)
+    return GrpcConnection(endpoint) if endpoint.protocol in _GRPC_CALLS else RedisConnection(endpoint)
 
 
 def connect_all(endpoint: Endpoint, clients: int) -> list[Connection]:
     return [connect(endpoint) for _ in range(clients)]
 
 
+Send = Callable[[Any, Any], None]
+"""Sends a batch on a connection."""
+
+
+def writing_or_reading(*, writes: bool) -> Send:
+    return lambda connection, keys: (connection.write if writes else connection.read)(keys)
+
+
 def send_batches(connections: Sequence[Connection], batches: Iterable[Sequence[bytes]], *, writes: bool) -> list[float]:
-    """Write or read batches of keys without a pause, close the connections, and return the seconds of each batch."""
+    """Write or read batches of keys, as `keep_busy` does."""
+    return keep_busy(connections, batches, writing_or_reading(writes=writes))
+
+
+def keep_busy(connections: Sequence[Connection], batches: Iterable[Sequence[Any]], send: Send) -> list[float]:
+    """Send the batches without a pause, close the connections, and return the seconds of each batch."""
     unsent, latencies = iter(batches), []
     in_flight: dict[int, tuple[Connection, float]] = {}
     with ExitStack() as stack, select.epoll() as poller:
 
         def send_next(connection: Connection) -> None:
-            if keys := next(unsent, None):
+            if batch := next(unsent, None):
                 in_flight[connection.socket.fileno()] = connection, time.perf_counter()
-                (connection.write if writes else connection.read)(keys)
+                send(connection, batch)
             else:
                 in_flight.pop(connection.socket.fileno(), None)
                 poller.unregister(connection.socket)

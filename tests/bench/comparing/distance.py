@@ -10,7 +10,8 @@ from contextlib import closing
 from functools import partial
 
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.bench.comparing.connections import VALUE, Connection, RedisConnection, connect
+from tests.bench.comparing.connections import Connection, RedisConnection, connect
+from tests.bench.comparing.grpc_calls import VALUE
 from tests.bench.comparing.loads import Endpoint, Latency, Load
 
 CLIENTS, TRANSACTIONS = 10, 20

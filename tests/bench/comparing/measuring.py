@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import resource
 import time
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import Any
 
+from tests.bench.comparing.connections import Send, connect_all, keep_busy
 from tests.bench.comparing.loads import Latency, Load
-from tests.bench.comparing.servers import Server, cpu_seconds
+from tests.bench.comparing.servers import Server, Target, cpu_seconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,25 @@ class Cost:
 def own_cpu_seconds() -> float:
     """Of this process, and of its children that have ended."""
     return sum(sum(resource.getrusage(who)[:2]) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+
+
+def timed_sample(
+    target: Target, clients: int, batches: Iterator[Sequence[Any]], send: Send, seconds: float, batch_size: int
+) -> Sample:
+    """Send batches for this time. Each batch counts as `batch_size` requests."""
+    connections = connect_all(target.endpoint, clients)
+    server_before, client_before, began = cpu_seconds(target.pids[0]), time.process_time(), time.perf_counter()
+
+    def until_the_end() -> Iterator[Sequence[Any]]:
+        yield next(batches)
+        while time.perf_counter() < began + seconds:
+            yield next(batches)
+
+    latencies = keep_busy(connections, until_the_end(), send)
+    taken, requests = time.perf_counter() - began, len(latencies) * batch_size
+    client_cores = (time.process_time() - client_before) / taken
+    cpu_us = (cpu_seconds(target.pids[0]) - server_before) / requests * 1e6
+    return Sample(requests / taken, *Latency.of(latencies), (cpu_us,), client_cores)
 
 
 class Meter:

@@ -6,7 +6,7 @@ import ctypes
 import os
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import cache
@@ -14,8 +14,10 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from elastickv.pb.rawkv_pb2 import RawGetResponse
 from images import conda_forge
 from tests.bench import dynamodb_load
+from tests.bench.comparing.grpc_calls import VALUE
 from tests.bench.comparing.loads import Endpoint, Load, Protocol
 from tests.kit.certificates import Authority
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node, Ports
@@ -177,6 +179,19 @@ def running_etcd(directory: Path, nodes: int, round_trip_ms: int) -> Iterator[Se
 
     with _running(cluster, round_trip_ms):
         yield Server(target)
+
+
+@contextmanager
+def running_bare_grpc(python: str, environment: Mapping[str, str]) -> Iterator[Server]:
+    """A server that answers RawGet with a constant. Give it the Python and the environment of the nodes."""
+    response = RawGetResponse(read_at_index=1, value=VALUE, exists=True).SerializeToString()
+    command = [python, "-P", str(Path(__file__).with_name("bare_grpc.py")), response.hex()]
+    with subprocess.Popen(command, env={**os.environ, **environment}, stdout=subprocess.PIPE) as process:
+        try:
+            endpoint = Endpoint(("127.0.0.1", int(process.stdout.readline())), protocol=Protocol.RAW_KV)
+            yield Server(lambda *_: Target(endpoint, [process.pid]))
+        finally:
+            process.kill()
 
 
 @contextmanager

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.bench import page
 from tests.bench.compiled_nodes import digest_of, source_files
-from tests.bench.page import apis, failover, large_data, other_benchmarks, other_servers, search, sizes
+from tests.bench.page import apis, failover, large_data, other_benchmarks, other_servers, raw_kv, search, sizes
 from tests.bench.page.builds import OUTPUT, Build, compiled_build
 from tests.bench.page.parts import Run, measure_parts, saved_tables
 from tests.bench.page.writing import PAGES, describe_machine, write_pages
@@ -15,6 +15,7 @@ from tests.kit.clusters.local_cluster import REPOSITORY
 PARTS = {
     "servers": other_servers.rates,
     "apis": apis.rates,
+    "grpc": raw_kv.costs,
     "options": apis.options,
     "distance": other_servers.round_trips,
     "failover": failover.pauses,
@@ -64,11 +65,13 @@ def main() -> int:
     print(version, flush=True)
     if not measure_parts(run, chosen or PARTS, again=bool(chosen)):
         return 1
+    target, machine = run.results if run.short else REPOSITORY, describe_machine(version)
     if missing := [name for name in PARTS if not run.file_of(name).exists()]:
-        print(f"The pages have not changed, because these parts are not measured yet: {', '.join(missing)}")
-        return 0
-    target = run.results if run.short else REPOSITORY
-    write_pages(saved_tables(run, PARTS) | {"machine": describe_machine(version)}, target)
+        print(f"These parts keep their earlier figures: {', '.join(missing)}")
+        measured = saved_tables(run, [name for name in PARTS if name not in missing])
+        write_pages({name: f"{text}\n\n{machine}" for name, text in measured.items()}, target, keep_others=True)
+    else:
+        write_pages(saved_tables(run, PARTS) | {"machine": machine}, target)
     print("The figures are in", " and ".join(str(target / name) for name in PAGES))
     return 0
 

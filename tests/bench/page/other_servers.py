@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 import random
-import time
-from collections.abc import Iterator
 from contextlib import ExitStack
 from itertools import cycle
 from statistics import median
 from typing import NamedTuple
 
 from tests.bench.comparing import distance, loads
-from tests.bench.comparing.connections import connect_all, send_batches
-from tests.bench.comparing.loads import CLIENTS, KEYS, Latency
-from tests.bench.comparing.measuring import Meter, Sample
+from tests.bench.comparing.connections import connect_all, send_batches, writing_or_reading
+from tests.bench.comparing.loads import CLIENTS, KEYS
+from tests.bench.comparing.measuring import Meter, Sample, timed_sample
 from tests.bench.comparing.report import number
 from tests.bench.comparing.results import rate
-from tests.bench.comparing.servers import Target, cpu_seconds, running_etcd, running_replicated_valkey, running_valkey
+from tests.bench.comparing.servers import Target, running_etcd, running_replicated_valkey, running_valkey
 from tests.bench.page.parts import Run, Tables
 from tests.bench.page.writing import SAMPLE_COLUMNS, client_mark, sample_cells
 
@@ -49,19 +47,7 @@ def _batches(keys: list[bytes], size: int) -> list[list[bytes]]:
 
 def _sample(target: Target, case: Case, keys: list[bytes], seconds: float) -> Sample:
     batches = cycle(_batches(random.choices(keys, k=4 * len(keys)), case.batch))
-    connections = connect_all(target.endpoint, case.clients)
-    server_before, client_before, began = cpu_seconds(target.pids[0]), time.process_time(), time.perf_counter()
-
-    def until_the_end() -> Iterator[list[bytes]]:
-        yield next(batches)
-        while time.perf_counter() < began + seconds:
-            yield next(batches)
-
-    latencies = send_batches(connections, until_the_end(), writes=case.writes)
-    taken, requests = time.perf_counter() - began, len(latencies) * case.batch
-    client_cores = (time.process_time() - client_before) / taken
-    cpu_us = (cpu_seconds(target.pids[0]) - server_before) / requests * 1e6
-    return Sample(requests / taken, *Latency.of(latencies), (cpu_us,), client_cores)
+    return timed_sample(target, case.clients, batches, writing_or_reading(writes=case.writes), seconds, case.batch)
 
 
 def rates(run: Run) -> Tables:

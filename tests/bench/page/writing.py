@@ -45,13 +45,18 @@ def describe_machine(version: str) -> str:
     return f"Measured with {version}, on {os.cpu_count()} cores ({processor}) with {memory:.0f} GiB of memory."
 
 
-def write_pages(texts: Mapping[str, str], target: Path) -> None:
-    """Fill all places in the pages of the repository, and write the pages below `target`."""
+def write_pages(texts: Mapping[str, str], target: Path, *, keep_others: bool = False) -> None:
+    """Fill the places in the pages of the repository, and write the pages below `target`. Without `keep_others`, each
+    place needs a text."""
     pages = {name: (REPOSITORY / name).read_text(encoding="utf-8") for name in PAGES}
     places = {place["name"] for page in pages.values() for place in PLACE.finditer(page)}
-    if unmatched := places ^ texts.keys():
+    if unmatched := texts.keys() - places if keep_others else places ^ texts.keys():
         raise ValueError(f"these tables lack either figures or a place in the pages: {', '.join(sorted(unmatched))}")
+
+    def fill(place: re.Match[str]) -> str:
+        return f"{place['begin']}\n{texts[place['name']]}\n\n" if place["name"] in texts else place[0]
+
     for name, page in pages.items():
-        filled = PLACE.sub(lambda place: f"{place['begin']}\n{texts[place['name']]}\n\n", page)
+        filled = PLACE.sub(fill, page)
         (target / name).parent.mkdir(exist_ok=True)
         (target / name).write_text(filled, encoding="utf-8")

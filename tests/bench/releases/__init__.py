@@ -16,6 +16,7 @@ Counts depend on the build of Python and on the compiler. So the baseline of a r
 its instructions to those of a pinned release, which is counted on the same machine. Counts are kept in build/releases
 until their inputs change. The exit code is 1 if a row has no baseline, or exceeds its baseline by more than the noise
 in each of three counts. CPU times, and the distance to the best release of --formats, are only printed.
+A release without RawKV's batches gets a single call in place of each batch.
 
     builds    the releases and the working tree, compiled and not
     cases     the requests

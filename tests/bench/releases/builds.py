@@ -33,6 +33,11 @@ class Build:
     has_save: bool = True
     """Without SAVE, a node is restarted to flush its changes."""
 
+    @property
+    def has_batches(self) -> bool:
+        """Whether RawKV has RawBatchGet and RawBatchWrite."""
+        return any("RawBatchGet" in file.read_text() for file in self.source.glob("elastickv/**/rawkv_pb2.py"))
+
 
 def builds_of(formats: Collection[int], *, compiled: bool) -> list[Build]:
     """Return the releases of these format versions, and then the working tree."""

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.bench import dynamodb_load
+from tests.bench.comparing import grpc_calls
+from tests.bench.comparing.grpc_calls import Call
 from tests.kit.clusters.local_cluster import Node
 
 VALUE = "x" * 64
@@ -23,17 +25,26 @@ return redis.call('HLEN', KEYS[1])
 _SCRIPT_SHA1 = hashlib.sha1(SCRIPT.encode()).hexdigest()
 JOB = '{"user":4711,"to":"user4711@example.com","subject":"Welcome","tags":["new","en"]}'
 _FIELDS = " ".join(f"field{number} value{number}" for number in range(10))
+BATCH = 16
+
+Request = bytes | Call
 
 
 @dataclass(frozen=True, slots=True)
 class Case:
     name: str
-    request: Callable[[str], bytes]
+    request: Callable[[str], Request]
     """Returns the request for a key."""
-    fill: Sequence[Callable[[str], bytes]]
+    fill: Sequence[Callable[[str], Request]]
     """The requests that write a key before it is used."""
     reads: bool
     pipeline: int = 1
+    grpc: bool = False
+    single: Case | None = None
+    """The single call that stands in for a batch in a release without batches, so that the batch has a ratio, too."""
+
+    def without_batches(self) -> Case:
+        return replace(self.single, name=self.name) if self.single else self
 
 
 def _command(template: str, key: str) -> bytes:
@@ -48,6 +59,18 @@ def _put_item(key: str) -> bytes:
 def _get_item(key: str) -> bytes:
     primary = {"p": {"S": key}, "s": {"N": "1"}}
     return dynamodb_load.http("GetItem", {"TableName": dynamodb_load.TABLE, "Key": primary, "ConsistentRead": True})
+
+
+def _raw_put(key: str) -> Call:
+    return grpc_calls.raw_put(key.encode())
+
+
+def _raw_get(key: str) -> Call:
+    return grpc_calls.raw_get(key.encode())
+
+
+def _raw_batch(call: Callable[[Sequence[bytes]], Call], key: str) -> Call:
+    return call([f"{place}:{key}".encode() for place in range(BATCH)])
 
 
 def prepare_node(node: Node) -> None:
@@ -66,6 +89,9 @@ def _redis(name: str, request: str, fill: Sequence[str], *, reads: bool, pipelin
 _STRING, _HASH = [f"SET KEY {VALUE}"], [f"HSET KEY owner shop {_FIELDS}"]
 _LIST, _SORTED_SET = ["DEL KEY", "RPUSH KEY a b c d e"], ["DEL KEY", "ZADD KEY 1 a 2 b 3 c 4 d 5 e"]
 PIPELINED_SET = _redis("SET", f"SET KEY {VALUE}", _STRING, reads=False)
+_RAW_GET = Case("RawGet", _raw_get, (_raw_put,), reads=True, grpc=True)
+_RAW_PUT = Case("RawPut", _raw_put, (_raw_put,), reads=False, grpc=True)
+_BATCH_GET, _BATCH_PUT = partial(_raw_batch, grpc_calls.raw_batch_get), partial(_raw_batch, grpc_calls.raw_batch_put)
 CASES = (
     _redis("GET", "GET KEY", _STRING, reads=True, pipeline=1),
     _redis("GET", "GET KEY", _STRING, reads=True),
@@ -81,4 +107,9 @@ CASES = (
     _redis("script with cjson", f"EVALSHA {_SCRIPT_SHA1} 1 KEY {JOB}", _HASH, reads=False, pipeline=1),
     Case("GetItem", _get_item, (_put_item,), reads=True),
     Case("PutItem", _put_item, (_put_item,), reads=False),
+    _RAW_GET,
+    _RAW_PUT,
+    Case(f"RawBatchGet of {BATCH}", _BATCH_GET, (_BATCH_PUT,), reads=True, grpc=True, single=_RAW_GET),
+    Case(f"RawBatchWrite of {BATCH}", _BATCH_PUT, (_BATCH_PUT,), reads=False, grpc=True, single=_RAW_PUT),
 )
+"""The cases of gRPC come last, so that the end of their connections is charged to no other case."""

@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import re
 import socket
-from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
 
 import hiredis
 
+from tests.bench.comparing.connections import GrpcConnection
+from tests.bench.comparing.grpc_calls import Call, raw_put
+from tests.bench.comparing.loads import Endpoint, Protocol
 from tests.kit.clusters.local_cluster import Node
 
 CLIENTS = 50
+GRPC_CONNECTIONS = 5
+"""The clients of gRPC share these connections, as the threads of an application do."""
 
 
 class Clients:
@@ -20,13 +25,30 @@ class Clients:
         self._redis = [_connect(node.redis_address) for _ in range(CLIENTS)]
         self._dynamodb = [_connect(node.dynamo_address) for _ in range(CLIENTS)]
         self._reader = hiredis.Reader()
+        host, port = node.address.split(":")
+        self._grpc_endpoint = Endpoint((host, int(port)), protocol=Protocol.RAW_KV)
+        self._grpc: list[GrpcConnection] = []
+
+    @contextmanager
+    def connected_to_grpc(self) -> Iterator[None]:
+        """These connections do not stay, because a node pings idle connections, and closes them without an answer."""
+        self._grpc = [GrpcConnection(self._grpc_endpoint) for _ in range(GRPC_CONNECTIONS)]
+        try:
+            self._call([raw_put(b"first call")] * GRPC_CONNECTIONS)  # the first call of a connection costs more
+            yield
+        finally:
+            while self._grpc:
+                self._grpc.pop().close()
 
     def close(self) -> None:
         for connection in self._redis + self._dynamodb:
             connection.close()
 
-    def send(self, requests: Sequence[bytes], pipeline: int) -> None:
+    def send(self, requests: Sequence[bytes] | Sequence[Call], pipeline: int) -> None:
         """All clients send a pipeline, and then all of them read the replies. Raises RuntimeError after an error."""
+        if isinstance(requests[0], Call):
+            self._call(requests)
+            return
         is_http = requests[0].startswith(b"POST ")
         connections, read = (self._dynamodb, _read_response) if is_http else (self._redis, self._read_reply)
         pipelines = [requests[start : start + pipeline] for start in range(0, len(requests), pipeline)]
@@ -39,6 +61,16 @@ class Clients:
                 for request in sent:
                     if error := read(connection):
                         raise RuntimeError(f"{request!r} has failed: {error}")
+
+    def _call(self, calls: Sequence[Call]) -> None:
+        for start in range(0, len(calls), CLIENTS):
+            volley = calls[start : start + CLIENTS]
+            connections = self._grpc[: len(volley)]
+            with self._while_sending():
+                for place, connection in enumerate(connections):
+                    connection.call(volley[place::GRPC_CONNECTIONS])
+            for connection in connections:
+                connection.wait()
 
     def _read_reply(self, connection: socket.socket) -> Exception | None:
         while (reply := self._reader.gets()) is False:

@@ -11,6 +11,7 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.baselines import Baselines, Noise
+from tests.bench.comparing import connections, grpc_calls
 from tests.bench.compiled_nodes import digest_of, source_files
 from tests.bench.releases.builds import RELEASES, Build
 from tests.bench.releases.cases import Case
@@ -29,6 +30,7 @@ COUNTED_KEYS = 800
 def count(build: Build, cases: Sequence[Case], *, again: bool = False) -> dict[Row, float]:
     """Return the instructions of each row. They are kept until the build or the code of this measurement changes."""
     method = [Path(__file__).with_name(name) for name in ("cases.py", "clients.py", "rounds.py")]
+    method += [Path(module.__file__) for module in (connections, grpc_calls)]
     modules = sorted([*build.source.glob("*.so"), *build.source.glob("elastickv/**/*.so")])
     inputs = [digest_of([*source_files(build.source), *modules, *method]), COUNTED_KEYS, [case.name for case in cases]]
     file = RELEASES / f"counts-{hashlib.sha256(json.dumps(inputs).encode()).hexdigest()[:16]}.json"

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 
@@ -111,6 +111,12 @@ class Subject:
     def _sending(self, case: Case, keys: Sequence[str]) -> Callable[[], None]:
         return partial(self._clients.send, list(map(case.request, keys)), case.pipeline)
 
+    def _save(self) -> None:
+        self._clients.send([b"SAVE\r\n"], 1)
+
+    def _connected_for(self, case: Case) -> AbstractContextManager[None]:
+        return self._clients.connected_to_grpc() if case.grpc else nullcontext()
+
     def _fill(self, case: Case, keys: Sequence[str]) -> None:
         for request in case.fill:
             self._clients.send(list(map(request, keys)), case.pipeline)
@@ -119,6 +125,8 @@ class Subject:
     def round(self, cases: Sequence[Case], key_count: int) -> dict[Row, float]:
         """Return the cost of one request in each row. Requests without a pipeline cost more, so they get fewer keys."""
         costs: dict[Row, float] = {}
+        if not self.build.has_batches:
+            cases = [case.without_batches() for case in cases]
         keys = {
             case: [f"{place}:{number:012}" for number in range(key_count // (1 if case.pipeline > 1 else 8))]
             for place, case in enumerate(cases)
@@ -137,22 +145,26 @@ class Subject:
 
         for case in cases:  # the first counts after the start of a node vary by up to a million instructions
             attempts = 2 if self._counts_instructions and case in cases[:_EARLY_CASES] else 1
-            costs[case.name, "in memory"] = min(cost_in_memory(case) for _ in range(attempts))
+            with self._connected_for(case):
+                costs[case.name, "in memory"] = min(cost_in_memory(case) for _ in range(attempts))
         if self.build.has_save:
-            save = partial(self._clients.send, [b"SAVE\r\n"], 1)
-            save()
+            self._save()
             self._sending(PIPELINED_SET, [f"{self._new_keys.getrandbits(64):016x}" for _ in range(key_count)])()
-            costs[FLUSH] = self.cost(save) / key_count
+            costs[FLUSH] = self.cost(self._save) / key_count
         else:
             self.stop()
             self.node.start()
             self.connect()
             for case in cases:
-                self._fill(case, [f"other:{key}" for key in keys[case][:CLIENTS]])
+                with self._connected_for(case):
+                    self._fill(case, [f"other:{key}" for key in keys[case][:CLIENTS]])
         for case in cases:
-            measure(case, "flushed")
-            if case.reads:
-                measure(case, "read again")
+            if case.grpc and self.build.has_save:
+                self._save()  # these late and slow cases would else meet the flush of the node's timer
+            with self._connected_for(case):
+                measure(case, "flushed")
+                if case.reads:
+                    measure(case, "read again")
         return costs
 
 
