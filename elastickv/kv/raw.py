@@ -408,7 +408,7 @@ def purge(view: View, before_ts: int, limit: int) -> int:
     # There are no entries before the horizon. Starting there saves the engine from skipping over deleted ones.
     entries = view.scan(PURGE + u64(horizon(view)), PURGE + u64(min(before_ts + 1, _LAST)))
     batch = list(islice(atomic_steps.scan(Step(view), entries), limit))
-    removed = list(atomic_steps.each(view, batch, partial(_purge_entry, view), lambda pair: record_keys(pair[1][8:])))
+    removed = list(atomic_steps.each(view, batch, partial(_purge_entry, view), partial(_read_by_purge, view)))
     if removed:
         view.put(HORIZON, u64(removed[-1][1]))
     return len(removed)
@@ -431,11 +431,20 @@ def weigh_history(view: View, after: bytes, limit: int) -> tuple[bytes, int]:
     return sizes[-1][0][0] if sizes else after, sum([size for _, size in sizes])
 
 
+def _read_by_purge(view: View, pair: tuple[bytes, bytes]) -> list[bytes]:
+    """Return the keys of the records that `_purge_entry` reads."""
+    began, key = read_u64(pair[1]), pair[1][8:]
+    return [*record_keys(key), *([version_key(key, began)] if view.counts_growth else [])]
+
+
 def _purge_entry(view: View, pair: tuple[bytes, bytes]) -> int:
     """Remove an entry of the purge index and its version. Returns when that version was replaced."""
     index_key, entry = pair
     began, ended, key = read_u64(entry), read_u64(index_key, 1), entry[8:]
-    view.delete(version_key(key, began))
+    stored_version = version_key(key, began)
+    if view.counts_growth and view.cold.is_active:
+        view.note_removed(stored_version, len(view.get(stored_version) or b""))
+    view.delete(stored_version)
     if tombstone_key := find_tombstone(view, key, ended):
         view.delete(tombstone_key)
     view.delete(index_key)

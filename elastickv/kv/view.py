@@ -107,6 +107,7 @@ class View:
         "cache_bytes",
         "cold",
         "corrections",
+        "counts_growth",
         "dependency",
         "depth",
         "flushed",
@@ -190,6 +191,8 @@ class View:
         clients cannot choose keys with equal hashes."""
         self.format_version = 1
         """The format version of the cluster (see `elastickv.formats`). Nothing newer may be written."""
+        self.counts_growth = False
+        """Whether eviction adds up the `growth` of all batches, and so needs the sizes of removed records."""
         self.hybrid_clock = hybrid_clock
         self.use_flushed(flushed)
 

@@ -5,6 +5,7 @@ from contextlib import closing
 
 import pytest
 
+from elastickv.kv import raw
 from elastickv.redis_api.execution import memory_limit
 from elastickv.redis_api.values.eviction import NO_EVICTION, POLICIES
 from elastickv.thresholds import THRESHOLDS
@@ -176,4 +177,16 @@ async def test_cold_rows_that_were_sealed_do_not_count_any_more(client):
     with closing(SlowDisk(client.store)) as disk:
         disk.evict(keeps=lambda key: not key.startswith(b"E"))
         await eventually(lambda: any(tally.manifest.segments for tally in tallies.by_prefix.values()))
+    assert counting_error(client) == 0
+
+
+async def test_cold_versions_of_grpc_that_were_purged_do_not_count_any_more(client):
+    client.run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    for _ in range(20):
+        last_ts = client.store.run(lambda view: raw.put(view, b"key", bytes(VALUE_BYTES)))
+    with closing(SlowDisk(client.store)) as disk:
+        disk.evict(keeps=lambda key: not key.startswith(raw.VERSION))
+        while client.store.run(lambda view: raw.purge(view, last_ts, 100)):
+            disk.evict(keeps=lambda key: not key.startswith(raw.VERSION))
+    assert client.state.memory.used() < 2 * VALUE_BYTES
     assert counting_error(client) == 0

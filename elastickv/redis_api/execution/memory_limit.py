@@ -216,6 +216,7 @@ class MemoryLimit:
             known = self._store.view.get(_USED_KEY)
             self._bytes = read_u64(known) if known else self._count()
             self._freed = 0
+        self._store.view.counts_growth = self._bytes is not None
         self._ceiling = self._bytes or 0
         self._check()
 

@@ -287,7 +287,7 @@ class List:
 
         Eviction must know what is freed, and `View.growth` reads no cold chunks. So it gets the sizes of samples."""
         view = self.db.view
-        needs_sizes = view.cold.is_active and self.db.databases.eviction.accesses is not None
+        needs_sizes = view.cold.is_active and view.counts_growth
         removed = next_sample = sampled_bytes = 0
         while count > 0:
             at_head = left or not self._tail_count
