@@ -357,6 +357,11 @@ def test_the_zone_is_the_default_of_the_availability_zone() -> None:
     assert "--zone is not" in settings("--leaderZones=a").warnings[0]
 
 
+def test_a_reserve_that_cannot_hold_deletes_causes_a_warning() -> None:
+    assert settings("--storageReserveBytes=4mb").warnings == ()
+    assert "is less than 4mb" in settings("--storageReserveBytes=1mb").warnings[0]
+
+
 def test_an_empty_variable_is_not_set() -> None:
     assert settings(ELASTICKV_RAFT_ID="", ELASTICKV_RAFT_BOOTSTRAP="") == settings()
 

@@ -43,6 +43,7 @@ SECTIONS: Mapping[str, type] = {
     "node": NodeSettings,
 }
 """The fields of `Settings` that declare flags, in the order in which --help shows them."""
+_LEAST_SAFE_RESERVE_BYTES = 4 << 20
 
 FLAGS: Mapping[str, Flag] = {f.name: f for section in SECTIONS.values() for f in flags_of(section)}
 
@@ -318,6 +319,11 @@ def _probable_mistakes(settings: Settings) -> Iterator[str]:
         yield "--raftBootstrapMembers is used only together with --raftBootstrap; this node waits to be contacted"
     if raft.leader_zones and not raft.zone:
         yield "--leaderZones is set, but --zone is not, so this node counts as outside of these zones"
+    if settings.storage.reserve_bytes < _LEAST_SAFE_RESERVE_BYTES:
+        yield (
+            f"--storageReserveBytes is less than {show_size(_LEAST_SAFE_RESERVE_BYTES)}, so the disk can fill up "
+            "completely, and then even deletes fail"
+        )
     if settings.redis_for_members == "" and (raft.bootstrap_members or not raft.bootstrap):
         yield (
             f"the other members cannot reach the Redis listener at {settings.redis.address}: Sentinel and Cluster "

@@ -533,7 +533,7 @@ class StorageSettings:
         size(least=0, most=1 << 44),
         "64mb",
         "the reserve: when less disk space than this is free, requests that add data are refused, but requests that "
-        "remove data still work. The reserve is at most a quarter of the disk",
+        "remove data still work, for which they need at least 4mb. The reserve is at most a quarter of the disk",
     )
 
 
