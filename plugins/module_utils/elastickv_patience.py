@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
@@ -13,6 +14,8 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_codes 
 
 ROUND_SECONDS = 15
 """How long the program waits before the module looks at the progress, and how often that is shown."""
+_MAX_RESTARTS = 3
+"""A node whose snapshot has begun again more often makes no progress, although bytes flow."""
 
 Status = Mapping[str, Any]
 
@@ -26,6 +29,9 @@ class Patience:
         self._committed = 0
         self._applied: dict[str, int] = {}
         self._lines: list[str] = []
+        self._snapshot_bytes: dict[tuple[str, str, str], int] = {}
+        self._restarts: Counter[tuple[str, str, str]] = Counter()
+        """Both are by the receiver, the kind of the work and its step."""
 
     @property
     def seconds_left(self) -> float:
@@ -44,8 +50,14 @@ class Patience:
         """Only the nodes with a problem count. Other work, such as a backup, does not make the cluster healthy."""
         troubled, self._lines = set(nodes_of_problems(status)) if status.get("nodes") else set(), []
         for node, work in _work(status, ("sending_snapshot", "sending_log", "receiving_snapshot")):
-            if (node if work["kind"] == "receiving_snapshot" else work["member"]) in troubled:
-                self._note(node, work)
+            receiver = node if work["kind"] == "receiving_snapshot" else work["member"]
+            if receiver in troubled:
+                self._count_restart(receiver, work)
+                if receiver not in self._repeating():
+                    self._note(node, work)
+        for receiver in sorted(troubled & self._repeating()):
+            self._lines.append(f"the snapshot for {receiver} begins again and again")
+            troubled.remove(receiver)
         # A node also has a backlog when it has received all entries, and earlier releases report no work.
         nodes = [node for node in status.get("nodes", ()) if "applied_index" in node]
         for node in nodes:
@@ -70,6 +82,15 @@ class Patience:
         if self._since > self._began:
             text += " without progress"
         return "; ".join([f"{text}: {cause}", *self._lines])
+
+    def _count_restart(self, receiver: str, work: Mapping[str, Any]) -> None:
+        if work["kind"] != "sending_log":
+            step = receiver, work["kind"], work["step"]
+            self._restarts[step] += work["done_bytes"] < self._snapshot_bytes.get(step, 0)
+            self._snapshot_bytes[step] = work["done_bytes"]
+
+    def _repeating(self) -> set[str]:
+        return {step[0] for step, count in self._restarts.items() if count > _MAX_RESTARTS}
 
     def _note(self, node: str, work: Mapping[str, Any]) -> None:
         self._lines.append(f"{node}: {progress_file.line_of(work)}")

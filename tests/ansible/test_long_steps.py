@@ -22,7 +22,7 @@ class Cluster:
 
     def __init__(self, monkeypatch, stops_at=HOUR, healthy_at=HOUR, kind="sending_snapshot", member="n3"):
         self.now, self.stops_at, self.healthy_at, self.kind, self.member = 0.0, stops_at, healthy_at, kind, member
-        self.shown = []
+        self.shown, self.begins_again_at = [], []
         clock = Mock(monotonic=lambda: self.now, time=lambda: 1e9 + self.now, sleep=self.sleep)
         for user in (module_utils("elastickv_patience"), module("elastickv_info"), module("elastickv_clusters")):
             monkeypatch.setattr(user, "time", clock)
@@ -39,9 +39,8 @@ class Cluster:
         nodes[0]["archive_restorable"] = 1e9 + self.now if is_healthy else None
         nodes[2]["applied_index"] = 0 if self.kind else int(worked)
         if self.kind:
-            work = Progress(
-                self.kind, self.member, "sending", int(worked * 1e7), 36 * 10**9, 1e7, HOUR - worked, self.now - worked
-            )
+            done = int(1e7 * (worked - max((at for at in self.begins_again_at if at <= worked), default=0)))
+            work = Progress(self.kind, self.member, "sending", done, 36 * 10**9, 1e7, HOUR - worked, self.now - worked)
             nodes[0]["long_work"] = [asdict(work)]
         return 0, json.dumps({"nodes": nodes, "problems": [] if is_healthy else ["n3 is behind"]}), ""
 
@@ -68,6 +67,20 @@ def test_a_gate_fails_soon_after_the_progress_has_stopped(monkeypatch):
         "n1: snapshot for n3, sending: 6 GB of 36 GB (16 %), no progress for 90 s"
     )
     assert cluster.now == pytest.approx(690)
+
+
+def test_a_gate_fails_if_the_snapshot_begins_again_and_again(monkeypatch):
+    """For example, the disk of the receiver fills up each time."""
+    cluster = Cluster(monkeypatch)
+    cluster.begins_again_at = range(0, HOUR, 200)
+    assert "the snapshot for n3 begins again and again" in cluster.wait().get("msg", "")
+    assert cluster.now < HOUR / 3
+
+
+def test_a_gate_waits_for_a_snapshot_that_has_begun_again_twice(monkeypatch):
+    cluster = Cluster(monkeypatch)
+    cluster.begins_again_at = [900, 1500]
+    assert cluster.wait().get("msg") is None
 
 
 @pytest.mark.parametrize(
