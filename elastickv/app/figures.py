@@ -98,7 +98,7 @@ class NodeMetrics:
         }
 
     def _live(self) -> Health:
-        return liveness(self._parts.control.status())
+        return liveness(self._parts.control.raft_status())
 
     def _register_metrics(self, parts: Parts) -> None:
         metrics, group, group_id = self.metrics, parts.group, parts.replica.settings.group_id

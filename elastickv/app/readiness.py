@@ -14,7 +14,7 @@ from typing import Final
 from elastickv.kv.ports import ClusterControl
 from elastickv.network.nodes import Network
 from elastickv.observability.health import HEALTHY, Health, readiness
-from elastickv.observability.status import ClusterStatus
+from elastickv.observability.status import RaftStatus, work_of
 from elastickv.problems import Code, Problem
 from elastickv.relay.client import RelayClient
 
@@ -64,8 +64,10 @@ class Readiness:
     def judge(self) -> Health:
         if self._stopping:
             return Health(False, (Problem(Code.STOPPING, "this node is stopping"),))
-        status = self._control.status()
-        reasons = readiness(status, contact_limit_seconds=3 * self._election_timeout).reasons
+        status = self._control.raft_status()
+        is_member = any(member.id == status.node_id for member in status.members)
+        long_work = [] if is_member else work_of(self._control.status().facts)
+        reasons = readiness(status, long_work, contact_limit_seconds=3 * self._election_timeout).reasons
         obstacles, concerned = self._obstacles(status)
         if not obstacles or status.leader_id != self._leader:
             self._ticks, self._leader = 0, status.leader_id
@@ -83,7 +85,7 @@ class Readiness:
         self._was_ready = True
         return HEALTHY
 
-    def _obstacles(self, status: ClusterStatus) -> tuple[list[Problem], list[str]]:
+    def _obstacles(self, status: RaftStatus) -> tuple[list[Problem], list[str]]:
         """Return the obstacles, and the members whose links could explain why this node is not ready."""
         leader, network, relay = status.leader_id, self._network, self._relay
         voters = [member.id for member in status.members if member.voter]

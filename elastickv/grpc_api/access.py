@@ -203,7 +203,7 @@ class Access:
             until, known = self._resolved
             if time.monotonic() < until:
                 return known
-            hosts = {parse_address(member.address).host for member in self._control.status().members}
+            hosts = {parse_address(member.address).host for member in self._control.raft_status().members}
             loop = asyncio.get_running_loop()
             found = await asyncio.gather(
                 *(loop.getaddrinfo(host, None, type=socket.SOCK_STREAM) for host in sorted(hosts)),

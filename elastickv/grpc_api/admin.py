@@ -173,7 +173,7 @@ class RaftAdmin:
     def _forward_only_once(self, context: Context) -> None:
         """Raise NOT_LEADER for a call that another node has forwarded to this node, unless this node serves."""
         if is_forwarded(context) and not self._store.serving:
-            status = self._control.status()
+            status = self._control.raft_status()
             raise KvError(
                 Fault.NOT_LEADER,
                 "node is not the leader",
@@ -213,7 +213,7 @@ class RaftAdmin:
         return pb.GetConfigurationResponse(
             servers=[
                 server(suffrage=server.VOTER if member.voter else server.NONVOTER, id=member.id, address=member.address)
-                for member in self._control.status().members
+                for member in self._control.raft_status().members
             ]
         )
 
@@ -227,13 +227,13 @@ class RaftAdmin:
             suffrage = "voter" if member.voter else "learner"
             return pb.RaftAdminMember(id=member.id, address=member.address, suffrage=suffrage)
 
-        return pb.RaftAdminConfigurationResponse(servers=map(describe_member, self._control.status().members))
+        return pb.RaftAdminConfigurationResponse(servers=map(describe_member, self._control.raft_status().members))
 
     async def leader(self, request: pb.LeaderRequest, _: Context) -> pb.LeaderResponse:
-        return pb.LeaderResponse(address=self._control.status().leader_address)
+        return pb.LeaderResponse(address=self._control.raft_status().leader_address)
 
     async def state(self, request: pb.StateRequest, _: Context) -> pb.StateResponse:
-        return pb.StateResponse(state=_STATES[self._control.status().role])
+        return pb.StateResponse(state=_STATES[self._control.raft_status().role])
 
     async def stats(self, request: pb.StatsRequest, _: Context) -> pb.StatsResponse:
         return self.stats_now()
@@ -242,19 +242,19 @@ class RaftAdmin:
         return pb.StatsResponse(stats=stats(self._judged_status()))
 
     async def last_contact(self, request: pb.LastContactRequest, _: Context) -> pb.LastContactResponse:
-        return pb.LastContactResponse(unix_nano=self._control.status().last_contact_unix_nano)
+        return pb.LastContactResponse(unix_nano=self._control.raft_status().last_contact_unix_nano)
 
     async def last_index(self, request: pb.LastIndexRequest, _: Context) -> pb.LastIndexResponse:
-        return pb.LastIndexResponse(index=self._control.status().last_log_index)
+        return pb.LastIndexResponse(index=self._control.raft_status().last_log_index)
 
     async def applied_index(self, request: pb.AppliedIndexRequest, _: Context) -> pb.AppliedIndexResponse:
-        return pb.AppliedIndexResponse(index=self._control.status().applied_index)
+        return pb.AppliedIndexResponse(index=self._control.raft_status().applied_index)
 
     async def status(self, request: pb.RaftAdminStatusRequest, _: Context) -> pb.RaftAdminStatusResponse:
         return self.status_now()
 
     def status_now(self) -> pb.RaftAdminStatusResponse:
-        status = self._control.status()
+        status = self._control.raft_status()
         contact = 0.0 if status.role == "leader" else status.last_contact_seconds
         return pb.RaftAdminStatusResponse(
             state=_ADMIN_STATES.get(status.role, pb.RAFT_ADMIN_STATE_UNKNOWN),
@@ -386,7 +386,7 @@ class RaftAdmin:
         self, request: pb.FinalizeUpgradeRequest, context: Context
     ) -> pb.FinalizeUpgradeResponse:
         index = await self._futures.run(partial(self._control.finalize_upgrade, timeout=self._timeout(context)))
-        return pb.FinalizeUpgradeResponse(format_version=self._control.status().format_version, index=index)
+        return pb.FinalizeUpgradeResponse(format_version=self._control.raft_status().format_version, index=index)
 
     async def correct_time(self, request: pb.CorrectTimeRequest, context: Context) -> pb.CorrectTimeResponse:
         """Have the leader correct the cluster time. Cancelling the call also cancels the operation, which is atomic and
@@ -448,7 +448,7 @@ class RaftAdmin:
 
         if request.task not in BACKUP_TASKS:
             raise KvError(Fault.BAD_REQUEST, f"the task is {' or '.join(BACKUP_TASKS)}")
-        cluster_id = self._control.status().cluster_id
+        cluster_id = self._control.raft_status().cluster_id
         await self._store.execute(note, timeout=self._timeout(context))
         return pb.RecordBackupResponse()
 

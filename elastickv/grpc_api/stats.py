@@ -71,7 +71,7 @@ def configuration_text(status: ClusterStatus) -> str:
 
 
 def with_readiness_and_links(status: ClusterStatus, ready: Health, network: Network) -> ClusterStatus:
-    """Add the facts about readiness and links. They cost too much for `ClusterControl.status`, which requests call."""
+    """Add the facts about readiness and links. Only `Stats` reports them."""
     facts: Facts = {
         **status.facts,
         "not_ready": list(ready.reasons),

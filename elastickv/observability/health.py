@@ -7,11 +7,12 @@ and have recently received a message from the leader. `app.readiness` adds what 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
-from elastickv.long_work import Kind
+from elastickv.long_work import Kind, Progress
 from elastickv.network.nodes import LinkFault
-from elastickv.observability.status import ClusterStatus, work_of
+from elastickv.observability.status import RaftStatus
 from elastickv.observability.texts import AWAITS_DATA, progress_text
 from elastickv.problems import Code, Problem
 
@@ -29,13 +30,19 @@ HEALTHY = Health(True)
 _SHUT_DOWN = Health(False, (Problem(Code.STOPPING, "this node has shut down"),))
 
 
-def liveness(status: ClusterStatus) -> Health:
+def liveness(status: RaftStatus) -> Health:
     if status.role == "shutdown":
         return _SHUT_DOWN
     return HEALTHY
 
 
-def readiness(status: ClusterStatus, *, contact_limit_seconds: float, pending_limit: int = 100_000) -> Health:
+def readiness(
+    status: RaftStatus,
+    long_work: Iterable[Progress] = (),
+    *,
+    contact_limit_seconds: float,
+    pending_limit: int = 100_000,
+) -> Health:
     """Check whether clients can send requests to this node.
 
     The node is not ready when its last contact with the leader is longer ago than `contact_limit_seconds` (a few
@@ -49,7 +56,7 @@ def readiness(status: ClusterStatus, *, contact_limit_seconds: float, pending_li
         reasons.append(status.problem)
     is_listed = any(member.id == status.node_id for member in status.members)
     is_led = status.last_contact_seconds is not None and status.last_contact_seconds <= contact_limit_seconds
-    receiving = [progress_text(work) for work in work_of(status.facts) if work.kind == Kind.RECEIVING_SNAPSHOT]
+    receiving = [progress_text(work) for work in long_work if work.kind == Kind.RECEIVING_SNAPSHOT]
     # A new member learns that it is one only from the data, and a leader sends nothing to other nodes.
     if not is_listed and (receiving or is_led) and not status.problem:
         reasons.append(Problem(Code.CATCHING_UP, f"this node is catching up: {'; '.join(receiving) or AWAITS_DATA}"))

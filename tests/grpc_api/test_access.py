@@ -173,7 +173,7 @@ async def test_methods_that_change_nothing_need_no_secret(node: Node, caller: li
 
 async def test_members_and_this_machine_need_no_secret(node: Node, caller: list[str]) -> None:
     status = node.control.status()
-    node.control.status = lambda: replace(
+    node.control.current = replace(
         status, members=tuple(replace(one, address="192.0.2.44:50051") for one in status.members)
     )
     for address, allowed in (

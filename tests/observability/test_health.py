@@ -9,7 +9,7 @@ import pytest
 from elastickv.legacy_messages import codes_of
 from elastickv.long_work import Progress
 from elastickv.observability.health import HEALTHY, Health, liveness, readiness
-from elastickv.observability.status import ClusterStatus
+from elastickv.observability.status import ClusterStatus, work_of
 from elastickv.problems import Code, Problem
 
 MakeStatus = Callable[..., ClusterStatus]
@@ -17,7 +17,7 @@ UNLED = {"leader_id": "", "last_contact_seconds": None}
 
 
 def ready(status: ClusterStatus) -> Health:
-    return readiness(status, contact_limit_seconds=3.0, pending_limit=1000)
+    return readiness(status, work_of(status.facts), contact_limit_seconds=3.0, pending_limit=1000)
 
 
 def test_a_follower_with_contact_to_its_leader(status: MakeStatus) -> None:

@@ -1,10 +1,12 @@
 """The judgement whether a node is ready."""
 
+from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
 
 from elastickv.app.readiness import Readiness
+from elastickv.long_work import Progress
 from elastickv.network.nodes import Cause, LinkFault
 from elastickv.observability.status import MemberStatus
 from tests.kit.fakes.control import FakeControl
@@ -100,3 +102,10 @@ async def test_a_leader_needs_a_majority(node):
 async def test_a_node_that_stops(node):
     node.readiness.stop()
     assert node.reasons() == ["this node is stopping"]
+
+
+async def test_only_a_node_that_is_no_member_yet_builds_the_status_for_operators(node):
+    assert node.control.reports == 0
+    work = Progress("receiving_snapshot", "n2", "checking", 10, 40, 5, 6, 0)
+    node.control.become(members=(), facts={"long_work": [asdict(work)]})
+    assert "snapshot from n2, checking" in node.reasons()[0]
