@@ -347,8 +347,10 @@ class Thresholds:
     """A step that deletes expired items ends after this many bytes. Streams and backups write the items again."""
     inline_raw_bytes: int = _threshold(1024, least=0)
     """A larger value of RawKV is written as a version at once. Each record says where its value is."""
-    recent_raw_changes: int = _threshold(256, least=0)
-    """A scan of RawKV at a timestamp reads all tombstones of its range if more keys were replaced or deleted since."""
+    raw_changes_per_tombstone: int = _threshold(16, least=1)
+    """A scan of RawKV at a timestamp reads this many later changes for each tombstone, until one of the two ends."""
+    changed_raw_keys: int = _threshold(2048, least=0)
+    """It remembers at most this many changed keys of its range. With more, it reads the tombstones."""
 
     # caches
 

@@ -26,7 +26,7 @@ def git(root: Path, *words: str) -> str:
 
 def run_module(root: Path, *words: str) -> None:
     if subprocess.run([sys.executable, "-m", *words], cwd=root, check=False).returncode:
-        sys.exit(f"mark.py: `python -m {' '.join(words)}` has failed, so nothing was marked")
+        sys.exit(f"mark.py: `python -m {' '.join(words)}` has failed, so the release is not marked")
 
 
 def mark(root: Path) -> str:

@@ -17,13 +17,14 @@ from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import needs_finalize
-from elastickv.grpc_api.calls import is_forwarded, time_limit
+from elastickv.grpc_api.calls import SMALL_RESPONSE_BYTES, is_forwarded, time_limit
 from elastickv.grpc_api.disk_waits import DiskWaits
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.kv.fetching import Span
 from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.interruptions import Cold
+from elastickv.kv.jobs import NO_MEMORY
 from elastickv.kv.ports import Leader, Store
 from elastickv.kv.scheduler import Scheduler
 from elastickv.kv.view import View
@@ -61,6 +62,24 @@ class _Outcome:
         self.future.set_exception(error)
 
 
+class _HeldResponse:
+    """A response that waits until its data are committed. Implements `process.budget.Holder`."""
+
+    def __init__(self) -> None:
+        self.message: Message | None = None
+        self.size_bytes = 0
+
+    def held_bytes(self) -> int:
+        return 0 if self.message is None else self.size_bytes
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.message = None
+        return "a read of gRPC was aborted"
+
+
 class LeaderCalls:
     """Executes calls on the leader, and forwards them on followers. Implements `relay.server.Service`."""
 
@@ -77,6 +96,8 @@ class LeaderCalls:
         self._scheduler = scheduler
         self._writes_may_go_on = asyncio.Event()
         scheduler.on_writes_wait = self._writes_may_go_on.set
+        self._held_responses: dict[_HeldResponse, None] = {}
+        store.budget.sources.append(lambda: self._held_responses)
         relay.server.services[GRPC] = self
 
     @property
@@ -123,7 +144,23 @@ class LeaderCalls:
         return partial(self._call, method, partial(self._execute_request, method, body))
 
     async def _execute_request(self, method: Method, body: Body, request: Message, timeout: float) -> Message:
-        return await self.execute_here(lambda view: body(view, request), timeout, write=method.write)
+        if method.write:
+            return await self.execute_here(lambda view: body(view, request), timeout, write=True)
+        held = _HeldResponse()
+        try:
+            await self.execute_here(partial(self._read_and_hold, held, body, request), timeout, write=False)
+        finally:
+            self._held_responses.pop(held, None)
+        if held.message is None:
+            raise KvError(Fault.OVERLOAD, NO_MEMORY)
+        return held.message
+
+    def _read_and_hold(self, held: _HeldResponse, body: Body, request: Message, view: View) -> None:
+        held.message = body(view, request)
+        held.size_bytes = held.message.ByteSize()
+        if held.size_bytes > SMALL_RESPONSE_BYTES:
+            self._held_responses[held] = None
+            self._store.budget.note(held.size_bytes)
 
     async def execute_here(self, body: Callable[[View], T], timeout: float, *, write: bool) -> T:
         """Like `Store.execute`, but `body` waits for its turn, and is called again if it has needed the disk."""

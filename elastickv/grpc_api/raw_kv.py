@@ -155,12 +155,12 @@ class RawKv:
         raw.check_key(request.key)
         self._check_group(request.group_id)
         response: pb.RawGetResponse = await self._get(request, context)
-        response.read_at_index = max(response.read_at_index, self._calls.index)
+        response.read_at_index = response.read_at_index or self._calls.index  # an older leader leaves it out
         return response
 
     def _read(self, view: View, request: pb.RawGetRequest) -> pb.RawGetResponse:
         value = raw.get(view, key=request.key, ts=request.ts, retention_ms=self.retention_ms)
-        return pb.RawGetResponse(value=value or b"", exists=value is not None)
+        return pb.RawGetResponse(value=value or b"", exists=value is not None, read_at_index=self._store.applied.index)
 
     async def delete(self, request: pb.RawDeleteRequest, context: Context) -> pb.RawDeleteResponse:
         raw.check_key(request.key)
@@ -176,12 +176,11 @@ class RawKv:
             except KvError as error:
                 raise KvError(error.fault, f"key {number}: {error.message}") from None
         response: pb.RawBatchGetResponse = await self._batch_get(request, context)
-        response.read_at_index = self._calls.index
         return response
 
     def _read_batch(self, view: View, request: pb.RawBatchGetRequest) -> pb.RawBatchGetResponse:
         keys, max_bytes = list(request.keys), self._pair_bytes_allowed()
-        response = pb.RawBatchGetResponse()
+        response = pb.RawBatchGetResponse(read_at_index=self._store.applied.index)
         add = response.values.add
         for value in raw.get_all(view, keys, request.ts, max_bytes=max_bytes, retention_ms=self.retention_ms):
             add(value=value, exists=value is not None)
@@ -224,7 +223,7 @@ class RawKv:
         pairs = scan.pairs
         start, end, ts = request.start_key, request.end_key, request.ts
         remaining_bytes = self._pair_bytes_allowed()
-        retention_ms = self.retention_ms
+        retention_ms, changes = self.retention_ms, raw.NO_CHANGES
         while True:
             body = partial(
                 raw.scan,
@@ -239,6 +238,7 @@ class RawKv:
                 pair_bytes=PAIR_BYTES,
                 retention_ms=retention_ms,
                 max_ns=THRESHOLDS.slice_ns,
+                changes=changes,
             )
             page = await self._calls.execute_here(partial(self._read_page, scan, body), timeout, write=False)
             if scan.dropped:
@@ -248,7 +248,7 @@ class RawKv:
                 return pb.RawScanAtResponse(kv=[pb.RawKVPair(key=key, value=value) for key, value in pairs])
             await asyncio.sleep(0)
             # The last write may be older than the retention window, so only a purge ends a scan that has begun.
-            ts, retention_ms = page.ts, self._store.view.steady_ms
+            ts, retention_ms, changes = page.ts, self._store.view.steady_ms, page.changes
             if request.reverse:
                 end = page.resume
             else:

@@ -224,6 +224,19 @@ def latest_ts(view: View, key: bytes = b"") -> int:
 
 
 @dataclass(frozen=True, slots=True)
+class Changes:
+    """What a scan knows of the writes after its timestamp."""
+
+    position: bytes = b""
+    """The purge index has been read up to this key."""
+    keys: frozenset[bytes] = frozenset()
+    """The keys in the scan's range that these entries name."""
+
+
+NO_CHANGES: Final = Changes()
+
+
+@dataclass(frozen=True, slots=True)
 class Page:
     """The result of one call of `scan`."""
 
@@ -234,6 +247,8 @@ class Page:
     """Use this as `ts` of the next call, to read from the same snapshot."""
     size: int
     """The bytes of the pairs, as counted for `max_bytes`."""
+    changes: Changes = NO_CHANGES
+    """Use this as `changes` of the next call."""
 
 
 def scan(
@@ -250,6 +265,7 @@ def scan(
     pair_bytes: int = 0,
     retention_ms: int = DEFAULT_RETENTION_MS,
     max_ns: int | None = None,
+    changes: Changes = NO_CHANGES,
 ) -> Page:
     """Return up to `limit` pairs with start <= key < end (end b"": no upper bound) as they were at `ts` (0: now).
 
@@ -265,9 +281,11 @@ def scan(
     # Keys have at most MAX_KEY_BYTES, so one byte more of a bound is enough.
     start, end = start[: MAX_KEY_BYTES + 1], end[: MAX_KEY_BYTES + 1]
     records = _records(view, CURRENT, start, end, reverse)
+    tombstones = _Tombstones(view, start, end, changes)
     if ts:
-        tombstones = _tombstones(view, start, end, reverse, ts)
-        records = heapq.merge(records, tombstones, key=lambda pair: pair[0][1:], reverse=reverse)
+        records = heapq.merge(
+            records, tombstones.newer_than(ts, reverse), key=lambda pair: pair[0][1:], reverse=reverse
+        )
     if view.cold.is_active:
         records = _expecting_versions(view, records, limit, ts, keys_only)
     stopwatch_ns = view.cold.stopwatch_ns
@@ -293,27 +311,60 @@ def scan(
             raise
     if ts == 0:
         _depend_on_clock(view)
-    return Page(pairs, last_key if reverse else last_key + b"\0", ts or view.last_timestamp, size)
+    return Page(pairs, last_key if reverse else last_key + b"\0", ts or view.last_timestamp, size, tombstones.changes())
 
 
 def _records(view: View, prefix: bytes, start: bytes, end: bytes, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
     return view.scan(prefix + start, prefix + end if end else prefix_end(prefix), reverse=reverse)
 
 
-def _tombstones(view: View, start: bytes, end: bytes, reverse: bool, ts: int) -> Iterator[tuple[bytes, bytes]]:
-    """Yield at least those tombstones of a range that are newer than `ts`.
+class _Tombstones:
+    """Finds the keys of a range that were deleted after the timestamp of a scan.
 
-    A transaction reads at a recent timestamp, and so does a scan of the present after its first page. The purge index
-    names the few keys that have changed since then, so these scans need not read all tombstones either."""
-    changes = list(islice(view.scan(PURGE + u64(ts + 1), prefix_end(PURGE)), THRESHOLDS.recent_raw_changes + 1))
-    if len(changes) > THRESHOLDS.recent_raw_changes:
-        reached("a scan of the past reads all tombstones")
-        yield from _records(view, TOMBSTONE, start, end, reverse)
-        return
-    for key in sorted({entry[8:] for _, entry in changes}, reverse=reverse):
-        if start <= key and (not end or key < end) and (record := view.get(TOMBSTONE + key)):
-            reached("a scan of the past finds a tombstone by the purge index")
-            yield TOMBSTONE + key, record
+    The scan could read all tombstones of the range, or the purge index from its timestamp on. The second way is short
+    for a transaction, and for a scan of the present after its first page. Which one is shorter is not known, so both
+    are read in turns until one ends."""
+
+    def __init__(self, view: View, start: bytes, end: bytes, changes: Changes) -> None:
+        self._view, self._start, self._end = view, start, end
+        self._position = changes.position
+        self._changed_keys = set(filter(self._is_in_range, changes.keys))
+
+    def changes(self) -> Changes:
+        return Changes(self._position, frozenset(self._changed_keys))
+
+    def newer_than(self, ts: int, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
+        """Yield all tombstones after `ts`, and some older ones."""
+        view = self._view
+        entries = view.scan(max(self._position + b"\0", PURGE + u64(ts + 1)), prefix_end(PURGE))
+        tombstones = _records(view, TOMBSTONE, self._start, self._end, reverse)
+        last_key = b""
+        while not self._read_changes(entries):
+            if (pair := next(tombstones, None)) is None:
+                return
+            reached("a scan at a timestamp reads the tombstones of its range")
+            last_key = pair[0][1:]
+            yield pair
+        for key in sorted(self._changed_keys, reverse=reverse):
+            is_ahead = not last_key or (key < last_key if reverse else key > last_key)
+            if is_ahead and (record := view.get(TOMBSTONE + key)):
+                reached("a scan at a timestamp finds a tombstone by the purge index")
+                yield TOMBSTONE + key, record
+
+    def _read_changes(self, entries: Iterator[tuple[bytes, bytes]]) -> bool:
+        """Read some entries of the purge index, and return whether it has ended."""
+        for _ in range(THRESHOLDS.raw_changes_per_tombstone):
+            if len(self._changed_keys) >= THRESHOLDS.changed_raw_keys:
+                return False
+            if (pair := next(entries, None)) is None:
+                return True
+            self._position, key = pair[0], pair[1][8:]
+            if self._is_in_range(key):
+                self._changed_keys.add(key)
+        return False
+
+    def _is_in_range(self, key: bytes) -> bool:
+        return self._start <= key and (not self._end or key < self._end)
 
 
 def _expecting_versions(

@@ -1,5 +1,7 @@
 """RawBatchGet and RawBatchWrite follow the rules of the single calls. tests/kv/test_raw.py has a model of the data."""
 
+import asyncio
+
 import pytest
 from grpc import StatusCode
 
@@ -8,6 +10,7 @@ from elastickv.grpc_api.raw_kv import MAX_BATCH_KEYS
 from elastickv.kv.raw import MAX_KEY_BYTES
 from elastickv.pb import transactionalkv_pb2
 from tests.kit.clusters.grpc_node import refused
+from tests.kit.eventually import eventually
 
 PUT = {"key": b"a", "value": b"new"}
 TOO_MANY_KEYS = [b"%d" % number for number in range(MAX_BATCH_KEYS + 1)]
@@ -129,3 +132,47 @@ async def test_a_node_that_has_not_heard_of_finalize_catches_up_first(node):
 
     node.store.view.format_version, node.store.read_barrier = Since.RAW_BATCHES - 1, catch_up
     assert (await write(node, PUT)).success
+
+
+@pytest.fixture
+def confirmed(node):
+    """While this event is clear, the node executes reads, but waits for the commit of their data."""
+    event, execute = asyncio.Event(), node.store.execute
+
+    async def execute_and_wait(body, timeout):
+        result = await execute(body, timeout=timeout)
+        await event.wait()
+        return result
+
+    event.set()
+    node.store.execute = execute_and_wait
+    return event
+
+
+READS = [("RawKV/RawGet", {"key": b"a"}), ("RawKV/RawBatchGet", {"keys": [b"a"]})]
+
+
+@pytest.mark.parametrize(("method", "fields"), READS)
+async def test_responses_that_wait_for_a_commit_count_against_the_budget(node, confirmed, method, fields):
+    await write(node, {"key": b"a", "value": bytes(300_000)})
+    node.store.budget.set_limit(1 << 20)
+    confirmed.clear()
+    before = node.store.executions
+    calls = asyncio.gather(*(node.call(method, **fields) for _ in range(10)), return_exceptions=True)
+    await eventually(lambda: node.store.executions >= before + 10)
+    assert 0 < node.store.budget.used() <= 1 << 20
+    confirmed.set()
+    errors = [outcome.code() for outcome in await calls if isinstance(outcome, Exception)]
+    assert errors == [StatusCode.RESOURCE_EXHAUSTED] * 7
+    assert node.store.budget.used() == 0
+
+
+@pytest.mark.parametrize(("method", "fields"), READS)
+async def test_read_at_index_is_that_of_the_read_and_not_of_the_response(node, confirmed, method, fields):
+    confirmed.clear()
+    before = node.store.executions
+    call = asyncio.create_task(node.call(method, **fields))
+    await eventually(lambda: node.store.executions > before)
+    node.store.applied.index += 5
+    confirmed.set()
+    assert (await call).read_at_index == 90

@@ -11,6 +11,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.raw import MAX_KEY_BYTES
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.grpc_node import Node
 
 
@@ -47,6 +48,8 @@ async def test_no_call_builds_the_status_for_operators(node: Node) -> None:
     start_ts = (await node.call("Distribution/GetTimestamp")).timestamp
     await node.call("TransactionalKV/PreWrite", start_ts=start_ts, mutations=[{"key": b"k"}])
     assert (await node.call("TransactionalKV/Commit", start_ts=start_ts)).success
+    for method in ("Leader", "State", "AppliedIndex", "Configuration"):
+        await node.call(f"RaftAdmin/{method}")
     assert node.control.reports == 0
 
 
@@ -97,6 +100,24 @@ async def test_a_long_scan_takes_several_steps(node: Node) -> None:
     before = node.store.executions
     assert [key for key, _ in await scan(node, limit=40, reverse=True)] == [b"%02d" % n for n in range(49, 9, -1)]
     assert node.store.executions - before == 6
+
+
+async def test_writes_to_other_keys_do_not_make_a_scan_read_all_tombstones(node: Node, monkeypatch) -> None:
+    async def write(name: bytes, count: int, **mutation: Any) -> None:
+        for first in range(0, count, 1000):
+            mutations = [{"key": b"%b %05d" % (name, number), **mutation} for number in range(first, first + 1000)]
+            await node.call("RawKV/RawBatchWrite", mutations=mutations)
+
+    await write(b"job", 5000)
+    await write(b"job", 5000, delete=True)
+    await write(b"other", 1000)
+    await node.call("RawKV/RawPut", key=b"job waits")
+    ts = (await node.call("Distribution/GetTimestamp")).timestamp
+    await write(b"other", 1000)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)  # each page visits one key
+    before = node.store.executions
+    assert await scan(node, start_key=b"job", end_key=b"jobs", limit=1, ts=ts) == [(b"job waits", b"")]
+    assert node.store.executions - before < 100
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
+from random import Random
 
 import pytest
 from hypothesis import given, settings
@@ -63,15 +64,15 @@ class RawMachine(RuleBasedStateMachine):
         self.stamps = [0]
         self.horizon = 0
         self.view.format_version = Since.SEPARATE_TOMBSTONES - 1
-        self.recent_raw_changes = THRESHOLDS.recent_raw_changes
+        self.thresholds = THRESHOLDS.changed_raw_keys, THRESHOLDS.raw_changes_per_tombstone
 
     @rule()
     def finalize(self) -> None:
         self.view.format_version = Since.SEPARATE_TOMBSTONES
 
-    @rule(changes=st.sampled_from([0, 2, 256]))
-    def choose_how_scans_find_tombstones(self, changes: int) -> None:
-        THRESHOLDS.recent_raw_changes = changes
+    @rule(keys=st.sampled_from([0, 2, 256]), changes=st.sampled_from([1, 2, 16]))
+    def choose_how_scans_find_tombstones(self, keys: int, changes: int) -> None:
+        THRESHOLDS.changed_raw_keys, THRESHOLDS.raw_changes_per_tombstone = keys, changes
 
     @rule(mutations=st.dictionaries(KEYS, st.none() | VALUES, max_size=4))
     def write_batch(self, mutations: dict[bytes, bytes | None]) -> None:
@@ -131,7 +132,7 @@ class RawMachine(RuleBasedStateMachine):
         if reverse:
             expected.reverse()
         pairs: list[tuple[bytes, bytes]] = []
-        low, high, at = start, end, ts
+        low, high, at, changes = start, end, ts, raw.NO_CHANGES
         while True:
             page = self.view.run(
                 partial(
@@ -143,15 +144,17 @@ class RawMachine(RuleBasedStateMachine):
                     reverse=reverse,
                     keys_only=keys_only,
                     max_visited=step,
+                    changes=changes,
                     retention_ms=ALWAYS,
                 )
             )
             pairs += page.pairs
-            at = page.ts
+            at, changes = page.ts, page.changes
             if page.resume is None:
                 break
             # The next page must not contain this write.
             self.put(b"a\0", b"between")
+            self.delete(data.draw(KEYS))
             low, high = (low, page.resume) if reverse else (page.resume, high)
         assert pairs == expected[:limit]
 
@@ -179,7 +182,7 @@ class RawMachine(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         """After a complete purge, only the current data is left."""
-        THRESHOLDS.recent_raw_changes = self.recent_raw_changes
+        THRESHOLDS.changed_raw_keys, THRESHOLDS.raw_changes_per_tombstone = self.thresholds
         while self.view.run(lambda view: raw.purge(view, max(self.stamps), 3)):
             pass
         state = self.model.at(0)
@@ -346,6 +349,31 @@ def test_a_scan_of_the_present_or_of_a_recent_timestamp_visits_no_older_tombston
     assert scanned(0, max_visited=2) == keys[500:501]
     assert scanned(recently, max_visited=3) == keys[500:502]
     assert scanned(before_deletions, max_visited=1000) == keys
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+@pytest.mark.parametrize("seed", range(15))
+def test_pages_find_each_key_that_is_deleted_during_the_scan(seed: int, reverse: bool) -> None:
+    rng, view = Random(seed), FakeView()
+    view.format_version = Since.SEPARATE_TOMBSTONES
+    THRESHOLDS.changed_raw_keys, THRESHOLDS.raw_changes_per_tombstone = rng.choice([3, 20, 200]), rng.choice([1, 3])
+    keys = [b"%03d" % number for number in range(120)]
+
+    def change_some(count: int) -> None:
+        mutations = {key: rng.choice([None, b"%d" % view.last_timestamp]) for key in rng.sample(keys, count)}
+        view.run(lambda v: transactions.write_batch(v, mutations))
+
+    for count in (120, 120, 60):
+        change_some(count)
+    bounds = {"start": keys[20], "end": keys[100]}
+    expected = raw.scan(view, **bounds, limit=1000, reverse=reverse).pairs
+    pairs, page = [], raw.Page([], b"", 0, 0)
+    while page.resume is not None:
+        page = raw.scan(view, **bounds, limit=1000, ts=page.ts, reverse=reverse, max_visited=4, changes=page.changes)
+        pairs += page.pairs
+        bounds["end" if reverse else "start"] = page.resume
+        change_some(rng.choice([0, 2, 15]))
+    assert pairs == expected
 
 
 def test_a_tombstone_stays_among_the_current_records_until_the_upgrade_is_finalized() -> None:
