@@ -12,7 +12,7 @@ from dataclasses import asdict, replace
 from elastickv import __version__
 from elastickv.network.nodes import Network
 from elastickv.observability.health import Health
-from elastickv.observability.status import ClusterStatus, Facts, to_stats
+from elastickv.observability.status import ClusterStatus, Facts, RaftStatus, to_stats
 
 # These are the versions that hashicorp/raft reports. Our nodes use another protocol between each other, but the
 # administration calls behave like those of these versions, and tools rely on that.
@@ -25,7 +25,7 @@ _VERSIONS = {
 }
 
 
-def peers(status: ClusterStatus) -> int:
+def peers(status: RaftStatus) -> int:
     """The number of other voters. As in hashicorp/raft, this is 0 when this node is not a voter itself."""
     voters = [member.id for member in status.members if member.voter]
     return len(voters) - 1 if status.node_id in voters else 0
