@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
@@ -26,8 +26,11 @@ class Patience:
     def __init__(self, seconds: float, renewed: bool) -> None:
         self._seconds, self._renewed = seconds, renewed
         self._began = self._since = self._shown_at = time.monotonic()
-        self._committed = 0
+        self._goal = 0
+        """The commit index after the first round."""
         self._applied: dict[str, int] = {}
+        self._least_lags: dict[str, int] = {}
+        self._has_steady_lag = False
         self._lines: list[str] = []
         self._snapshot_bytes: dict[tuple[str, str, str], int] = {}
         self._restarts: Counter[tuple[str, str, str]] = Counter()
@@ -40,11 +43,10 @@ class Patience:
     def next_round(self, stable_seconds: float = 0) -> float:
         """Return how long the program may wait now. No round is too short to see a stable leader."""
         seconds = ROUND_SECONDS + stable_seconds
-        return (
-            seconds
-            if self.seconds_left > 2 * seconds
-            else max(self.seconds_left, min(self._seconds, stable_seconds + 1))
-        )
+        # Each round waits for newer entries, which a node with a steady lag reaches only in a long round.
+        if self.seconds_left > 2 * seconds and not self._has_steady_lag:
+            return seconds
+        return max(self.seconds_left, min(self._seconds, stable_seconds + 1))
 
     def note_catching_up(self, status: Status) -> None:
         """Only the nodes with a problem count. Other work, such as a backup, does not make the cluster healthy."""
@@ -58,16 +60,7 @@ class Patience:
         for receiver in sorted(troubled & self._repeating()):
             self._lines.append(f"the snapshot for {receiver} begins again and again")
             troubled.remove(receiver)
-        # A node also has a backlog when it has received all entries, and earlier releases report no work.
-        nodes = [node for node in status.get("nodes", ()) if "applied_index" in node]
-        for node in nodes:
-            if (
-                node["id"] in troubled
-                and self._applied.get(node["id"], self._committed) < node["applied_index"] < self._committed
-            ):
-                self._advanced(0)
-        self._applied = {node["id"]: node["applied_index"] for node in nodes}
-        self._committed = max((node["commit_index"] for node in nodes), default=0)
+        self._note_backlogs([node for node in status.get("nodes", ()) if "applied_index" in node], troubled)
         self._show("; ".join(status["problems"]))
 
     def note_backups(self, status: Status, awaited: str) -> None:
@@ -82,6 +75,26 @@ class Patience:
         if self._since > self._began:
             text += " without progress"
         return "; ".join([f"{text}: {cause}", *self._lines])
+
+    def _note_backlogs(self, nodes: Sequence[Status], troubled: Collection[str]) -> None:
+        """A node also has a backlog when it has received all entries, and earlier releases report no work.
+
+        To apply entries is progress until the node has reached the goal, and after that only while its lag shrinks."""
+        committed = max((node["commit_index"] for node in nodes), default=0)
+        self._has_steady_lag = False
+        for node in nodes:
+            name, applied = node["id"], node["applied_index"]
+            lag = committed - applied
+            has_applied = self._applied.get(name, applied) < applied
+            least_lag = self._least_lags[name] if has_applied else lag  # the lag grows during a snapshot
+            if name in troubled and lag > 0 and has_applied:
+                if applied < self._goal or lag < least_lag:
+                    self._advanced(0)
+                else:
+                    self._has_steady_lag = True
+            self._applied[name] = applied
+            self._least_lags[name] = min(lag, least_lag)
+        self._goal = self._goal or committed
 
     def _count_restart(self, receiver: str, work: Mapping[str, Any]) -> None:
         if work["kind"] != "sending_log":

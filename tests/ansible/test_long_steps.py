@@ -83,6 +83,37 @@ def test_a_gate_waits_for_a_snapshot_that_has_begun_again_twice(monkeypatch):
     assert cluster.wait().get("msg") is None
 
 
+class Lagging(Cluster):
+    """Clients write an entry each second. `status` succeeds if n3 reaches the commit index of its beginning."""
+
+    def __init__(self, monkeypatch, lag_at):
+        self.lag_at = lag_at
+        super().__init__(monkeypatch)
+
+    def run_command(self, words):
+        goal = self.now
+        self.sleep(float(re.search(r"--wait=([\d.]+)s", " ".join(words))[1]))
+        assert self.now < 3 * HOUR, "the wait does not end"
+        applied = self.now - self.lag_at(self.now)
+        nodes = [{"id": "n3", "commit_index": int(self.now) + HOUR, "applied_index": int(applied) + HOUR}]
+        if applied <= 1 < self.now < HOUR:
+            nodes[0]["long_work"] = [asdict(Progress("receiving_snapshot", "n1", "sending", int(self.now), 0, 1, 0, 0))]
+        return 0, json.dumps({"nodes": nodes, "problems": [] if applied >= goal else ["n3 is behind"]}), ""
+
+
+@pytest.mark.parametrize(("lag_seconds", "passes"), [(30, True), (200, False)])
+def test_a_gate_ends_for_a_node_that_stays_behind(lag_seconds, passes, monkeypatch):
+    cluster = Lagging(monkeypatch, lambda _: lag_seconds)
+    assert (cluster.wait().get("msg") is None) == passes
+    assert cluster.now < 400
+
+
+def test_a_gate_waits_while_the_lag_from_a_long_snapshot_shrinks(monkeypatch):
+    cluster = Lagging(monkeypatch, lambda now: now + 1 if now < HOUR else max(2 * HOUR - now, 0))
+    assert cluster.wait().get("msg") is None
+    assert cluster.now > 1.9 * HOUR
+
+
 @pytest.mark.parametrize(
     ("work", "options"),
     [({}, {"patient": False}), ({"kind": "backup", "member": ""}, {}), ({"member": "n2"}, {})],
