@@ -26,7 +26,7 @@ from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
-QUICK = (2000093, 2000043, 190, 22, 17, 2, 5, 168, 2000049, 2000088, 4)
+QUICK = (2000093, 2000009, 190, 2000088, 7, 2000002, 168, 3, 2000013, 15)
 SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
@@ -148,7 +148,7 @@ def an_incomplete_segment_is_never_dropped(monkeypatch):
     monkeypatch.setattr(Compaction, "drop_incomplete", nothing)
 
 
-@inject(2_000_001)
+@inject(2000001)
 def the_use_of_a_temporary_index_does_not_count(monkeypatch):
     original = TemporaryIndexes._next_due
 
@@ -159,7 +159,7 @@ def the_use_of_a_temporary_index_does_not_count(monkeypatch):
     monkeypatch.setattr(TemporaryIndexes, "_next_due", next_due)
 
 
-@inject(2_000_031)
+@inject(2000031)
 def a_key_that_is_written_after_the_expiry_stays_in_its_index(monkeypatch):
     original = indexes.index_key
     monkeypatch.setattr(
