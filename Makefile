@@ -386,7 +386,7 @@ docs: $(READY) ## generate the reference pages and the READMEs of the roles, and
 	@$(PYTHON) -m tests.ansible.role_docs
 	@$(PYTHON) -m tests.ansible.filter_docs
 	@$(PYTHON) -m tests.docs.generated
-	@zensical build --clean --strict
+	@$(PYTHON) -m tests.docs.website
 	@echo "To read it at http://localhost:8080: python3 -m http.server -b 127.0.0.1 -d build/site 8080"
 
 .PHONY: lock

@@ -2,7 +2,6 @@
 
 import html
 import re
-import subprocess
 import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
@@ -11,20 +10,16 @@ from urllib.parse import unquote, urlsplit
 import pytest
 from playwright.sync_api import expect
 
-from tests.docs.pages import blocks, copy_project, pages, spans, tokens
+from tests.docs.pages import blocks, pages, spans, tokens
+from tests.docs.website import build_site
 from tests.kit.browser import TIMEOUT_MS, browser_tab
-from tests.kit.tools import program
 
 pytestmark = pytest.mark.e2e
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    """Build it in a copy of the project, because the generator writes only below its configuration."""
-    clone = copy_project(tmp_path_factory.mktemp("site"))
-    done = subprocess.run([program("zensical"), "build", "--strict"], cwd=clone, capture_output=True, text=True)
-    assert done.returncode == 0, re.sub(r"\x1b\[[\d;]*m", "", done.stdout + done.stderr)
-    return clone / "build" / "site"
+    return build_site(tmp_path_factory.mktemp("site"))
 
 
 def built(site, page):
