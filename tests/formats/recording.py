@@ -702,8 +702,9 @@ def _write_raw(version: int) -> tuple[Data, Replies]:
 def _read_raw(data: Data) -> Replies:
     view = FakeView()
     view.run(lambda view: _fill(view, data))
+    page = view.run(lambda view: raw.scan(view, b"", b"", 10))
     return {
-        "scan": repr(view.run(lambda view: raw.scan(view, b"", b"", 10))).encode(),
+        "scan": f"Page(pairs={page.pairs}, resume={page.resume}, ts={page.ts}, size={page.size})".encode(),
         "versions": repr([value for key, value in data.items() if key.startswith(raw.VERSION)]).encode(),
     }
 
