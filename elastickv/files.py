@@ -24,11 +24,18 @@ class _SyncedInSteps(io.FileIO):
     """A large file is written to the disk while it grows, and does not fill the page cache. Otherwise a sync of the
     Raft log on the same disk could have to wait for gigabytes."""
 
-    _unwritten_bytes = 0
-    _unsynced_bytes = 0
+    def __init__(self, descriptor: int, path: Path) -> None:
+        super().__init__(descriptor, "w")
+        self._path = path
+        self._unwritten_bytes = self._unsynced_bytes = 0
 
     def write(self, data: ReadableBuffer, /) -> int:
-        size = super().write(data)
+        with _naming(self._path):
+            size = super().write(data)
+            self._count(size)
+        return size
+
+    def _count(self, size: int) -> None:
         self._unwritten_bytes += size
         if self._unwritten_bytes >= _UNWRITTEN_BYTES:
             self._unsynced_bytes += self._unwritten_bytes
@@ -38,7 +45,15 @@ class _SyncedInSteps(io.FileIO):
                 os.fsync(self.fileno())
             if sys.platform == "linux":  # this also starts to write the dirty pages, and does not wait for them
                 os.posix_fadvise(self.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        return size
+
+
+@contextmanager
+def _naming(path: Path) -> Iterator[None]:
+    """Let errors name this path. They would name its draft, or no file."""
+    try:
+        yield
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from None
 
 
 @contextmanager
@@ -61,7 +76,8 @@ def writing(path: Path, mode: int = 0o600, *, sync: bool = True) -> Iterator[Bin
             yield file
             file.flush()
             if sync:
-                os.fsync(file.fileno())
+                with _naming(path):
+                    os.fsync(file.fileno())
             draft.replace(path)
     except BaseException:
         draft.unlink(missing_ok=True)
@@ -83,14 +99,12 @@ def _new_draft(path: Path, mode: int) -> tuple[Path, BinaryIO]:
     """Create a draft that is locked until it is closed."""
     while True:
         draft = path.with_name(f"{path.name}.{secrets.token_hex(4)}.draft")
-        try:
+        with _naming(path):
             descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
-        except OSError as error:
-            raise OSError(error.errno, error.strerror, str(path)) from None
         with suppress(OSError):  # without locks, no other process takes it for abandoned either
             fcntl.flock(descriptor, fcntl.LOCK_EX)
         if draft.exists():
-            return draft, io.BufferedWriter(_SyncedInSteps(descriptor, "w"))
+            return draft, io.BufferedWriter(_SyncedInSteps(descriptor, path))
         os.close(descriptor)  # another process has deleted it before it was locked
 
 

@@ -1,9 +1,11 @@
 """Files appear whole or not at all."""
 
+import errno
 import os
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -63,6 +65,26 @@ def test_links_and_pipes_stay(tmp_path):
 
 def test_an_error_names_the_file_and_not_its_draft(tmp_path):
     with pytest.raises(FileNotFoundError, match=r"missing/file'$"), writing(tmp_path / "missing/file"):
+        pass
+
+
+@pytest.mark.parametrize("size", [1, 1 << 20])
+def test_a_failed_write_names_the_file(tmp_path, size):
+    def write_to_full_disk():
+        with writing(tmp_path / "backup") as file, Path("/dev/full").open("wb") as full_disk:
+            os.dup2(full_disk.fileno(), file.fileno())
+            file.write(bytes(size))
+
+    with pytest.raises(OSError, match=r"No space left on device: '.*/backup'$"):
+        write_to_full_disk()
+
+
+def test_a_failed_sync_names_the_file(tmp_path, monkeypatch):
+    def fail(descriptor):
+        raise OSError(errno.EIO, "Input/output error")
+
+    monkeypatch.setattr(os, "fsync", fail)
+    with pytest.raises(OSError, match=r"Input/output error: '.*/backup'$"), writing(tmp_path / "backup"):
         pass
 
 
