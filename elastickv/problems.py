@@ -170,6 +170,8 @@ NO_PROBLEM: Final = Problem(Code.NONE, "")
 class CodedError(Exception):
     """An error with a code. It is FAILED unless a program has to tell this error from others."""
 
-    def __init__(self, *args: object, code: Code = Code.FAILED) -> None:
+    def __init__(self, *args: object, code: Code = Code.FAILED, address: str = "") -> None:
+        """`address` is the node to which the message applies, if the message does not name that node."""
         super().__init__(*args)
         self.code = code
+        self.address = address

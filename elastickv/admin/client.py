@@ -118,6 +118,7 @@ class AdminClient:
         Calls end when the node has been silent for twice `keepalive` seconds, for example after a power failure.
         Without `tls`, the settings of `use_tls` apply.
         """
+        self._address = address
         self._timeout = timeout
         self._secret = secret.encode()
         options: tuple[tuple[str, int | str], ...] = (
@@ -164,7 +165,7 @@ class AdminClient:
             result: Answer = run(request, timeout=timeout, metadata=self._metadata(path))
             return result
         except grpc.RpcError as error:
-            raise _error(error, path, sent_secret=bool(self._secret)) from None
+            raise _error(error, self._address, path, sent_secret=bool(self._secret)) from None
 
     def stream(self, request: Message, answer: type[Answer]) -> Iterator[Answer]:
         """Call a method that returns a stream. `timeout` is for the whole stream."""
@@ -173,7 +174,7 @@ class AdminClient:
         try:
             yield from run(request, timeout=self._timeout, metadata=self._metadata(path))
         except grpc.RpcError as error:
-            raise _error(error, path, sent_secret=bool(self._secret)) from None
+            raise _error(error, self._address, path, sent_secret=bool(self._secret)) from None
 
     def _metadata(self, path: str) -> tuple[tuple[str, str], ...]:
         return (("authorization", f"Bearer {token(self._secret, path)}"),) if self._secret else ()
@@ -244,14 +245,14 @@ def no_report(node_id: str, address: str, error: AdminError) -> Report:
     return {"id": node_id, "address": address, "reachable": False, "error": str(error), "error_code": error.code}
 
 
-def _error(error: Any, path: str, *, sent_secret: bool) -> AdminError:
+def _error(error: Any, address: str, path: str, *, sent_secret: bool) -> AdminError:
     if metadata := error.trailing_metadata():  # the node has answered, and gives its reason
         reason = str(error.details())
         code = legacy_messages.error_code(dict(metadata).get("elastickv-code", ""), reason)
     elif error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
-        return NoAnswer(LATE, code=Code.TIMED_OUT)
+        return NoAnswer(LATE, code=Code.TIMED_OUT, address=address)
     elif error.code() is grpc.StatusCode.UNAVAILABLE:
-        return AdminError("not reachable", code=Code.UNREACHABLE)
+        return AdminError("not reachable", code=Code.UNREACHABLE, address=address)
     else:
         reason = f"{error.code().name}: {error.details()}"
         code = legacy_messages.error_code("", str(error.details()))

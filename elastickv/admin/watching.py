@@ -71,7 +71,7 @@ class _WatchedClient(AdminClient):
     def __init__(self, address: str, kind: Kind, timeout: float | None, secret: str, unwanted: threading.Event) -> None:
         # Earlier releases give a call that has no deadline five minutes.
         super().__init__(address, timeout or NO_DEADLINE_SECONDS, secret)
-        self._address, self._kind, self._unwanted = address, kind, unwanted
+        self._kind, self._unwanted = kind, unwanted
         self._has_timeout = timeout is not None
         self._received = Work(kind)
         self._received.begin_step("receiving")

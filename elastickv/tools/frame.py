@@ -170,7 +170,9 @@ def version() -> str:
 
 
 def error_text(error: Exception) -> str:
-    """Describe an error, without the errno that Python adds to an OSError."""
+    """Describe an error with the node or the file that it concerns, and without the errno of an OSError."""
+    if isinstance(error, CodedError) and error.address:
+        return f"{error.address}: {error}"
     if not isinstance(error, OSError) or not error.strerror:
         return str(error)
     return f'"{error.filename}": {error.strerror}' if error.filename else error.strerror

@@ -7,6 +7,8 @@ import json
 import pytest
 
 from elastickv import cli
+from elastickv.admin import changes
+from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.admin.conftest import Served
 
@@ -175,6 +177,13 @@ def test_the_data_of_all_nodes_is_compared(
     second.node.data, second.node.oldest_index = "c0ffee", 14
     assert cli.main(status) == 0, "another index is tried"
     assert "at index 14" in capsys.readouterr().out
+
+
+def test_a_command_names_the_node_that_has_stopped_meanwhile(two_nodes, capsys, monkeypatch):
+    two_nodes[0].node.stats |= {"format_version": "1", "next_format_version": "2"}
+    monkeypatch.setattr(changes, "AdminClient", lambda address, *rest: AdminClient("127.0.0.1:1", *rest))
+    assert cli.main(["finalize", f"--address={two_nodes[1].address}"]) == 1
+    assert capsys.readouterr().err == "elastickv: 127.0.0.1:1: not reachable\n"
 
 
 def test_an_upgrade_is_finalized(two_nodes: tuple[Served, Served], capsys: pytest.CaptureFixture[str]) -> None:
