@@ -275,8 +275,8 @@ async def test_writes_during_an_export_are_no_difference(
             other.mset({"back": 1, "changed": 2, "new": 1})
             other.delete("deleted")
         leader = cluster.nodes["n1"].control  # which has no log
-        status = replace(leader.status(), last_log_index=leader.status().last_log_index + 3)
-        monkeypatch.setattr(leader, "status", lambda: status)
+        status = replace(leader.raft_status(), last_log_index=leader.raft_status().last_log_index + 3)
+        monkeypatch.setattr(leader, "raft_status", lambda: status)
 
     monkeypatch.setattr(to_file, "scan", scan)
     assert await run(node, export_, str(tmp_path / "dump.rdb")) == 0
