@@ -779,6 +779,7 @@ _WARNINGS: Final = {
         "`the other members cannot reach the Redis listener at …`, "
         "`--raftBootstrapMembers is used only together with --raftBootstrap`, "
         "`--leaderZones is set, but --zone is not`, `--electionTimeout counts as 300ms`, "
+        "`--storageReserveBytes is less than …, so the disk can fill up completely`, "
         "`the environment variable … is not a setting`, `… contains no settings`",
         "A setting has no effect, or not the effect that you probably want. For example, `--redisAddress` is a "
         "loopback address, but `--address` is not.",
