@@ -62,8 +62,10 @@ class Connection(ABC):
 
     def wait(self) -> None:
         self.socket.settimeout(TIMEOUT_SECONDS)
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while not self.receive():
-            pass
+            if time.monotonic() > deadline:  # the pings of gRPC keep the socket's timeout from ending the wait
+                raise TimeoutError(f"the replies have not arrived within {TIMEOUT_SECONDS} seconds")
         self.socket.settimeout(None)  # a timeout adds a system call to each send and receive
 
 

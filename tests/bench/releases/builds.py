@@ -34,6 +34,10 @@ class Build:
     """Without SAVE, a node is restarted to flush its changes."""
 
     @property
+    def has_watchdog(self) -> bool:
+        return any(self.source.glob("elastickv/**/watchdog.py"))
+
+    @property
     def has_batches(self) -> bool:
         """Whether RawKV has RawBatchGet and RawBatchWrite."""
         return any("RawBatchGet" in file.read_text() for file in self.source.glob("elastickv/**/rawkv_pb2.py"))

@@ -25,7 +25,8 @@ Row = tuple[str, str]
 """The name of a case, and the state of its keys."""
 FLUSH: Row = ("flush", "new keys")
 
-_FLAGS = ("--storageFlushInterval=1m", "--requestTimeout=10m")
+_FLAGS = ("--storageFlushInterval=1m", "--requestTimeout=10m", "--dynamoIdleTimeout=0")
+"""Under callgrind, the connections of DynamoDB wait for minutes while the other cases run."""
 _STEADY_NODE = """
 import asyncio, gc, importlib.util, itertools, os, runpy, time
 
@@ -37,16 +38,24 @@ asyncio.sleep = sleep
 if importlib.util.find_spec("elastickv.kv.scheduler"):  # since 0.5.0, background work pauses with timers
     from elastickv.kv.scheduler import Scheduler
     async def step(scheduler, chore, usual=Scheduler._step):
+        if hasattr(scheduler._store, "outages"):  # since 0.6.0, writes wait after a pause
+            scheduler._store.outages._limit_seconds = 3600.0
         seconds = await usual(scheduler, chore)
         return 3600 if seconds >= 2 or (seconds >= 0.1 and os.path.exists(os.environ["COUNTING_FILE"])) else seconds
     Scheduler._step = step
+if importlib.util.find_spec("elastickv.storage.page_cache"):  # since 0.6.0, a node looks for cold records
+    from elastickv.storage import page_cache
+    page_cache.page_faults = int
+    page_cache.CachedFile.has = lambda file, offset, size: True
 gc.disable()
 time.perf_counter_ns = itertools.count(1, 2000).__next__
 runpy.run_module("elastickv", run_name="__main__")
 """
 """With its real stopwatch, a node under callgrind would take each command for slow, and end its slices early. A
 garbage collection would be charged to whichever request it meets, and so would periodic tasks, whose sleeps last
-an hour. The start and the stop need short sleeps, so these are stretched only while the file COUNTING_FILE exists."""
+an hour. The start and the stop need short sleeps, so these are stretched only while the file COUNTING_FILE exists.
+One page that the kernel drops would make the node treat its state as cold, for ten seconds of the slowed stopwatch.
+And each slow turn of the event loop would count as an outage."""
 _COUNTING_FILE = "counting"
 _EARLY_CASES = 5
 
@@ -182,6 +191,8 @@ def running(build: Build, address: str, *extra_flags: str, counts_instructions: 
             options += ["--toggle-collect=uv__run_timers", "--collect-atstart=yes"]
             executable = [program("valgrind"), *options, executable[0], "-P", "-c", _STEADY_NODE]
             environment["COUNTING_FILE"] = f"{root}/{_COUNTING_FILE}"
+            if build.has_watchdog:  # under callgrind, one turn of the event loop can take ten seconds
+                extra_flags = (*extra_flags, "--watchdogTimeout=0")
         environment["PYTHONHASHSEED"] = "1"
         flags = [*_FLAGS, *extra_flags, "--storageMapBytes=4gb"]  # valgrind has no address space for the default
         cluster = LocalCluster(
@@ -190,5 +201,9 @@ def running(build: Build, address: str, *extra_flags: str, counts_instructions: 
         with cluster:
             subject = Subject(build, cluster, counts_instructions)
             subject.connect(is_new=True)
-            yield subject
+            try:
+                yield subject
+            except ConnectionError as error:
+                error.add_note(subject.node.log_tail())
+                raise
             subject.stop()
