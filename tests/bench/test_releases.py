@@ -19,12 +19,12 @@ INSTRUCTIONS = {
 }
 
 
-def test_each_baseline_belongs_to_a_row():
+def test_each_row_has_a_baseline_and_each_baseline_a_row():
     rows = [FLUSH]
     for case in CASES:
         rows += [(case.name, state) for state in ["in memory", "flushed"] + ["read again"] * case.reads]
     names = {counts.name_of(kind, row) for kind in ("compiled", "uncompiled") for row in rows}
-    assert set(Baselines(counts.BASELINES, counts.NOISE).recorded) - names == set()
+    assert set(Baselines(counts.BASELINES, counts.NOISE).recorded) == names
 
 
 @pytest.mark.parametrize(
