@@ -2,6 +2,8 @@
 
 import io
 import os
+import socket
+import subprocess
 from collections import Counter
 from contextlib import closing
 from random import Random
@@ -100,6 +102,21 @@ def test_verify_asks_its_node_only_for_the_keys_that_it_reads(tmp_path):
     assert found.redis_keys == {"string": 3, "set": 1}
     commands = Counter(call.args[1] for call in requests.call_args_list)
     assert commands.total() - commands["DBSIZE"] < 20
+
+
+def test_no_other_program_can_take_the_ports_before_the_node_of_verify_listens(tmp_path, monkeypatch):
+    start, tried_ports = subprocess.Popen, []
+
+    def start_after_other_program(command, **options):
+        for port in (int(flag.rpartition(":")[2]) for flag in command if "=127.0.0.1:" in flag):
+            with socket.socket() as other, pytest.raises(OSError, match="in use"):
+                other.bind(("127.0.0.1", port))
+            tried_ports.append(port)
+        return start(command, **options)
+
+    monkeypatch.setattr(subprocess, "Popen", start_after_other_program)
+    assert verify(backup_of(redis_records()), tmp_path).redis_keys == {"string": 3, "set": 1}
+    assert len(tried_ports) == 3
 
 
 @needs_source

@@ -12,7 +12,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
@@ -70,11 +70,20 @@ def verify(
     Raises Corruption, KvError and OSError when the backup cannot be used. `scratch` must be empty.
     """
     work = work or Work(Kind.VERIFY)
-    with _reserved_ports(3) as (raft, redis_port, dynamo_port):
-        restore(reader, scratch, _ID, f"127.0.0.1:{raft}", later=later, work=work)
+    with _reserved_port() as raft_port:
+        restore(reader, scratch, _ID, f"127.0.0.1:{raft_port}", later=later, work=work)
         assert reader.end is not None
         sample, indexes = _check(scratch, "" if later else reader.end.digest, reader.read_bytes, work)
-    work.begin_step("reading from a node")
+        work.begin_step("reading from a node")
+        with _reserved_port() as redis_port, _reserved_port() as dynamo_port:
+            keys, tables = _read_from_node(scratch, sample, raft_port, redis_port, dynamo_port)
+    return Verified(reader.end.keys, reader.end.digest, keys, tables, indexes)
+
+
+def _read_from_node(
+    scratch: Path, sample: KeySample, raft_port: int, redis_port: int, dynamo_port: int
+) -> tuple[dict[str, int], int]:
+    """Run a node with the restored data. Return how many keys of each type, and how many tables, were read."""
     _remove_credentials(scratch)
     password = secrets.token_hex(16)
     password_file, key_file = scratch / "password", scratch / "access-key"
@@ -83,7 +92,7 @@ def verify(
     flags = {
         "raftId": _ID,
         "raftDataDir": scratch,
-        "address": f"127.0.0.1:{raft}",
+        "address": f"127.0.0.1:{raft_port}",
         "redisAddress": f"127.0.0.1:{redis_port}",
         "dynamoAddress": f"127.0.0.1:{dynamo_port}",
         "redisRequirePassFile": password_file,
@@ -98,10 +107,9 @@ def verify(
     ):
         _wait_until_it_answers(client, process)
         try:
-            keys, tables = _read_redis(client, sample), _read_dynamodb(dynamo_port, password)
+            return _read_redis(client, sample), _read_dynamodb(dynamo_port, password)
         except (redis.RedisError, http.client.HTTPException) as error:
             raise Corruption(f"the restored data cannot be read: {error}") from error
-        return Verified(reader.end.keys, reader.end.digest, keys, tables, indexes)
 
 
 def _check(path: Path, digest: str, size_bytes: int, work: Work) -> tuple[KeySample, int]:
@@ -126,10 +134,13 @@ def _remove_credentials(path: Path) -> None:
 
 
 @contextmanager
-def _reserved_ports(count: int) -> Iterator[list[int]]:
-    """No other program can take these ports during the block, which may last for hours."""
-    with ExitStack() as stack:
-        yield [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+def _reserved_port() -> Iterator[int]:
+    """The system gives this port to no other program during the block, which may last for hours."""
+    with socket.socket() as reservation:
+        reservation.bind(("127.0.0.1", 0))
+        # The node can listen at the same port, because this socket does not listen.
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, True)
+        yield reservation.getsockname()[1]
 
 
 def _read_everything(state: LmdbSnapshot, sample: KeySample, work: Work) -> str:
