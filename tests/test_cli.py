@@ -142,8 +142,10 @@ NEVER_NEEDED = [*SERVERS, "lmdb", "redis", "prometheus_client", "botocore", "num
 def modules_after(line: str, exit_code: int) -> set[str]:
     """Return the modules that a process has imported for this command line."""
     code = "import sys; from elastickv import cli; code = cli.main(); print(*sys.modules); sys.exit(code)"
-    # Under `make coverage`, these variables make each process import coverage and tomllib.
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("COVERAGE_")}
+    # The variables of `make coverage` make each process import coverage and tomllib. ELASTICKV_THOROUGH is no setting,
+    # so the program would import difflib to look for a similar name.
+    prefixes = ("COVERAGE_", "ELASTICKV_")
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(prefixes)}
     command = [sys.executable, "-c", code, *line.split()]
     done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60)
     assert done.returncode == exit_code, done.stderr
