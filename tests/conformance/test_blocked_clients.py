@@ -79,6 +79,18 @@ def _side(rng: Random) -> bytes:
     return rng.choice((b"LEFT", b"RIGHT"))
 
 
+def _keys_of(words: Words) -> set[bytes]:
+    """Return the keys for which a blocking command waits."""
+    return {words[1]} if words[0] == b"BLMOVE" else set(words) & {*KEYS, MOVED, *MIXED}
+
+
+def _have_no_order(keys: set[bytes], other_keys: set[bytes]) -> bool:
+    """Return whether two clients wait for the same key, and one for so many that it has no place in the queue.
+
+    This is a limit in docs/redis.md, which the least thresholds bring down to two keys."""
+    return bool(keys & other_keys) and max(len(keys), len(other_keys)) > THRESHOLDS.watched_singly
+
+
 def _waits(rng: Random) -> Words:
     return rng.choice(
         (
@@ -120,15 +132,17 @@ async def test_blocked_clients_get_the_same_replies_as_in_redis(stages: tuple[St
     rng = Random(seed)
     history: list[str] = []
     woken = 0
-    waiting: set[int] = set()
+    waiting: dict[int, set[bytes]] = {}
     for number in range(1, 150):
         client = rng.randrange(FREE) if rng.random() < 0.55 else FREE
         if client in waiting and not THRESHOLDS.slice_ns:
             client = FREE  # pipelines of clients that wake together would take turns, which they do not in Redis
         words = _moves(rng, number) if client == FREE else _waits(rng)
+        if client != FREE and any(_have_no_order(_keys_of(words), keys) for keys in waiting.values()):
+            client, words = FREE, _moves(rng, number)
         history.append(f"{client}: {b' '.join(words)!r}")
         ours, theirs = [await stage.send(client, words) for stage in stages]
         assert ours == theirs, "\n".join(history[-40:])
-        waiting = {at for at in (*waiting, client) if not ours[at]}
+        waiting = {at: keys for at, keys in {**waiting, client: _keys_of(words)}.items() if not ours[at]}
         woken += sum(bool(reply) for at, reply in enumerate(ours) if at != client)
     assert woken, "no client was unblocked, so the test checks nothing"
