@@ -119,7 +119,7 @@ class Read(Job):
 async def test_a_short_read_passes_any_number_of_long_ones_and_all_end(jobs):
     ended = []
     long_reads = [Read(jobs, 400, ended) for _ in range(10)]
-    await eventually(lambda: all(job.attempts for job in long_reads))
+    await eventually(lambda: all(job.attempts for job in long_reads), pause=0)  # they could end during a pause
     short = Read(jobs, 10, ended)
     await eventually(lambda: len(ended) == 11)
     assert (ended[0], ended[1], long_reads[0].attempts) == (short, long_reads[0], 1)
@@ -133,7 +133,7 @@ async def test_a_stream_of_short_reads_does_not_starve_a_long_one(jobs):
     for _ in range(1000):
         Read(jobs, 0, ended)
         Read(jobs, 2, ended)
-    await eventually(lambda: long.done)
+    await eventually(lambda: long.done, pause=0)
     assert len(ended) < 1000
 
 
