@@ -160,6 +160,7 @@ _MOVED_NAMES: Final = {
     "redis_api.client.forwarding": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
     "redis_api.client.format_1.unblocking",
     "redis_api.search.commands.info": "redis_api.search.commands.settings",
+    "runtime.comparisons": "runtime.comparing.records",
     "runtime.copies": "runtime.operations.copies",
     "runtime.leadership": "runtime.operations.leadership",
     "runtime.operations": "runtime.operations.base",
@@ -167,7 +168,7 @@ _MOVED_NAMES: Final = {
     "transport.snapshot_stream": "transport.snapshot_receiver",
 }
 """Where the classes and constants are that have left a module which still exists, perhaps as a package."""
-_MOVED_FUNCTIONS: Final = ("ft_config",)
+_MOVED_FUNCTIONS: Final = ("decode_digest", "ft_config")
 """The names in lower case that are looked up there, too."""
 
 _RENAMED: Final = {
@@ -191,6 +192,7 @@ _RENAMED: Final = {
     "dynamodb_api.items.deadlines": {"fill_some": "backfill_step", "suspected": "possible_deadline"},
     "dynamodb_api.items.items": {"every": "all_items"},
     "dynamodb_api.items.restores": {"restore_some": "restore_step"},
+    "dynamodb_api.operations.create_table": {"new_name": "tables.name_of"},
     "dynamodb_api.partiql.reading": {"Reading": "SelectPage"},
     "dynamodb_api.partiql.writing": {"Writing": "WriteStatement"},
     "dynamodb_api.tables.index_updates": {"check_filling": "check_no_backfill"},
@@ -302,7 +304,10 @@ _RENAMED: Final = {
     "redis_api.values.stream.producers": {"LARGEST_SIZE": "MAX_SIZE", "LONGEST_DURATION": "MAX_DURATION"},
     "relay.frames": {"Arriving": "PartialFrame"},
     "relay.server": {"Incoming": "IncomingRequest"},
+    "runtime.copies.backups": {"PART_BYTES": "THRESHOLDS.backup_part_bytes"},
+    "runtime.copies.digests": {"digest_of": "digest_at"},
     "runtime.disk.flushing": {"Flushing": "Flusher"},
+    "runtime.disk.truncation": {"ARCHIVE_BYTES": "MOST_BYTES", "ARCHIVE_ENTRIES": "MOST_ENTRIES"},
     "runtime.identity.strangers": {"MOST": "MAX_STRANGERS"},
     "runtime.leadership.standing": {"OwnStanding": "FollowerReporter", "Standing": "FollowerReport"},
     "runtime.members.acknowledged": {"Acknowledged": "AcknowledgedIndexes"},
@@ -328,7 +333,7 @@ _RENAMED: Final = {
     },
     "transport.echo": {"Echo": "RoundTripMeter"},
 }
-"""The former names in each module, by its present path."""
+"""The former names in each module, by its present path. A new name with a dot is an attribute of a global."""
 
 _WITH_RENAMED_LIMITS: Final = (
     "console.",
@@ -381,7 +386,9 @@ def add_former_names(names: dict[str, object]) -> None:
     """
     former = {f"MOST_{name[4:]}": name for name in names if name.startswith("MAX_")}
     former |= _RENAMED.get(str(names["__name__"]).removeprefix(_PREFIX), {})
-    names.update({old: names[new] for old, new in former.items()})
+    for old, new in former.items():
+        name, _, attribute = new.partition(".")
+        names[old] = getattr(names[name], attribute) if attribute else names[name]
 
 
 def _has_former_names(name: str) -> bool:

@@ -36,6 +36,12 @@ LISTS_OF_NAMES = {
     "elastickv.redis_api.acl.permissions.NAME_DATABASES",
 }
 """Internal names of 0.4.0 and 0.5.0 without a successor, because each call and command declares these properties."""
+OF_SEARCH = {
+    "elastickv.redis_api.execution.session.RetryCommand",
+    "elastickv.redis_api.search.rows.row.without_deadline",
+    "elastickv.redis_api.search.rows.writing.expired_large_rows",
+}
+"""Internal names of 0.5.0 without a successor. They repeated FT.DROPINDEX, or served the deadlines of large rows."""
 
 RUN_WITHOUT_LOAD = """
 import logging, sys
@@ -90,6 +96,7 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("redis_api.execution.peers", "Peers", "redis_api.cluster.peers"),
         ("drill.command", "REPORT_JSON", "tools.drill"),
         ("config.load", "FLAGS", "config.merging"),
+        ("runtime.comparisons", "decode_digest", "runtime.comparing.records"),
         ("config.tls_client", "STRICT_CHECKS", "tools.migration.source"),
         ("kv.executor", "Waiter", "kv.replicator"),
         ("tools.migration.pieces", "PIECE_BYTES", "redis_api.values.pieces"),
@@ -139,6 +146,17 @@ def test_a_renamed_object_has_its_old_name(old, new):
     assert resolve_name(f"elastickv.redis_api.{old}") is resolve_name(f"elastickv.redis_api.{new}")
 
 
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("dynamodb_api.operations.create_table:new_name", "dynamodb_api.tables.tables:name_of"),
+        ("runtime.copies.backups:PART_BYTES", "thresholds:THRESHOLDS.backup_part_bytes"),
+    ],
+)
+def test_an_object_that_was_renamed_and_moved_has_its_old_name(old, new):
+    assert resolve_name(f"elastickv.{old}") == resolve_name(f"elastickv.{new}")
+
+
 def public_names(source):
     for statement in ast.parse(source).body:
         targets = getattr(statement, "targets", None) or [getattr(statement, "target", statement)]
@@ -152,14 +170,15 @@ def public_names(source):
 def test_each_module_has_the_names_of_the_releases_since_0_4(version, tmp_path):
     """This needs the history of the repository."""
     source = check_out(version, tmp_path / "released")
-    missing = set()
+    released, missing = set(), set()
     for file in sorted(source.glob("elastickv/**/*.py")):
         path = str(file.relative_to(source))
         if path != "elastickv/__main__.py":
             module = importlib.import_module(module_at(path))
-            names = public_names(file.read_bytes())
+            names = list(public_names(file.read_bytes()))
+            released |= {f"{module_at(path)}.{name}" for name in names}
             missing |= {f"{module_at(path)}.{name}" for name in names if not hasattr(module, name)}
-    assert missing == LISTS_OF_NAMES | (DELETED if version == 4 else set())
+    assert missing == released & (DELETED | LISTS_OF_NAMES | OF_SEARCH)
 
 
 def test_a_compiled_module_adds_its_former_names_itself():

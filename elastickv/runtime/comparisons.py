@@ -14,6 +14,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
+from elastickv._moved import keep_moved_names
 from elastickv.errors import KvError
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
@@ -34,6 +35,8 @@ from elastickv.runtime.comparing.records import (
 )
 from elastickv.runtime.copies.past_state import USUAL_PAUSES, PastState
 from elastickv.runtime.group import Group
+
+keep_moved_names(globals())
 
 _log = logging.getLogger(__name__)
 
