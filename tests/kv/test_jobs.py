@@ -10,6 +10,7 @@ from elastickv.kv.snapshot_places import Places
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
+from tests.kit.fakes.slow_disk import SlowDisk
 from tests.kit.fakes.store import FakeStore
 
 
@@ -45,6 +46,13 @@ def store():
 @pytest.fixture
 def jobs(store):
     return Jobs(store, store.clock)
+
+
+@pytest.fixture
+async def disk(store):
+    disk = SlowDisk(store)
+    yield disk
+    disk.close()
 
 
 async def test_only_jobs_that_need_the_leadership_end_with_it(store, jobs):
@@ -84,6 +92,31 @@ async def test_a_job_whose_records_cannot_be_encoded_ends_without_an_effect(stor
 
     job = Scripted(jobs, writes=True, first=lambda _: store.view.put_unwritten(b"other", Unencodable()))
     assert (await job.end(), store.view.get(b"k")) == (Fault.INTERNAL, None)
+    assert await Scripted(jobs, writes=True).end() == "complete"
+
+
+@pytest.mark.parametrize(
+    ("error", "fault"), [(KvError(Fault.TOO_LARGE), Fault.TOO_LARGE), (MemoryError(), Fault.INTERNAL)]
+)
+async def test_a_job_whose_records_cannot_be_encoded_on_a_cold_state_has_no_effect(store, jobs, disk, error, fault):
+    record = Mock(written=Mock(side_effect=error))
+    job = Scripted(jobs, writes=True, first=lambda _: store.view.put_unwritten(b"other", record))
+    assert (await job.end(), store.view.get(b"k")) == (fault, None)
+    assert await Scripted(jobs, writes=True).end() == "complete"
+
+
+async def test_a_job_that_is_aborted_while_its_encoding_waits_for_the_disk_has_no_effect(store, jobs, disk):
+    store.run(lambda view: view.put(b"cold", b"v"))
+    disk.evict()
+    record = Mock(written=lambda: store.view.get(b"cold"))
+    with disk.held():
+        job = Scripted(jobs, writes=True, first=lambda _: store.view.put_unwritten(b"other", record))
+        job.go_on = True
+        await disk.until_reading()
+        assert (job.result, job.done) == ("complete", False)
+        job.abort(KvError(Fault.SHUTTING_DOWN))
+        assert await job.end() == Fault.SHUTTING_DOWN
+    assert (store.view.get(b"k"), store.view.get(b"other"), disk.blocking) == (None, None, [])
     assert await Scripted(jobs, writes=True).end() == "complete"
 
 

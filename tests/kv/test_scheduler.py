@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import nullcontext
+from unittest.mock import Mock
 
 import pytest
 
@@ -11,6 +12,7 @@ from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
 from elastickv.kv.jobs import Job, Jobs
 from elastickv.kv.room import Left
 from elastickv.kv.scheduler import Scheduler
+from elastickv.kv.steps import Step
 from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.event_loop import pass_time
@@ -97,6 +99,20 @@ async def test_a_step_gets_its_turn_although_an_earlier_step_has_just_been_cance
     assert not jobs.writes_wait
 
 
+async def test_a_client_gets_the_next_turn_although_an_earlier_client_has_just_been_cancelled(store):
+    scheduled = []
+    store.turns.schedule = scheduled.append
+    while not store.turns.is_over:
+        store.turns.worked_until(store.clock.stopwatch_ns())
+    cancelled, waiting = (asyncio.create_task(store.turns.take()) for _ in range(2))
+    await turns()
+    assert not waiting.done()
+    cancelled.cancel()
+    scheduled.pop()()
+    await eventually(waiting.done)
+    assert (cancelled.cancelled(), waiting.result()) == (True, None)
+
+
 async def test_writers_wait_while_a_chore_is_behind_but_not_while_it_fails(jobs, scheduler):
     errors = []
 
@@ -154,6 +170,12 @@ async def test_only_a_backlog_that_keeps_growing_is_a_warning(scheduler, samples
         scheduler.sample_backlogs()
     expected = [(Code.BACKLOG_GROWS, f"the backlog of tidying keeps growing: {backlog} records")] * grows
     assert [(warning.code, str(warning)) for warning in scheduler.warnings()] == expected
+
+
+async def test_a_backlog_that_cannot_be_read_counts_as_empty(scheduler):
+    backlog = Mock(side_effect=[7, KvError(Fault.INTERNAL), 8])
+    chore = scheduler.add(Chore("tidying", None, backlog, "records"))
+    assert [scheduler.backlog_of(chore) for _ in range(3)] == [7, 0, 8]
 
 
 @pytest.mark.parametrize("is_committed", [True, False])
@@ -248,6 +270,28 @@ async def test_the_limits_for_which_each_kind_of_work_waits(store, scheduler, sp
     assert scheduler.claim(chore, 390) > 0
     with pytest.raises(NoRoom) if limit in waits_for else nullcontext():
         scheduler.claim(chore, 400)
+
+
+async def test_a_step_ends_when_it_has_filled_its_claim_and_the_next_follows_at_once(store, scheduler):
+    store.clock.step_ns = 0  # no step uses up its time
+    store.view.room.disk = Left(10_000, 1000)
+    left, steps = [b"%d" % number for number in range(5)], []
+
+    def write(view):
+        value = bytes(scheduler.claim(chore) // 2)
+        part = Step(view)
+        for key in part.while_cached(left.copy()):
+            view.put(key, value)
+            left.remove(key)
+        steps.append((len(left), part.is_cut_short))
+
+    async def step():
+        await scheduler.execute(write)
+        return WHEN_WOKEN
+
+    chore = started(scheduler, step, space=Space.NEEDS)
+    await eventually(lambda: not left)
+    assert steps == [(2, True), (0, False)]
 
 
 async def test_free_pages_are_no_room_while_a_long_read_may_hold_them(store, jobs, scheduler):

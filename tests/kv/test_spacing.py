@@ -60,6 +60,19 @@ async def test_reads_are_not_answered_by_an_earlier_question_to_a_distant_leader
     assert results == [("a", True), ("b", False), ("c", False)]
 
 
+async def test_reads_that_do_not_fit_into_a_turn_wait_for_the_next_answer():
+    questions, results, turns = [], [], SimpleNamespace(is_over=True)
+    reads = LocalReads(SimpleNamespace(read_locally=questions.append, turns=turns), ManualClock())
+    for name in "abcd":
+        reads.join(lambda confirmed, name=name: results.append((name, confirmed)))
+    questions.pop()(True)
+    questions.pop()(True)
+    assert (results, len(questions)) == ([("a", True), ("b", True)], 1), "each answer serves at least one read"
+    turns.is_over = False
+    questions.pop()(True)
+    assert (results, questions) == ([(name, True) for name in "abcd"], [])
+
+
 async def test_reads_are_forwarded_if_the_state_turns_out_to_be_damaged():
     class Damaged(LocalReads):
         def prepare(self):

@@ -465,3 +465,11 @@ def test_a_range_that_was_deleted_in_the_applied_layer_hides_older_values() -> N
     view.frozen.merge_parts({b"b": b"old", b"x": b"kept"}, [])
     view.applied.delete_range(b"a", b"c")
     assert (view.get(b"b"), view.get(b"x")) == (None, b"kept")
+
+
+def test_a_scan_does_not_wait_for_the_disk_if_the_engine_cannot_tell_which_pages_are_cached() -> None:
+    view, engine = new_view()
+    engine.data.update({b"%03d" % number: b"value" for number in range(3 * THRESHOLDS.first_window)})
+    view.cold.is_active = True
+    assert engine.cold_pages() is None
+    assert view.repeatably(lambda: list(view.scan(b"", b""))) == sorted(engine.data.items())
