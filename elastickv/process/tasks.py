@@ -22,7 +22,7 @@ async def on_thread(stop: threading.Event, function: Callable[P, T], *args: P.ar
     that it no longer uses the files."""
     work = asyncio.ensure_future(asyncio.to_thread(function, *args, **kwargs))
     try:
-        return await asyncio.shield(work)
+        await asyncio.wait((work,))  # since Python 3.14, `shield` logs the exception of stopped work as an error
     except asyncio.CancelledError:
         stop.set()
         while not work.done():
@@ -33,3 +33,4 @@ async def on_thread(stop: threading.Event, function: Callable[P, T], *args: P.ar
         if not work.cancelled():
             work.exception()  # marks the exception as retrieved, so that asyncio does not log it
         raise
+    return work.result()

@@ -97,7 +97,8 @@ def test_a_node_starts_although_the_default_metrics_port_is_in_use(make_cluster:
             process.communicate()
     assert process.returncode == 0
     lines = [json.loads(line) for line in output.splitlines()]
-    (warning,) = [line for line in lines if line["level"] != "info"]
+    warning, *others = [line for line in lines if line["level"] != "info"]
+    assert not others, (warning, others)
     assert warning["level"] == "warning"
     assert "--metricsAddress" in warning["message"]
 
