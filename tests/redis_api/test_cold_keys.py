@@ -8,6 +8,7 @@ import pytest
 
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.examples import TURN_ON_MODULES, examples, on_own_keys
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -114,6 +115,12 @@ async def test_the_fields_of_a_large_hash_are_fetched_together(clients, disk, na
     )
 
 
+@pytest.mark.parametrize("name", ["HMGET", "HDEL", "SREM", "ZMSCORE"])
+async def test_no_members_are_fetched_from_a_large_list(clients, disk, name):
+    assert str(await clients[0].call(name, "list", "f1", "f2")).startswith("WRONGTYPE")
+    assert [key[-4:] for key in disk.loaded] == [b"list"]
+
+
 async def test_a_pipeline_keeps_its_order(clients, disk):
     commands = [command for key in KEYS for command in (f"SET hot {key}", f"GETDEL {key}", "GET hot")]
     clients[0].send(*commands)
@@ -156,6 +163,19 @@ async def test_reads_pass_a_script_that_waits_for_an_undeclared_key(node, client
     await script.expect("$2 k1")
     await writer.expect(":4")
     await reader.expect("$1 v")
+
+
+async def test_no_read_passes_a_script_while_all_clients_are_paused(node, clients, disk):
+    script, reader = clients[0], DirectClient(node)
+    with disk.held():
+        script.send("EVAL redis.call('SET','hot','new');return(redis.call('GET','k1')) 0")
+        await disk.until_reading()
+        assert reader.send("GET hot") == b"$1\r\nh\r\n"
+        node.server.state.pause.extend(600_000, True)
+        assert reader.send("GET hot") == b""
+    await script.expect("$2 k1")
+    await clients[1].ask("CLIENT UNPAUSE", "+OK")
+    assert await reader.later() == b"$3\r\nnew\r\n"
 
 
 DRAWS = {
@@ -217,6 +237,33 @@ async def test_a_read_is_cancelled_after_the_end_of_its_input(node, clients, dis
         assert not disk.fetcher.waiting
 
 
+async def test_a_read_that_has_only_begun_to_wait_is_answered_after_the_end_of_its_input(node, disk):
+    client = DirectClient(node)
+    with disk.held():
+        client.send("GET k1")
+        await disk.until_reading()
+        assert client.connection.eof_received()
+        await pass_time(1.1)  # the stopwatch, which measures the wait, stands still
+    assert await client.later() == b"$2\r\nk1\r\n"
+    await eventually(lambda: client.wire.closed)
+
+
+async def test_a_connection_that_is_being_closed_drops_the_write_that_has_waited(node, clients, disk):
+    client = DirectClient(node)
+    node.store.hold = True
+    with disk.held():
+        client.send("APPEND hot x", "DEL k1")
+        await disk.until_reading()
+        client.connection.close_after_replies()
+    await eventually(lambda: not disk.fetcher.waiting)
+    assert (list(client.connection.backlog), client.wire.closed) == ([], False)
+    node.store.hold = False
+    for ticket in node.store.tickets:
+        ticket.release()
+    assert (await client.later(), client.wire.closed) == (b":2\r\n", True)
+    await clients[0].ask("GET k1", "$2 k1")
+
+
 async def test_a_small_read_passes_large_ones(clients, disk):
     THRESHOLDS.page_loaders = 1
     with disk.held():
@@ -269,6 +316,27 @@ async def test_a_forwarded_write_that_waits_ends_with_its_user():
                 await admin.ask("GET key", "$1 1")
     finally:
         await cluster.stop()
+
+
+async def test_nothing_is_fetched_for_a_client_whose_stream_ends_while_it_begins_to_wait(cluster, monkeypatch):
+    leader, store = cluster.nodes["n1"], cluster.store("n1")
+    settle = store.settle
+
+    def lose_stream():
+        if any(session.blocked for session in leader.server.hub.clients.remote.values()):
+            monkeypatch.setattr(store, "settle", settle)
+            leader.relay.server.close_all()
+        return settle()
+
+    async with cluster.client("n2") as client:
+        await client.ask("SET key 1", "+OK")
+        await client.ask("WATCH other", "+OK")  # so the leader keeps the client
+        with closing(SlowDisk(store)) as disk:
+            disk.evict()
+            monkeypatch.setattr(store, "settle", lose_stream)
+            await client.ask("INCR key", ":2")
+            assert (cluster.nodes["n2"].relay.client.repeated, disk.fetcher.waits.count) == (1, 1)
+            await client.ask("GET key", "$1 2")
 
 
 BACKGROUND = {

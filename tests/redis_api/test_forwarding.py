@@ -167,6 +167,15 @@ async def test_a_lost_watch_makes_exec_nil(cluster: RedisCluster, peer: SocketCl
     await peer.expect_only(b"*-1\r\n$1\r\n1\r\n")
 
 
+async def test_a_watch_at_a_former_leader_makes_exec_nil(cluster: RedisCluster) -> None:
+    async with cluster.client("n1") as client, cluster.client("n3") as other:
+        await client.ask("WATCH k", "+OK")
+        cluster.lead("n3")
+        await other.ask("SET k 1", "+OK")
+        client.send("MULTI", "INCR k", "EXEC", "GET k", "MULTI", "INCR k", "EXEC")
+        await client.expect("+OK +QUEUED *-1 $1 1 +OK +QUEUED *1 :2")
+
+
 @in_format_1
 async def test_commands_that_were_not_executed_are_sent_to_the_new_leader(
     cluster: RedisCluster, peer: SocketClient

@@ -141,6 +141,20 @@ async def test_a_waiting_consumer_claims_an_entry_that_has_become_idle(node, cla
     assert b"1-1" in await claiming.later()
 
 
+async def test_a_claim_in_another_stream_does_not_disturb_a_waiting_consumer(node, client, claiming):
+    (key_set,) = client.databases.key_sets
+    client.run("XADD", "d", "1-1", "f", "v")
+    client.run("XGROUP", "CREATE", "d", "group", 0)
+    client.run("XREADGROUP", "GROUP", "group", "first", "STREAMS", "d", ">")
+    other = DirectClient(node)
+    other.send("XREADGROUP GROUP group second BLOCK 0 CLAIM 5000 STREAMS d >")
+    await until_idle()
+    client.run("XCLAIM", "d", "group", "first", 0, "1-1", "IDLE", 6000)
+    assert b"1-1" in await other.later()
+    await until_idle()
+    assert (list(client.databases.key_sets), claiming.wire.written) == ([key_set], b"")
+
+
 async def test_a_waiting_consumer_claims_an_entry_once_after_its_idle_time_was_raised_twice(client, claiming):
     for idle_ms in (6000, 7000):
         client.run("XCLAIM", "b", "group", "first", 0, "1-1", "IDLE", idle_ms)

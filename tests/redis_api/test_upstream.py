@@ -1,7 +1,8 @@
 """The connection of a follower's client to the leader, in a cluster of format 1."""
 
 import asyncio
-from unittest.mock import Mock
+import logging
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
@@ -74,6 +75,21 @@ async def test_a_client_learns_why_the_leader_refuses_its_node(node, client, too
     upstream.data_received(b"-ERR max number of clients reached\r\n")
     (reply,) = (await client.later()).splitlines()
     assert reply.startswith(b"-CLUSTERDOWN" if too_late else b"-ERR the leader refuses this node: ERR max number")
+
+
+async def test_a_command_waits_until_the_leader_can_be_reached(client, monkeypatch, caplog):
+    caplog.set_level(logging.DEBUG, Format1Forwarder.__module__)
+    with monkeypatch.context() as patch:
+        connect = AsyncMock(side_effect=KvError(Fault.NO_QUORUM, "redis is not reachable"))
+        patch.setattr("elastickv.redis_api.client.format_1.forwarder.connect", connect)
+        client.send("INCR a")
+        await eventually(lambda: connect.await_count >= 2)
+        assert (client.wire.written, client.wire.closed) == (b"", False)
+    upstream = await opened(client)
+    assert upstream.transport.take() == pipeline("INCR a")
+    upstream.data_received(b":1\r\n")
+    assert client.wire.take() == b":1\r\n"
+    assert set(caplog.messages) == {"the leader's Redis listener at redis is not reachable"}
 
 
 async def test_a_leader_that_does_not_accept_the_session_in_time_gets_no_command(client):
