@@ -12,7 +12,6 @@ from itertools import islice
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import Cold, TooLong
 from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import AwaitsDisk, Call
 from elastickv.redis_api.values.collections import elements, incarnation_of, member_key
@@ -30,10 +29,7 @@ def awaiting(cold: Cold, route: Route, argv: list[bytes]) -> AwaitsDisk:
 def _keys_of(route: Route | None, argv: list[bytes]) -> list[bytes]:
     if route is None or not route.accepts(len(argv)):
         return []
-    try:
-        return route.command.keys_of(argv)
-    except RedisError:
-        return []
+    return route.command.keys_of(argv)
 
 
 def _physical_keys(call: Call, commands: Iterable[list[bytes]]) -> Iterator[bytes]:

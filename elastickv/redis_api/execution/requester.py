@@ -70,8 +70,7 @@ class Requester(Client):
 
     def _fetched(self, waiting: AwaitsDisk) -> None:
         session = self.session
-        if session.blocked is not waiting:
-            return
+        assert session.blocked is waiting  # `cancel` and `cancel_read` drop the fetch
         self._disk_waits = self._disk_waits + 1 if session.commands == self._commands_before else 1
         self._commands_before = session.commands
         if self._disk_waits >= THRESHOLDS.disk_waits:
