@@ -36,6 +36,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
+from struct import Struct
 from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
@@ -65,6 +66,8 @@ order."""
 DEFAULT_RETENTION_MS: Final = 30 * 60 * 1000
 
 _LAST: Final = (1 << 64) - 1
+_HEAD: Final = Struct(">QQB")
+"""The two timestamps and the kind of a current record."""
 
 # The kinds of records. The kind is the byte after the timestamps.
 DELETED: Final = 0
@@ -72,21 +75,26 @@ _INLINE: Final = 1
 _AT_VERSION: Final = 2
 
 
-@dataclass(frozen=True, slots=True)
 class Current:
-    ts: int
-    """The commit timestamp."""
-    before: int
-    """The timestamp of the previous version; 0 when there is none, or when it was purged."""
-    kind: int
-    inline: bytes
+    """A current record. This is no dataclass, whose constructor would not be compiled."""
+
+    __slots__ = ("before", "inline", "kind", "ts")
+
+    def __init__(self, ts: int, before: int, kind: int, inline: bytes) -> None:
+        self.ts = ts
+        """The commit timestamp."""
+        self.before = before
+        """The timestamp of the previous version; 0 when there is none, or when it was purged."""
+        self.kind = kind
+        self.inline = inline
 
     @staticmethod
     def decode(record: bytes) -> Current:
-        return Current(read_u64(record), read_u64(record, 8), record[16], record[17:])
+        ts, before, kind = _HEAD.unpack_from(record)
+        return Current(ts, before, kind, record[17:])
 
     def encode(self) -> bytes:
-        return u64(self.ts) + u64(self.before) + bytes((self.kind,)) + self.inline
+        return _HEAD.pack(self.ts, self.before, self.kind) + self.inline
 
 
 def version_key(key: bytes, ts: int) -> bytes:
@@ -162,7 +170,7 @@ def _supersede(view: View, key: bytes, new_record_key: bytes) -> int:
         if record := view.get(record_key):
             current = Current.decode(record)
             if current.kind != _AT_VERSION:
-                view.put(version_key(key, current.ts), bytes((current.kind,)) + current.inline)
+                view.put(version_key(key, current.ts), record[16:])  # the kind and the value
             if record_key != new_record_key:
                 view.delete(record_key)
             return current.ts
@@ -186,10 +194,10 @@ def get_all(
     """Like `get`, for several valid keys. Raises TOO_LARGE when the values have more than `max_bytes`."""
     check_timestamp(view, ts, retention_ms)
     if view.cold.is_active:
-        view.expect(prefix + key for key in keys for prefix in ((CURRENT, TOMBSTONE) if ts else (CURRENT,)))
+        view.expect([prefix + key for key in keys for prefix in ([CURRENT, TOMBSTONE] if ts else [CURRENT])])
     records = [(key, _record_for(view, key, ts)) for key in keys]
     if view.cold.is_active:
-        view.expect(version for key, record in records if record for version in _versions_read(key, record, ts, False))
+        view.expect([read for key, record in records if record for read in _versions_read(key, record, ts, False)])
     values: list[bytes | None] = []
     for key, record in records:
         value = None if record is None else _value_at(view, key, record, ts)
@@ -372,7 +380,7 @@ def _expecting_versions(
 ) -> Iterator[tuple[bytes, bytes]]:
     """Read ahead in a scan of current records, so that the versions that they refer to are fetched together."""
     while batch := list(islice(records, min(limit, THRESHOLDS.page_loaders))):
-        view.expect(key for stored, record in batch for key in _versions_read(stored[1:], record, ts, keys_only))
+        view.expect([key for stored, record in batch for key in _versions_read(stored[1:], record, ts, keys_only)])
         yield from batch
 
 
