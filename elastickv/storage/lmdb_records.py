@@ -40,6 +40,9 @@ class Records:
         self._gaps: dict[bytes, bytes] = {}
         """The verified gaps: for the key after each gap, the key before the gap."""
         self._gap_bytes_left = 0
+        self._beyond_last = ALL_KEYS
+        """The lowest key whose search has ended behind the last record. The search of a higher key would take the same
+        path. That is not so within other gaps, if a branch page points to a wrong leaf."""
 
     def remember_gaps(self) -> None:
         """Test the neighbours of a gap only for the first miss in it. The transaction must not write."""
@@ -58,10 +61,14 @@ class Records:
 
     def find(self, key: bytes) -> bool:
         """Move `cursor` to the record with this key and return True, or verify that there is none and return False."""
+        if key >= self._beyond_last:
+            return False
         cursor = self.cursor
         if not (cursor.set_range(key) if 0 < len(key) <= MAX_KEY_BYTES else seek(cursor, key)):
             if self.bound:
                 self._test_before(cursor, key, False)
+            if self._gap_bytes_left > 0:
+                self._beyond_last = key
             return False
         after = cursor.key()
         if after == key:

@@ -65,3 +65,20 @@ def test_the_neighbours_of_a_gap_are_tested_once_and_hide_no_new_record(tmp_path
         engine.refresh()
         with pytest.raises(DamagedState):
             engine.get(b"bb")
+
+
+def test_the_end_of_the_records_is_tested_once_and_hides_no_record(tmp_path):
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(), {b"a": b"first"}, format_version=3))
+        engine.refresh()
+        assert [engine.get(key) for key in (b"x", b"c", b"a", b"b")] == [None, None, b"first", None]
+        engine.write(WriteBatch(Applied(), {b"c": b"", b"d": b"", b"m": b"1000735019"}, format_version=3))
+        engine.refresh()
+        assert [engine.get(key) for key in (b"x", b"c", b"m", b"o")] == [None, b"", b"1000735019", None]
+        file = tmp_path / "data.mdb"
+        with file.open("r+b") as opened:
+            opened.write(file.read_bytes().replace(b"1000735019", b"9000735019"))
+        assert engine.get(b"p") is None  # the last record was sound in this transaction
+        engine.refresh()
+        with pytest.raises(DamagedState):
+            engine.get(b"p")
