@@ -27,6 +27,7 @@ from tests.kit.ports import free_port, fresh_network
 from tests.kit.references import redis_server
 from tests.kit.references.dynalite_server import running_dynalite
 
+STATE_FILE = "state/data.mdb"
 FLUSH_SECONDS = 1.5
 """For short measurements, nodes write their changes to the state after this time instead of five seconds. Each
 measurement waits for that, so that it is charged with the CPU time, and the next one is not disturbed."""
@@ -85,6 +86,13 @@ def _wait_for_flush(cluster: LocalCluster, node: Node) -> str:
     return info["raft_role"]
 
 
+def fill_page_cache(node: Node) -> None:
+    """Read the node's database file. The kernel may have dropped pages of an idle node, which slows its reads."""
+    with (node.data_dir / STATE_FILE).open("rb", buffering=0) as file:
+        while file.read(1 << 20):
+            pass
+
+
 @contextmanager
 def _running(cluster: LocalCluster, round_trip_ms: int) -> Iterator[None]:
     with ExitStack() as stack:
@@ -122,6 +130,8 @@ def running_cluster(
     def target(load: Load, at_follower: bool) -> Target:
         leader = cluster.wait_for_leader()
         nodes = [leader, *(node for node in cluster.nodes if node is not leader)]
+        for node in nodes:
+            fill_page_cache(node)
 
         def settle() -> None:
             roles = [_wait_for_flush(cluster, node) for node in reversed(nodes)]  # so the leader is seldom asked twice

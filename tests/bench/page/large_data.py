@@ -9,9 +9,10 @@ from contextlib import ExitStack
 
 from tests.bench.comparing.loads import Endpoint, redis_benchmark
 from tests.bench.comparing.report import Table, number
+from tests.bench.comparing.servers import STATE_FILE, fill_page_cache
 from tests.bench.page.large_nodes import MEBIBYTE, empty_page_cache, first_answer, join, load
 from tests.bench.page.parts import Run, Tables
-from tests.bench.page.sizes import STATE_FILE, disk_bytes
+from tests.bench.page.sizes import disk_bytes
 from tests.bench.search.measuring import stopwatch
 from tests.kit.clusters.local_cluster import Node
 from tests.kit.processes import own_memory_mb
@@ -27,6 +28,13 @@ def _write_keys(pipeline, indexes: range) -> None:
 def _check_keys(node: Node, keys: int) -> None:
     with node.redis() as client:
         assert client.dbsize() == keys + 1, f"{node.id} lacks keys"  # `first_answer` writes one more
+
+
+def _save_and_restart(node: Node) -> None:
+    with node.redis(socket_timeout=600) as client:
+        client.save()  # a node that stops may leave a part of its write buffer to the log
+    fill_page_cache(node)
+    node.restart()
 
 
 def _size(size: int, keys: int) -> str:
@@ -74,19 +82,23 @@ def operations(run: Run) -> Tables:
         cluster.wait_until_ready()
         seconds, _ = stopwatch(load, first, "keys", keys, _write_keys)
         table.append(["Loading with MSET, in the order of the keys", f"{number(keys / seconds)} keys per second"])
-        with first.redis(socket_timeout=600) as client:
-            client.save()  # a node that stops may leave a part of its write buffer to the log
-        first.restart()
+        _save_and_restart(first)
         table.append(["Start, until the first write", f"{number(first_answer([first], 'a start'))} s"])
         table.append(["Memory after the start", f"{own_memory_mb(first.pid)} MiB"])
         table.append(["Database file", _size(disk_bytes(first.data_dir / STATE_FILE), keys)])
         backups = _back_up_and_restore(run, first, keys)
 
         options, writes = f"-c 50 -P 16 -t set -d {VALUE_BYTES} -r {keys}".split(), keys // 2
-        seconds, _ = stopwatch(redis_benchmark, options, Endpoint((first.ip, cluster.ports.redis)), writes)
-        table.append(
-            [f"{writes:,} SETs of random keys, 50 clients, 16 at a time", f"{number(writes / seconds)} per second"]
-        )
+
+        def rate_of_writes() -> str:
+            seconds, _ = stopwatch(redis_benchmark, options, Endpoint((first.ip, cluster.ports.redis)), writes)
+            return f"{number(writes / seconds)} per second"
+
+        empty_page_cache([first])
+        table.append([f"{writes:,} SETs of random keys, from an empty page cache", rate_of_writes()])
+        _save_and_restart(first)
+        first_answer([first], "a start with a cached file")
+        table.append(["The same with the file in the page cache", rate_of_writes()])
         table.append(["Memory after these writes", f"{own_memory_mb(first.pid)} MiB"])
         first.kill()
         table.append(["Data directory after these writes, with the Raft log", _size(disk_bytes(first.data_dir), keys)])

@@ -22,7 +22,7 @@ from tests.bench.page.parts import Run, Tables
 from tests.bench.page.writing import client_mark
 
 SMALL_BATCH, LARGE_BATCH, DELETIONS = 16, 100, 20_000
-READ_ROUNDS, READ_SECONDS = 5, 1.5
+ROUNDS, READ_SECONDS = 5, 1.5
 WRITE_SECONDS = 8
 """Nodes flush at least every five seconds, so the writes include flushes."""
 _GRPC = replace(loads.GET, grpc=True)
@@ -84,6 +84,7 @@ def row(name: str, ours: Variant, other_name: str, other: Variant, figure: Calla
 def costs(run: Run) -> Tables:
     keys = [b"key:%012d" % index for index in range(run.count(KEYS))]
     shuffled, batches, deletions = random.sample(keys, len(keys)), partial(_batches, keys), run.count(DELETIONS)
+    rounds = range(run.count(ROUNDS))
     with ExitStack() as stack:
         etcd = stack.enter_context(running_etcd(run.new_directory(), 3, 0))
         cluster = stack.enter_context(run.server(lasting=not run.short))
@@ -100,14 +101,14 @@ def costs(run: Run) -> Tables:
             used_queue := _queue(cluster, b"used", deletions),
             new_queue := _queue(cluster, b"new", 0),
         )
-        _take_turns(reads, range(run.count(READ_ROUNDS)), run.seconds(READ_SECONDS))
+        _take_turns(reads, rounds, run.seconds(READ_SECONDS))
         writes = (
             put := Variant(cluster, map(grpc_calls.raw_put, shuffled)),
             small_put := batches(cluster, grpc_calls.raw_batch_put, SMALL_BATCH),
             large_put := batches(cluster, grpc_calls.raw_batch_put, LARGE_BATCH),
             etcd_put := batches(etcd, grpc_calls.etcd_batch_put, LARGE_BATCH),
         )
-        _take_turns(writes, run.rounds, run.seconds(WRITE_SECONDS))
+        _take_turns(writes, rounds, run.seconds(WRITE_SECONDS))
     txn = f"etcd's Txn of {LARGE_BATCH}"
     table = [
         ["call", "result", "beside", "result", "ratio"],

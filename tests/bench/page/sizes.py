@@ -11,6 +11,7 @@ from pathlib import Path
 from random import Random
 
 from tests.bench.comparing.report import number
+from tests.bench.comparing.servers import STATE_FILE
 from tests.bench.page import json_documents
 from tests.bench.page.large_nodes import load_items
 from tests.bench.page.parts import Run, Tables
@@ -20,7 +21,6 @@ from tests.kit.clusters.local_cluster import Node
 from tests.kit.processes import own_memory_mb
 from tests.kit.tools import program
 
-STATE_FILE = "state/data.mdb"
 _FIELDS = [word for field in range(10) for word in (f"field{field}", "x" * 20)]
 COMMANDS = {
     "A string of 100 bytes": lambda key: ("SET", key, os.urandom(100)),
