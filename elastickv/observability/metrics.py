@@ -412,7 +412,9 @@ STORAGE_HIDDEN_BYTES = _gauge(
     "reason",
 )
 STORAGE_COLD = _gauge(
-    "elastickv_storage_cold", "1 while a part of the database file is not in the page cache.", "group"
+    "elastickv_storage_cold",
+    "1 while a part of the database file is not in the page cache, and for 10 s after a read of such a part.",
+    "group",
 )
 STORAGE_READS = _counter(
     "elastickv_storage_reads_total",
