@@ -394,3 +394,15 @@ def test_versions_of_keys_with_a_common_prefix_are_separate() -> None:
         view.run(partial(raw.put, key=b"a", value=value))
     assert raw.get(view, b"a", ts) is None
     assert raw.get(view, neighbour, ts) == b"2"
+
+
+def test_only_the_last_deletion_of_a_key_has_a_tombstone() -> None:
+    view = FakeView()
+    view.format_version = Since.SEPARATE_TOMBSTONES
+    written = view.run(partial(raw.put, key=b"k", value=b"1"))
+    assert raw.find_tombstone(view, b"k", written) is None
+    deleted = view.run(partial(raw.write_all, values={b"k": None}))
+    assert raw.find_tombstone(view, b"k", deleted) == raw.TOMBSTONE + b"k"
+    assert raw.find_tombstone(view, b"k", written) is None
+    view.run(partial(raw.purge, before_ts=deleted, limit=10))
+    assert raw.find_tombstone(view, b"k", deleted) is None
