@@ -72,6 +72,7 @@ FORMATS: Final = {
         "Snapshots are sent in one pass, and their receivers check them. "
         "RawKV has calls for batches, and the records of its deleted keys are apart from the others.",
     ),
+    7: Format("0.7.0", "The same records as in version 6."),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
