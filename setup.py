@@ -3,8 +3,8 @@
 Without it, no module is compiled, and no compiler is needed. docs/optimizing.md says what is different when they are
 compiled.
 
-An ordinary build compiles the C files as mypyc writes them. With MYPYC_REWRITE=1, `isolate_modules` rewrites them
-first, which shortens repeated builds (decision 0085), but depends on the form of mypyc's output.
+Every build passes mypyc's C files through `make_thread_safe`. With MYPYC_REWRITE=1, `isolate_modules` then rewrites
+them once more, which shortens repeated builds. Decision 0085 has the reasons for both.
 """
 
 import io
@@ -15,6 +15,7 @@ import sys
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stdout
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,49 @@ LITERAL = re.compile(r"\bCPyStatics\[(\d+)\]")
 TOP_LEVEL = re.compile(r"^(?=char CPyDef_\w+__top_level__\(void\) \{)", re.MULTILINE)
 NOT_OPTIMIZED = '#ifndef __clang__\n__attribute__((optimize("O0")))\n#endif\n'
 END_OF_INITIALIZATION = "    is_initialized = 1;\n"
+EXAMINED_MYPYC = "2.4.1"
+"""The release of mypyc whose output and runtime were read for what they share between threads."""
+OFFER_FOR_REUSE = re.compile(r"if \((\w+_free_instance) == NULL\) \{\n +\1 = self;\n.*?return;\n +\}", re.DOTALL)
+ASSIGNMENT_TO_ATTRIBUTE = re.compile(
+    r"""(?P<release> (?: if\ \( [^\n]* \)\ \{\n\ + )?
+                     CPy\w*_DECREF\w*\( (?P<attribute> (?:self|\(\(\w+\ \*\)\w+\)) ->\w+ ) (?:\.f\d+)* \);\n
+                     (?: \ + CPy\w*_DECREF\w*\( (?P=attribute) (?:\.f\d+)+ \);\n )*  # the further parts of a tuple
+                     (?P<end_of_if> \ + \}\n )? )
+        \ + (?P=attribute)\ =\ (?P<new> [^\n]+ );""",
+    re.VERBOSE,
+)
+ASSIGNMENT_TO_ITEM = re.compile(
+    r"Py_DECREF\(PyList_GET_ITEM\(list, (\w+)\)\);\s+//.*\s+PyList_SET_ITEM\(list, \1, value\);"
+)
+UNSAFE = re.compile(
+    r"_free_instance = self|Py_X?(?:DECREF|DecRef)\w*\((?:PyList_GET_ITEM|(?:self|\(\(\w+ \*\)\w+\))->_).*"
+)
+
+
+def make_thread_safe(library: Extension) -> None:
+    """Rewrite the C files so that no other thread can reach an object while the object is being freed.
+
+    Freeing can run any code, such as the end of a generator that closes a file, and so lets other threads run. mypyc
+    offers a freed generator or closure for reuse before it frees the variables in it, and frees the old value of an
+    attribute, of a closure's variable or of a list's item before it stores the new one.
+    """
+    if (installed := version("mypy")) != EXAMINED_MYPYC:
+        sys.exit(f"the modules need mypy {EXAMINED_MYPYC}, not {installed}: pip install -r images/compiler.lock")
+    for source in map(Path, library.sources):
+        code = OFFER_FOR_REUSE.sub("", source.read_text(encoding="utf-8"))
+        code = ASSIGNMENT_TO_ATTRIBUTE.sub(store_before_release, code)
+        code = ASSIGNMENT_TO_ITEM.sub(r"Py_SETREF(((PyListObject *)list)->ob_item[\1], value);", code)
+        if unsafe := UNSAFE.search(code):
+            sys.exit(f"{source} has a statement that is not safe with threads: {unsafe[0]}")
+        source.write_text(code, encoding="utf-8")
+
+
+def store_before_release(assignment: re.Match[str]) -> str:
+    attribute, release = assignment["attribute"], assignment["release"]
+    if "CPy_DECREF" not in release or release.startswith("if") != bool(assignment["end_of_if"]):
+        return assignment[0]  # freeing an integer runs no code, and `UNSAFE` reports an unknown form
+    store = f"__typeof__({attribute}) old_value = {attribute}; {attribute} = {assignment['new']};"
+    return f"{{ {store}\n    {release.replace(attribute, 'old_value')}    }}"
 
 
 class Headers:
@@ -135,6 +179,7 @@ def extensions() -> list[Extension]:
     # A warning means that the compiled code does something else than Python.
     if "warning:" in messages.getvalue():
         sys.exit("mypyc gave warnings")
+    make_thread_safe(built_extensions[0])
     if os.environ.get("MYPYC_REWRITE") == "1":
         isolate_modules(built_extensions[0])
     for extension in built_extensions:

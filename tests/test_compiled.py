@@ -5,12 +5,15 @@ from __future__ import annotations
 import ast
 import asyncio
 import tomllib
+from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
 
 import pytest
 
+from elastickv.kv.layers import Layer
+from elastickv.kv.merging import merged
 from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.compiled import IS_COMPILED
@@ -38,6 +41,26 @@ async def test_a_compiled_coroutine_can_be_cancelled() -> None:
     writing.cancel()
     with pytest.raises(asyncio.CancelledError):
         await writing
+
+
+def test_a_scan_that_begins_while_another_thread_abandons_one_is_whole() -> None:
+    """tests/test_compiled_threads.py has the other cases. This one shows that the build under test has the repair."""
+    pairs, scans = [(b"%03d" % number, b"value") for number in range(100)], []
+
+    def begin_scan(flushed):
+        scan = merged([Layer()], flushed, b"", b"", lambda _: None, reverse=False)
+        assert next(scan) == pairs[0]
+        return scan
+
+    def from_file():
+        try:
+            yield from pairs
+        finally:
+            with ThreadPoolExecutor(1) as other_thread:
+                scans.append(other_thread.submit(begin_scan, iter(pairs)).result())
+
+    begin_scan(from_file())
+    assert list(scans[0]) == pairs[1:]
 
 
 def outdated_types(tree: ast.AST) -> list[int]:

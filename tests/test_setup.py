@@ -70,3 +70,16 @@ def test_only_a_build_that_asks_for_it_rewrites(monkeypatch, value, is_rewritten
     monkeypatch.setattr(setup, "isolate_modules", Mock())
     setup.extensions()
     assert setup.isolate_modules.called == is_rewritten
+
+
+def test_an_unsafe_statement_of_an_unknown_form_stops_the_build(tmp_path):
+    source = tmp_path / "module.c"
+    source.write_text("CPy_DECREF(self->_value);\nlog();\nself->_value = tmp;\n")
+    with pytest.raises(SystemExit, match=r"not safe with threads: Py_DECREF\(self->_value\)"):
+        setup.make_thread_safe(Extension("g__mypyc", [str(source)]))
+
+
+def test_a_release_of_mypyc_that_nobody_has_examined_stops_the_build(monkeypatch):
+    monkeypatch.setattr(setup, "version", lambda _: "99.0")
+    with pytest.raises(SystemExit, match=r"not 99\.0: pip install -r images/compiler\.lock"):
+        setup.make_thread_safe(Extension("g__mypyc", []))
