@@ -13,6 +13,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, Final
 
+from elastickv.process import system_calls
+
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
@@ -44,7 +46,7 @@ class _SyncedInSteps(io.FileIO):
                 self._unsynced_bytes = 0
                 os.fsync(self.fileno())
             if sys.platform == "linux":  # this also starts to write the dirty pages, and does not wait for them
-                os.posix_fadvise(self.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+                system_calls.advise(self.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 @contextmanager

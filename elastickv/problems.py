@@ -113,6 +113,8 @@ class Code(StrEnum):
     SEARCH_UNAVAILABLE = auto()
     BACKLOG_GROWS = auto()
     WORK_LACKS_ROOM = auto()
+    PAGE_CACHE_UNSEEN = auto()
+    SYSTEM_CALL_FORBIDDEN = auto()
 
     # warnings of `doctor`
     RESTORE_UNFINISHED = auto()

@@ -775,6 +775,24 @@ _WARNINGS: Final = {
         ),
         more="See [background work and space](sizing.md#background-work-and-space).",
     ),
+    Code.PAGE_CACHE_UNSEEN: Entry(
+        "`the node cannot see the page cache, so each read of the disk delays all clients: …`",
+        "The node cannot tell which reads will wait for the disk, so it does not leave them to other threads. With "
+        "data larger than memory, or after a reboot, that also delays heartbeats, and can cause elections.",
+        (
+            Way("If the system call `mincore` is forbidden, allow it, and restart the node."),
+            Way("Otherwise use ext4 or XFS, and no sandbox with a kernel of its own, such as gVisor."),
+            Way("If the warning comes and goes, give the node more memory."),
+        ),
+        more="The [unit for systemd](guide.md#without-containers) allows all calls that a node needs.",
+    ),
+    Code.SYSTEM_CALL_FORBIDDEN: Entry(
+        "`the system call … is forbidden (…), so …`, `the system call … cannot be tried (…), so …`",
+        "The node runs under a seccomp filter, such as systemd's `SystemCallFilter`, and does without this call. "
+        "A child process tries each optional call when the node starts.",
+        (Way("Allow the call, and restart the node."),),
+        more="The [unit for systemd](guide.md#without-containers) allows all calls that a node needs.",
+    ),
     Code.DOUBTFUL_SETTING: Entry(
         "`the other members cannot reach the Redis listener at …`, "
         "`--raftBootstrapMembers is used only together with --raftBootstrap`, "

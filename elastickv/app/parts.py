@@ -29,6 +29,7 @@ from elastickv.observability.status import Facts, with_warnings
 from elastickv.observability.texts import size_text
 from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.problems import Code, Problem
+from elastickv.process import system_calls
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.database import Databases
@@ -74,7 +75,7 @@ class Parts:
         self.soundness = IntegrityMonitor(self.group, self.comparisons, settings.storage.compare_interval)
         self.hidden_space = HiddenSpace(self.group)
         self.warnings = [Problem(Code.DOUBTFUL_SETTING, text) for text in settings.warnings]
-        self.warnings += format_0.warnings(self.data_dir)
+        self.warnings += format_0.warnings(self.data_dir) + system_calls.warnings()
         self.control = GroupControl(self.group, shutdown, self.facts)
         self.relay = Relay(
             self.store, clock, self.transport.open_relay, rng.randbytes(8), settings.node.request_timeout
@@ -181,9 +182,10 @@ class Parts:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
         of_apis = self.redis.warnings() + self.dynamo.scheduler.warnings() + self.grpc.scheduler.warnings()
+        of_node = self.warnings + self._page_cache()
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
-            **with_warnings(self.soundness.facts(), self.warnings + of_apis + self._open_apis() + self._maxmemory()),
+            **with_warnings(self.soundness.facts(), of_node + of_apis + self._open_apis() + self._maxmemory()),
             "hidden_bytes": self.hidden_space.figures,
             "certificate_expires": expires,
             "certificate_renewal_due": self.tls.renewal_due if self.tls is not None else 0,
@@ -194,6 +196,10 @@ class Parts:
             "archivers": self.replica.archives.archivers(self.data_dir.cluster_id, self.control.steady_ms()),
             "atomic_transactions": True,
         }
+
+    def _page_cache(self) -> list[Problem]:
+        warning = self.replica.engine.page_cache_warning()
+        return [Problem(Code.PAGE_CACHE_UNSEEN, warning)] if warning else []
 
     def _maxmemory(self) -> list[Problem]:
         memory = self.redis.state.memory

@@ -21,6 +21,7 @@ from elastickv.console.cluster import Cluster
 from elastickv.drill.recording import FAULT, NOT_RECORDED, REPORT_JSON, RUN, append_event
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl
+from elastickv.process import system_calls
 from elastickv.process.tasks import cancel
 
 log = logging.getLogger(__name__)
@@ -81,7 +82,8 @@ class Drills:
             )
         finally:
             os.close(reading)
-        os.setpriority(os.PRIO_PROCESS, clients.pid, 10)  # the requests of other clients are more important
+        if "setpriority" not in system_calls.forbidden():
+            os.setpriority(os.PRIO_PROCESS, clients.pid, 10)  # the requests of other clients are more important
         changes = asyncio.create_task(self._change_leader(directory))
         try:
             output, _ = await clients.communicate()

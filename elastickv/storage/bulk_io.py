@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 from xxhash import xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
+from elastickv.process import system_calls
 from elastickv.storage.page_cache import CachedFile
 from elastickv.thresholds import THRESHOLDS
 
@@ -90,7 +91,7 @@ class BulkReader:
     def __init__(self, path: Path, pace: Pace) -> None:
         self.pace = pace
         self._file = path.open("rb", buffering=0)
-        os.posix_fadvise(self._file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        system_calls.advise(self._file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
         self._cache = CachedFile(path)
         self._direct = -1
         with suppress(OSError):  # some file systems do not offer this
@@ -110,7 +111,11 @@ class BulkReader:
     def cold_percent(self) -> int:
         """Estimate how much of the file is not in the page cache."""
         size = self.size_bytes()
-        return sum([not self._cache.has(size * percent // 100, 1) for percent in range(100)])
+        return sum([not self._is_cached(size * percent // 100, 1) for percent in range(100)])
+
+    def _is_cached(self, offset: int, size: int) -> bool:
+        """What the kernel does not tell counts as cold, because the way for cold data is safe for the clients."""
+        return self._cache.has(offset, size) and not self._cache.warning
 
     def read(self, offset: int, size: int) -> bytes:
         """Return `size` bytes, or fewer at the end of the file."""
@@ -120,7 +125,7 @@ class BulkReader:
 
     def _request(self, offset: int, size: int) -> bytes:
         self.pace.pause()
-        if self._cache.has(offset, size):
+        if self._is_cached(offset, size):
             return os.pread(self._file.fileno(), size, offset)
         began = time.perf_counter()
         data = self._read_directly(offset, size) or os.pread(self._file.fileno(), size, offset)
@@ -194,7 +199,7 @@ class Scratch:
         if self._descriptor < 0:
             with tempfile.TemporaryFile(dir=self._directory, suffix=".draft") as file:
                 self._descriptor = os.dup(file.fileno())
-            os.posix_fadvise(self._descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+            system_calls.advise(self._descriptor, 0, 0, os.POSIX_FADV_RANDOM)
         place = Place(self.size_bytes, len(block), xxh3_64_intdigest(block))
         rest = memoryview(block)
         while rest:
@@ -204,7 +209,7 @@ class Scratch:
             began = time.perf_counter()
             os.fdatasync(self._descriptor)
             self._pace.used_disk(began)
-            os.posix_fadvise(self._descriptor, self._synced_bytes, 0, os.POSIX_FADV_DONTNEED)
+            system_calls.advise(self._descriptor, self._synced_bytes, 0, os.POSIX_FADV_DONTNEED)
             self._synced_bytes = self.size_bytes
         return place
 
@@ -223,7 +228,7 @@ class Scratch:
         self._pace.used_disk(began)
         self._reads += 1
         if self._synced_bytes and not self._reads % _READS_BETWEEN_EVICTIONS:
-            os.posix_fadvise(self._descriptor, 0, self._synced_bytes, os.POSIX_FADV_DONTNEED)
+            system_calls.advise(self._descriptor, 0, self._synced_bytes, os.POSIX_FADV_DONTNEED)
         if xxh3_64_intdigest(block) != place.checksum:
             raise OSError(errno.EIO, f"a temporary file in {self._directory} has other bytes than were written")
         return block

@@ -10,8 +10,11 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+from elastickv.process import system_calls
+
 _XFS = 0x58465342
 _BTRFS = 0x9123683E
+_ZFS = 0x2FC12FC1
 _GET_FLAGS = 0x80086601
 """FS_IOC_GETFLAGS, which `lsattr` uses."""
 _NO_COPY_ON_WRITE = 0x00800000
@@ -64,8 +67,14 @@ def overwrites_in_place(path: Path) -> bool:
     return bool(int.from_bytes(flags[:4], sys.byteorder) & _NO_COPY_ON_WRITE)
 
 
+def is_zfs(path: Path) -> bool:
+    return _kind(path) == _ZFS
+
+
 def release_deleted(directory: Path) -> None:
     """Make the space of deleted files free now. Otherwise btrfs takes up to half a minute. Waits for the disk."""
+    if "syncfs" in system_calls.forbidden():
+        return
     descriptor = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
     try:
         _libc.syncfs(descriptor)

@@ -119,6 +119,9 @@ class LmdbEngine:
             self._cold_pages = self._environment.cold_pages(self._records.transaction, DATA)
         return self._cold_pages
 
+    def page_cache_warning(self) -> str:
+        return self._environment.page_cache_warning()
+
     def _without_memory(self, error: MemoryError) -> NotServing:
         """Report a MemoryError during a read, and return the error to raise. Most callers cannot undo what they have
         changed before the read, so the node stops serving, as it does after damage."""

@@ -32,6 +32,7 @@ import lmdb
 
 from elastickv.errors import Fault, KvError
 from elastickv.files import sync_path
+from elastickv.process import system_calls
 from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.durable import (
@@ -186,10 +187,15 @@ class LmdbEnvironment:
             page_bytes = transaction.stat(self.handle(database))["psize"]
             with self._replacing:
                 if self._cached_file is None and not self._closed:
-                    self._cached_file = CachedFile(self.directory / DATA_FILE)
+                    self._cached_file = CachedFile(self.directory / DATA_FILE, logger.warning)
                 return None if self._cached_file is None else ColdPages(self._cached_file, record, page_bytes)
         except (lmdb.Error, OSError):
             return None
+
+    def page_cache_warning(self) -> str:
+        """Return why `cold_pages` cannot find any; empty if it can."""
+        file = self._cached_file
+        return "" if file is None else file.warning
 
     def bulk_reader(self, pace: Pace) -> BulkReader:
         """Open the file of the present environment. Raises OSError, and KvError if it has been replaced."""
@@ -285,7 +291,8 @@ class LmdbEnvironment:
     def _allocate_reader_table(self) -> None:
         descriptor = os.open(self.directory / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         try:
-            os.posix_fallocate(descriptor, 0, READER_TABLE_BYTES)
+            if "fallocate" not in system_calls.forbidden():
+                os.posix_fallocate(descriptor, 0, READER_TABLE_BYTES)
         finally:
             os.close(descriptor)
 

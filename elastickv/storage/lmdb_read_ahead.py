@@ -19,6 +19,7 @@ from pathlib import Path
 from struct import error as StructError
 from typing import Final
 
+from elastickv.process import system_calls
 from elastickv.storage.lmdb_pages import PAGE_HEADER_BYTES, Database, nodes_of
 
 WINDOW_BYTES: Final = 16 << 20
@@ -56,7 +57,7 @@ class ReadAhead:
         Other reads of the disk may have to wait for a whole window."""
         with self._file.open("rb", buffering=0) as file:
             descriptor = file.fileno()
-            os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+            system_calls.advise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
             requests = self._requests(descriptor, start, window_bytes // _BATCHES)
             ahead = deque(key for key, _ in islice(requests, _BATCHES))
             for pair in pairs:
@@ -104,7 +105,7 @@ class ReadAhead:
             for first, end in _joined(run for _, run in batch):
                 for offset in range(first * page_bytes, min(end * page_bytes, file_bytes), _REQUEST_BYTES):
                     size = min(end * page_bytes - offset, _REQUEST_BYTES)
-                    os.posix_fadvise(descriptor, offset, size, os.POSIX_FADV_WILLNEED)
+                    system_calls.advise(descriptor, offset, size, os.POSIX_FADV_WILLNEED)
             yield batch
 
     def _read(self, descriptor: int, number: int) -> bytes:

@@ -27,12 +27,12 @@ import os
 import secrets
 import struct
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 import xxhash
 
+from elastickv.process import system_calls
 from elastickv.raft.types import Entry, EntryKind, HardState
 from elastickv.thresholds import THRESHOLDS
 
@@ -188,10 +188,9 @@ class Segment:
 
     def read_ahead(self, offset: int, size: int) -> None:
         """Let the kernel load this part of the file, without waiting for it."""
-        with suppress(OSError):  # the read itself reports it
-            # The kernel shortens a request to what the disk takes at once.
-            for start in range(offset, offset + size, _READ_AHEAD_PIECE_BYTES):
-                os.posix_fadvise(self._descriptor, start, _READ_AHEAD_PIECE_BYTES, os.POSIX_FADV_WILLNEED)
+        # The kernel shortens a request to what the disk takes at once.
+        for start in range(offset, offset + size, _READ_AHEAD_PIECE_BYTES):
+            system_calls.advise(self._descriptor, start, _READ_AHEAD_PIECE_BYTES, os.POSIX_FADV_WILLNEED)
 
     def first_number(self) -> int:
         """Return the number of the first intact record, or 0. Usually this reads only that record."""

@@ -7,24 +7,32 @@ LMDB reads through a memory map, so a page that is not cached stops the reading 
 from __future__ import annotations
 
 import ctypes
+import math
 import mmap
 import os
 import resource
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
+from elastickv.process import system_calls
+from elastickv.storage.file_systems import is_zfs
+
 _MAP_FAILED: Final = ctypes.c_void_p(-1).value
 _NO_ACCESS: Final = 0
 _UNSEEN_READS: Final = 64
-"""If so many reads in a row leave nothing in the page cache, the file system has a cache of its own, as ZFS has."""
+"""If so many reads in a row leave nothing in the page cache, the file system has a cache of its own."""
 _UNSEEN_SECONDS: Final = 600.0
 """The kernel is then not asked for this long. It may only have been very short of memory."""
+_ERROR_SECONDS: Final = 10.0
+"""After a call has failed, the kernel is not asked for this long."""
+_BEYOND_ANY_FILE: Final = 1 << 60
 _LOWEST_BIT: Final = bytes(number & 1 for number in range(256))
 
 # Unlike CDLL, PyDLL keeps the interpreter lock. These calls do not wait, and getting the lock back may take long.
-_libc: Final = ctypes.PyDLL(None)
+_libc: Final = ctypes.PyDLL(None, use_errno=True)
 _libc.mmap.restype = ctypes.c_void_p
 _libc.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int, ctypes.c_int, ctypes.c_int64]
 _libc.munmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t]
@@ -50,39 +58,76 @@ class Extent(NamedTuple):
 
 
 class CachedFile:
-    """A file and the kernel's cache of it. Where the kernel cannot tell, every part counts as cached."""
+    """A file and the kernel's cache of it. While the kernel cannot tell, every part counts as cached, so that its
+    reader does not wait for a load that changes nothing, and `warning` says why."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, on_warning: Callable[[str], object] | None = None) -> None:
+        """`on_warning` is called when `warning` gets a new text, on any thread."""
+        self.warning = ""
+        self._on_warning = on_warning
+        self._last_warning = ""
+        self._ask_again_at = 0.0
         self._descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-        with suppress(OSError):
-            os.posix_fadvise(self._descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+        system_calls.advise(self._descriptor, 0, 0, os.POSIX_FADV_RANDOM)
         self._address = 0
         self._mapped_bytes = 0
         """`mincore` needs a mapping. This one is never accessed, so it takes only address space."""
         self._unseen_reads = 0
-        self._loaded_at = 0.0
         self._vector = ctypes.create_string_buffer(1)
         self._buffer = ctypes.create_string_buffer(1)
+        if reason := self._lasting_obstacle(path):
+            self._stop_asking(reason, math.inf)
+
+    def _lasting_obstacle(self, path: Path) -> str:
+        if reason := system_calls.forbidden().get("mincore"):
+            return reason
+        if is_zfs(path):
+            return "ZFS has a cache of its own"
+        # Linux hides the cache of a file that the process may not write, and gVisor hides that of all files.
+        address = _libc.mmap(None, mmap.PAGESIZE, _NO_ACCESS, mmap.MAP_SHARED, self._descriptor, _BEYOND_ANY_FILE)
+        if address == _MAP_FAILED:
+            return ""  # `_map` reports this, if it fails too
+        is_hidden = not _libc.mincore(address, 1, self._vector) and self._vector.raw[0] & 1
+        _libc.munmap(address, mmap.PAGESIZE)
+        return "the kernel reports every page as cached" if is_hidden else ""
+
+    def _stop_asking(self, reason: str, seconds: float) -> None:
+        self._ask_again_at = time.monotonic() + seconds
+        warning = f"the node cannot see the page cache, so each read of the disk delays all clients: {reason}"
+        self.warning = warning
+        if self._on_warning is not None and warning != self._last_warning:
+            self._last_warning = warning
+            self._on_warning(warning)
+
+    def _note_error(self, call: str) -> None:
+        self._stop_asking(f"{call} has failed: {os.strerror(ctypes.get_errno())}", _ERROR_SECONDS)
 
     def contains(self, end: int) -> bool:
         """Whether the kernel can be asked about the file up to this offset."""
-        if self._unseen_reads >= _UNSEEN_READS:
-            if time.monotonic() < self._loaded_at + _UNSEEN_SECONDS:
+        if self.warning:
+            if time.monotonic() < self._ask_again_at:
                 return False
-            self._unseen_reads = 0
+            self.warning, self._unseen_reads = "", 0
         return end <= self._mapped_bytes or self._map(end)
 
     def has(self, offset: int, size: int) -> bool:
         """Whether this part can be read without the disk. Only for the event loop's thread."""
-        return not self.contains(offset + size) or self._is_resident(offset, size, self._vector)
+        if not self.contains(offset + size):
+            return True
+        is_resident = self._is_resident(offset, size, self._vector)
+        if is_resident is None:
+            self._note_error("mincore")
+            return True
+        return is_resident
 
-    def _is_resident(self, offset: int, size: int, vector: ctypes.Array[ctypes.c_char]) -> bool:
+    def _is_resident(self, offset: int, size: int, vector: ctypes.Array[ctypes.c_char]) -> bool | None:
+        """None if `mincore` has failed."""
         skipped = offset % mmap.PAGESIZE
         pages = -(-(skipped + size) // mmap.PAGESIZE)
         if pages != len(vector):
             vector = ctypes.create_string_buffer(pages)
         if _libc.mincore(self._address + offset - skipped, skipped + size, vector):
-            return True
+            return None
         return 0 not in vector.raw.translate(_LOWEST_BIT)
 
     def _map(self, end: int) -> bool:
@@ -92,6 +137,7 @@ class CachedFile:
         size = file_bytes + file_bytes // 8
         address = _libc.mmap(None, size, _NO_ACCESS, mmap.MAP_SHARED, self._descriptor, 0)
         if address == _MAP_FAILED:
+            self._note_error("mmap")
             return False
         self._unmap()
         self._address, self._mapped_bytes = address, size
@@ -119,9 +165,13 @@ class CachedFile:
         # An error is left to the read that needs the page.
         with suppress(OSError):
             os.pread(self._descriptor, size, offset)
-            is_seen = self._is_resident(offset, 1, ctypes.create_string_buffer(1))
-            self._unseen_reads = 0 if is_seen else self._unseen_reads + 1
-            self._loaded_at = time.monotonic()
+            if self.warning:
+                return
+            # On this thread, the call also fails while the event loop replaces the mapping.
+            is_unseen = self._is_resident(offset, 1, ctypes.create_string_buffer(1)) is False
+            self._unseen_reads = self._unseen_reads + 1 if is_unseen else 0
+            if self._unseen_reads >= _UNSEEN_READS:
+                self._stop_asking("what it reads from the file system does not stay in that cache", _UNSEEN_SECONDS)
 
     def close(self) -> None:
         descriptor, self._descriptor = self._descriptor, -1

@@ -70,8 +70,16 @@ def _report_if_locked(settings: Settings) -> bool:
 def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
     import logging
 
+    from elastickv.process import system_calls
+
     log = logging.getLogger(__name__)
-    for warning in (*settings.warnings, *settings.notes):
+    if system_calls.are_filtered():
+        # Libraries make calls that nobody has tried, and a process that a filter kills cannot say so afterwards.
+        log.info(
+            "a seccomp filter limits the system calls of this node; if the node ends with SIGSYS (exit code 159), "
+            "the filter forbids a call that it needs (docs/problems.md#a-node-ends-with-sigsys)"
+        )
+    for warning in (*settings.warnings, *settings.notes, *system_calls.warnings()):
         log.warning(warning)
     try:
         from elastickv.app import run

@@ -24,6 +24,7 @@ from typing import Final
 
 import xxhash
 
+from elastickv.process import system_calls
 from elastickv.raft.types import SnapshotMeta
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.base import SnapshotCheck, SnapshotSource
@@ -222,7 +223,7 @@ class IncomingFiles:
                 self._sync_file()
             written = os.pwrite(self._descriptor, data[: step - self._offset % step], self._offset)
             # This makes the kernel begin to write, so that the next sync has less to wait for.
-            os.posix_fadvise(self._descriptor, self._offset, written, os.POSIX_FADV_DONTNEED)
+            system_calls.advise(self._descriptor, self._offset, written, os.POSIX_FADV_DONTNEED)
             data = data[written:]
             self._offset += written
 

@@ -1,8 +1,11 @@
 """The walk that predicts LMDB's reads, judged by the kernel: after a fetch, LMDB itself must load no further page."""
 
+import ctypes
+import errno
 import mmap
 import os
 import tempfile
+import threading
 from contextlib import closing
 from itertools import islice
 from pathlib import Path
@@ -10,6 +13,8 @@ from random import Random
 
 import pytest
 
+from elastickv.storage import file_systems, page_cache
+from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_cold_pages import WHOLE_SCAN, ColdPages
 from elastickv.storage.lmdb_engine import LmdbEngine
@@ -141,5 +146,46 @@ def test_a_file_whose_reads_never_reach_the_page_cache_counts_as_cached_for_a_wh
         assert not cold.file.has(offset, 1)
         cold.file.load(offset, 1)
     assert cold.file.has(offset, 1)
-    cold.file._loaded_at -= 601
-    assert not cold.file.has(offset, 1)
+    assert cold.file.warning.endswith("does not stay in that cache")
+    cold.file._ask_again_at -= 601
+    assert (cold.file.has(offset, 1), cold.file.warning) == (False, "")
+
+
+@pytest.mark.parametrize("call", ["mincore", "mmap"])
+def test_a_call_that_fails_is_reported_once_and_repeated_later(cold, monkeypatch, call):
+    def fail(*_):
+        ctypes.set_errno(errno.ENOMEM)
+        return ctypes.c_void_p(-1).value
+
+    offset, warnings = cold.path.stat().st_size // 2, []
+    with closing(CachedFile(cold.path, warnings.append)) as file:
+        with monkeypatch.context() as patch:
+            patch.setattr(page_cache._libc, call, fail)
+            for _ in range(2):
+                assert file.has(offset, 1)
+                assert warnings == [file.warning]
+                file._ask_again_at -= 11
+        assert file.warning.endswith(f"delays all clients: {call} has failed: {os.strerror(errno.ENOMEM)}")
+        assert (file.has(offset, 1), file.warning) == (False, "")
+
+
+def report_all_as_cached(address, size, vector):
+    vector.raw = b"\1" * len(vector)
+    return 0
+
+
+@pytest.mark.parametrize(
+    ("owner", "name", "replacement", "reason"),
+    [
+        (page_cache._libc, "mincore", report_all_as_cached, "the kernel reports every page as cached"),
+        (file_systems, "_kind", lambda path: 0x2FC12FC1, "ZFS has a cache of its own"),
+    ],
+)
+def test_a_useless_answer_of_the_kernel_is_logged_at_once(state, monkeypatch, caplog, owner, name, replacement, reason):
+    monkeypatch.setattr(owner, name, replacement)
+    with closing(ColdState(state)) as cold:
+        assert cold.engine.page_cache_warning().endswith(reason)
+        assert caplog.messages == [cold.engine.page_cache_warning()]
+        assert cold.pages.of_key(KEYS[5]) == []
+        with closing(BulkReader(cold.path, Pace(threading.Event()))) as reader:
+            assert reader.cold_percent() == 100

@@ -14,6 +14,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
+from elastickv.process import system_calls
 from elastickv.storage.lmdb_samples import Sample, TreeSamples
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
 
@@ -111,7 +112,7 @@ def surveying(snapshot: LmdbSnapshot, now_ms: int, stop: threading.Event, rng: R
     with snapshot.tree_in_file() as tree, tree.file.open("rb", buffering=0) as file:
         if os.fstat(file.fileno()).st_ino != tree.inode:
             raise KvError(Fault.OVERLOAD, "the database is being replaced")
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        system_calls.advise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
         view = View(_SharedSnapshot(snapshot, check_stop), HybridClock(SystemClock()))
         view.writable, view.now_ms = False, now_ms
         yield Survey(view, TreeSamples(read_page, tree.database, rng), rng)
