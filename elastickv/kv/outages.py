@@ -18,7 +18,9 @@ from typing import Final
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
+from elastickv.network.held_input import HeldInput
 from elastickv.network.tcp_state import peer_state
+from elastickv.network.tls_input import TlsInput
 
 _log = logging.getLogger(__name__)
 
@@ -92,38 +94,59 @@ class Outages:
 
 
 class Presence:
-    """Finds out whether the client of a connection has left during an outage."""
+    """Decides for one connection whether its writes still begin."""
 
-    def __init__(self, outages: Outages) -> None:
+    def __init__(self, outages: Outages, held: HeldInput, on_held: Callable[[], None]) -> None:
+        """Input that the event loop does not deliver is added to `held`, and then `on_held` is called."""
         self.transport: asyncio.BaseTransport | None = None
+        """None before the client has connected, and after the connection is lost."""
         self._outages = outages
+        self._held = held
+        self._on_held = on_held
+        self._tls: TlsInput | None = None
         self._heard_at = -math.inf
         """When the client was last known to send. The kernel is asked only if an outage is newer."""
         self._is_backed_up = False
         """Whether the input may have waited at the client's machine since a pause, however new it is here."""
         self._request_bytes = 0
-        self._continues_request = False
 
-    def note_input(self, size_bytes: int, unfinished_bytes: int) -> None:
-        """Call this for each read of the socket. `unfinished_bytes` of an incomplete request have come before."""
-        self._continues_request = unfinished_bytes >= self._request_bytes > 0
-        self._request_bytes = unfinished_bytes + size_bytes
-        if size_bytes >= _BACKED_UP_BYTES and self._outages.draining_seconds():
-            self._is_backed_up = True
+    def attach(self, transport: asyncio.BaseTransport) -> None:
+        self.transport, self._tls = transport, TlsInput.of(transport)
+        if self._tls is not None:
+            self.note_input(0, 0)  # the first request may have come with the handshake
 
-    def has_left(self) -> bool:
-        """Return whether the client has closed the connection, and has sent nothing since the last outage."""
+    def note_input(self, size_bytes: int, unfinished_bytes: int) -> bool:
+        """Call this for each read of the socket. `unfinished_bytes` of an incomplete request have come before.
+
+        Returns whether the client is known not to have left. Otherwise ask `has_left` before a write begins."""
         outages = self._outages
+        continues_request = unfinished_bytes >= self._request_bytes > 0
+        self._request_bytes = unfinished_bytes + size_bytes
+        if size_bytes >= _BACKED_UP_BYTES and outages.draining_seconds():
+            self._is_backed_up = True
         outage_at = outages.last_at()
         if self._heard_at >= outage_at:
-            return False
+            return True
         peer = peer_state(self.transport)
         heard_at = outages.checked_at - peer.silent_seconds
-        is_draining = self._continues_request or heard_at < outages.resumed_at + _DRAIN_SECONDS
+        is_draining = continues_request or heard_at < outages.resumed_at + _DRAIN_SECONDS
         self._is_backed_up = self._is_backed_up and is_draining
-        if heard_at > outage_at and not self._is_backed_up:
-            self._heard_at = heard_at
+        if heard_at <= outage_at or self._is_backed_up:
+            return not peer.has_closed and self._tls is None
+        self._heard_at = heard_at
+        return True
+
+    def has_left(self) -> bool:
+        """Return whether the client has closed the connection, and has sent nothing since the last outage. All input so
+        far must have been parsed or held."""
+        if self._heard_at >= self._outages.last_at():
             return False
-        if peer.has_closed:
+        has_closed = peer_state(self.transport).has_closed
+        if has_closed:
             reached("a client has left during an outage")
-        return peer.has_closed
+        return has_closed
+
+    def _hold(self, data: bytes) -> None:
+        if data:
+            self._held.add(data)
+            self._on_held()

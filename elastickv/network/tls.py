@@ -19,6 +19,8 @@ from enum import Enum
 from pathlib import Path
 from typing import Any, Final, cast
 
+from elastickv.network.tls_input import ServerContext
+
 CIPHERS: Final = "ECDHE+AESGCM:ECDHE+CHACHA20"
 """The ciphers for TLS 1.2. All ciphers of TLS 1.3 are secure."""
 
@@ -154,7 +156,7 @@ class Tls:
         return {"ssl": self._clients, "server_hostname": self.node_name}
 
     def _server(self, port: Port) -> ssl.SSLContext:
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context = ServerContext(ssl.PROTOCOL_TLS_SERVER)
         self._load(context)
         context.verify_mode = _VERIFY_MODES[self.auth_clients]
         if port is not Port.HTTP and context.verify_mode is ssl.CERT_NONE:

@@ -10,6 +10,7 @@ import pytest
 
 from elastickv.clock import SystemClock
 from elastickv.kv.outages import Outages, Presence
+from elastickv.network.held_input import HeldInput
 from elastickv.network.tcp_state import peer_state
 from tests.kit.eventually import wait_until
 
@@ -44,9 +45,11 @@ class Node:
     def connect(self):
         client = self._stack.enter_context(socket.create_connection(self._listener.getsockname()))
         accepted = self._stack.enter_context(self._listener.accept()[0])
-        presence = Presence(self.outages)
+        presence = Presence(self.outages, HeldInput(), lambda: None)
         presence.transport = SimpleNamespace(is_closing=lambda: False, get_extra_info=lambda name: accepted)
         client.sendall(b"write")
+        accepted.recv(5)
+        presence.note_input(5, 0)
         return client, presence
 
 
@@ -80,6 +83,7 @@ def test_a_client_may_leave_at_any_time_until_it_sends_again(node):
     sending.sendall(b"another write")
     close(waiting, of_waiting)
     close(sending, of_sending)
+    assert of_sending.note_input(13, 0)
     assert (of_waiting.has_left(), of_sending.has_left()) == (True, False)
 
 

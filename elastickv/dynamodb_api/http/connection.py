@@ -87,12 +87,12 @@ class Connection(asyncio.Protocol):
         self._long = 0
         """The number of requests that wait for `LongRequests`. Later requests wait there, too, to keep their order."""
         self._transport: asyncio.Transport | None = None
-        self._presence = Presence(context.store.outages)
         self._congested = False
         """The client does not read its responses fast enough."""
         self.held = HeldInput()
         """Unparsed input that arrived while the client did not read its responses. Some clients only read after they
         have written everything."""
+        self._presence = Presence(context.store.outages, self.held, self._rest)
         self._discarded = 0
         self._buffered_bytes = 0
         """The bytes of incomplete requests, and of large requests that wait for their responses, for the memory
@@ -107,7 +107,7 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)  # uvloop's class does not inherit from asyncio.Transport
-        self._presence.transport = transport
+        self._presence.attach(transport)
         if peer := transport.get_extra_info("peername"):
             self._client = f"{peer[0]}:{peer[1]}"
         raw_socket = transport.get_extra_info("socket")

@@ -85,7 +85,6 @@ class Connection(asyncio.Protocol):
         self._stats = hub.state.stats
         self._store = hub.state.store
         self.transport: asyncio.Transport | None = None
-        self._presence = Presence(self._store.outages)
         self.backlog: deque[Entry] = deque()
         """Commands that were not executed yet."""
         self.output = output = Output(hub.sender, self)
@@ -100,6 +99,7 @@ class Connection(asyncio.Protocol):
         self._rules = ForwardingRules(hub.router, session)
         self.forwarder: Forwarder = RelayForwarder(hub, self, output, self._rules, self._general_loop)
         self.input = Input(hub, self, output, self.forwarder)
+        self._presence = Presence(self._store.outages, self.input.held, self._input_was_held)
         self._hot_loop = HotLoop(hub, session, output, commits, announcements, self.input.adjust_reading)
         self._reads = ClientReads(hub, self, self._hot_loop, self._general_loop)
         self._fast_path = True
@@ -128,7 +128,8 @@ class Connection(asyncio.Protocol):
             self.input.closed = True
             return
         stats.connections_received += 1
-        self.input.transport = self.output.transport = self._presence.transport = transport
+        self.input.transport = self.output.transport = transport
+        self._presence.attach(transport)
         session = self.session
         session.address = address_of(transport.get_extra_info("peername"))
         session.local_address = address_of(transport.get_extra_info("sockname"))
@@ -192,8 +193,8 @@ class Connection(asyncio.Protocol):
         self._stats.bytes_in += size
         self.session.bytes_in += size
         parser = self.input.parser
-        self._presence.note_input(size, self.input.unfinished)
-        fast = self._fast_path and self._store.serving and not (self._state.some_wait or self._presence.has_left())
+        is_present = self._presence.note_input(size, self.input.unfinished)
+        fast = is_present and self._fast_path and self._store.serving and not self._state.some_wait
         if fast and size <= self._state.single_command_bytes:
             argv = parser.parse_single(data)
             if argv is not None:
@@ -236,6 +237,10 @@ class Connection(asyncio.Protocol):
         else:
             self._receive(data, commands)
         self._state.budget.note(MAX_GROWTH * size)
+
+    def _input_was_held(self) -> None:
+        self._fast_path = False
+        self.wake()
 
     def _begin_with_search(self, data: bytes, commands: list[Words]) -> None:
         """Run the first command by itself, so that it may overtake other clients' writes, and then the others."""
