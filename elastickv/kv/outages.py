@@ -1,8 +1,10 @@
-"""Keeps a write from outliving its client.
+"""The rule for the writes of a client that leaves. The connections of Redis and DynamoDB ask their `Presence`.
 
-For example, a client sends `SET v 1` to a paused node, gives up, and writes `SET v 2` at another node. When the first
-node continues, the old command is still in its socket. So after an *outage*, in which a node was paused or cut off, the
-node begins a write only if its client is still connected. At other times, a client may send a write and close at once.
+A client may send a write and close at once. The write is executed, whatever it has to wait for.
+
+The exception is an *outage*, in which a node was paused or cut off. For example, a client sends `SET v 1` to a paused
+node, gives up, and writes `SET v 2` at another node. When the first node continues, the old command is still in its
+socket. So during and after an outage, the node begins a write only if its client is still connected.
 
 Decision: docs/decisions/0030-forwarding.md#writes-whose-client-has-left
 """
@@ -19,6 +21,7 @@ from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
 from elastickv.network.held_input import HeldInput
+from elastickv.network.no_client import NoClient
 from elastickv.network.tcp_state import peer_state
 from elastickv.network.tls_input import TlsInput
 
@@ -114,6 +117,22 @@ class Presence:
         self.transport, self._tls = transport, TlsInput.of(transport)
         if self._tls is not None:
             self.note_input(0, 0)  # the first request may have come with the handshake
+
+    def replace_client(self, protocol: asyncio.BaseProtocol, has_waiting_write: Callable[[], bool]) -> NoClient | None:
+        """Call this when the connection is lost, unless this node has ended it. If writes must still be executed,
+        return the transport with which `protocol` goes on, as after the end of its input."""
+        transport, self.transport = self.transport, None
+        if transport is None:
+            return None
+        if self._tls is not None:
+            self._hold(self._tls.decrypt())
+        if not has_waiting_write():
+            return None
+        if self.has_left():
+            self._outages.refuse_write()
+            return None
+        reached("a connection goes on without its client")
+        return NoClient(protocol)
 
     def note_input(self, size_bytes: int, unfinished_bytes: int) -> bool:
         """Call this for each read of the socket. `unfinished_bytes` of an incomplete request have come before.

@@ -121,6 +121,24 @@ class Connection(asyncio.Protocol):
         self._context.budget.note(self._own_bytes)
 
     def connection_lost(self, error: Exception | None) -> None:
+        transport = self._presence.replace_client(self, self._has_waiting_write) if self.is_open else None
+        if transport is None:
+            self._end()
+            return
+        self._transport = transport
+        self.eof_received()
+        self.resume_writing()
+
+    def _has_waiting_write(self) -> bool:
+        """Return whether a write may still have to be executed. The pipeline of a client that has stopped reading does
+        not count."""
+        if self._congested:
+            return False
+        if self._backlog != EMPTY or (self.held.size and self.phase < CLOSING):
+            return True
+        return any(exchange.route is None or exchange.route.write for exchange in self._outbox)
+
+    def _end(self) -> None:
         self._own_bytes = 0
         self._postponed = []
         self._context.connections.discard(self)
@@ -142,8 +160,8 @@ class Connection(asyncio.Protocol):
 
     def _drop_cold_reads(self) -> None:
         """A client that has closed its side has most likely left, so its reads must not keep the disk busy."""
-        writes = [exchange for exchange in self._outbox if exchange.route is not None and exchange.route.write]
-        if not writes and any(self._context.long_requests.waits_for_disk(caller) for caller in self._long_callers()):
+        waits_for_disk = any(self._context.long_requests.waits_for_disk(caller) for caller in self._long_callers())
+        if waits_for_disk and not self._has_waiting_write():
             self.abort()
         else:
             self._watch_cold_reads()

@@ -48,8 +48,9 @@ from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.footprint import MAX_GROWTH
+from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.link import ConnectionStats
-from elastickv.redis_api.execution.session import Session
+from elastickv.redis_api.execution.session import AwaitsDisk, Session
 from elastickv.thresholds import THRESHOLDS
 
 CLOSE_CHECK_SECONDS: Final = 0.1
@@ -144,6 +145,42 @@ class Connection(asyncio.Protocol):
         state.budget.note(self._own_bytes)
 
     def connection_lost(self, error: Exception | None) -> None:
+        if not self._goes_on_without_client():
+            self._end()
+
+    def _goes_on_without_client(self) -> bool:
+        """If writes must still be executed (`kv.outages`), go on as after the end of the input, and return True."""
+        if self.input.closed or self.session.closing or self.session.peer is not None:
+            return False
+        transport = self._presence.replace_client(self, self._has_waiting_write)
+        if transport is None:
+            return False
+        self.transport = self.input.transport = self.output.transport = transport
+        self.resume_writing()
+        if not self.input.ended:
+            self.eof_received()
+        return True
+
+    def _has_waiting_write(self) -> bool:
+        """Return whether a command that is more than a read may still have to be executed. Blocking commands do not
+        count, because their elements would be lost. Nor does the pipeline of a client that has stopped reading."""
+        blocked, rules = self.session.blocked, self._rules
+        if self.output.paused or type(blocked) is BlockedClient or self.forwarder.waits_for_keys:
+            return False
+        if self.input.held.size or self.input.parser.waiting or self.forwarder.has_unanswered_write:
+            return True
+        if isinstance(blocked, (AwaitsDisk, Suspended)) and rules.outlives_client(blocked.original):
+            return True
+        if any(
+            replies.wrote or replies.retry for replies in self.output.outbox
+        ):  # a new leader may have to repeat them
+            return True
+        for entry in self.backlog:
+            if isinstance(entry, Transaction) or (isinstance(entry, list) and rules.outlives_client(entry)):
+                return True
+        return False
+
+    def _end(self) -> None:
         self._stop()
         self._own_bytes = 0
         session = self.session
@@ -278,6 +315,8 @@ class Connection(asyncio.Protocol):
 
     def advance(self) -> None:
         """Execute or forward the commands of the backlog, as far as that is possible now."""
+        if self._presence.transport is None and not (self.input.closed or self._has_waiting_write()):
+            self.abort()  # the client has gone, and only reads are left
         if self.output.has_pushes:
             self.output.release_pushes()
         backlog = self.backlog

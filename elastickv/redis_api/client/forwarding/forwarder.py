@@ -69,6 +69,11 @@ class Forwarder:
         """The next reply is to a blocking command."""
 
     @property
+    def has_unanswered_write(self) -> bool:
+        """Whether the unanswered commands may include a write."""
+        return self.unanswered
+
+    @property
     def between_replies(self) -> bool:
         """No reply of the leader has been passed on only in part."""
         return True

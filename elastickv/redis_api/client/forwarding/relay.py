@@ -96,6 +96,10 @@ class RelayForwarder(Forwarder):
     def waits_for_keys(self) -> bool:
         return bool(self._commands) and self._request.patient
 
+    @property
+    def has_unanswered_write(self) -> bool:
+        return bool(self._commands) and self._request.write
+
     def held_bytes(self) -> int:
         return of_commands(self._commands) + (0 if self.encoded is None else len(self.encoded[1]))
 

@@ -141,6 +141,11 @@ class ForwardingRules:
         route = self._router.get(argv)
         return route is not None and (route.readonly or route.is_local(argv) or Flag.REPEATABLE in route.command.flags)
 
+    def outlives_client(self, argv: Words) -> bool:
+        """Whether the command is executed although nobody can read its reply."""
+        route = self._router.get(argv)
+        return route is not None and not route.readonly and not self.blocks(argv)
+
     def waiting_seconds(self, argv: Words) -> float:
         """Return the timeout of a command that may wait for data, and otherwise 0."""
         return self._wait_seconds(argv) or 0.0
