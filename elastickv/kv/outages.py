@@ -33,6 +33,8 @@ _DRAIN_SECONDS = 0.25
 """After a pause, what the clients have sent meanwhile arrives and is read within this time."""
 _BACKED_UP_BYTES: Final = 32 << 10
 """A read of this size may have emptied a full socket, behind which more input has waited at the client's machine."""
+_AHEAD_BYTES: Final = 1 << 20
+"""A connection that holds so much input does not look for the end of TLS behind it. No socket holds as much."""
 _LOG_SECONDS: Final = 10.0
 
 
@@ -160,10 +162,22 @@ class Presence:
         far must have been parsed or held."""
         if self._heard_at >= self._outages.last_at():
             return False
-        has_closed = peer_state(self.transport).has_closed
+        has_closed = peer_state(self.transport).has_closed or self._has_ended_tls()
         if has_closed:
             reached("a client has left during an outage")
         return has_closed
+
+    def _has_ended_tls(self) -> bool:
+        """Read ahead, and return whether the input ends with close_notify. Clients on asyncio send only that, and keep
+        their socket until they get an answer."""
+        tls, transport = self._tls, self.transport
+        if tls is None or transport is None:
+            return False
+        if self._held.size < _AHEAD_BYTES:
+            self._hold(tls.read(transport))
+        if tls.has_ended:  # the event loop may never see this end
+            asyncio.get_running_loop().call_soon(transport.close)
+        return tls.has_ended
 
     def _hold(self, data: bytes) -> None:
         if data:
