@@ -40,6 +40,8 @@ class ClientConnection(Holder, Protocol):
     @property
     def held(self) -> HeldInput: ...
 
+    def has_left(self) -> bool: ...
+
     def refuse_incomplete(self) -> None: ...
 
     def long_request_ended(self, exchange: Exchange, result: bytes | Exception | None, on_follower: bool) -> None: ...
@@ -182,6 +184,9 @@ class _Carried:
     def is_waiting(self) -> bool:
         return not self.future.done()
 
+    def has_left(self) -> bool:
+        return False  # the other node cancels its call then
+
     def wrap(self, encoded: bytes) -> bytes:
         return encoded
 
@@ -218,6 +223,10 @@ class LongRequest:
 
     def is_waiting(self) -> bool:
         return self._connection.is_open
+
+    def has_left(self) -> bool:
+        route = self._exchange.route
+        return route is not None and route.write and self._connection.has_left()
 
     def wrap(self, encoded: bytes) -> bytes:
         return ok_response(encoded, self._exchange.request, self._exchange.content_type)

@@ -42,6 +42,9 @@ class Caller(Protocol):
     def is_waiting(self) -> bool:
         """Whether the caller still wants the result. If not, the request is aborted."""
 
+    def has_left(self) -> bool:
+        """Whether the request is a write that must not begin any more (`kv.outages`). It ends with `not_executed`."""
+
     def wrap(self, encoded: bytes) -> bytes:
         """Create the result from the JSON of the response. This is a part of the request, and may pause."""
 
@@ -206,7 +209,7 @@ class _Postponed:
             self._repeat(False)
 
     def _repeat(self, may_execute: bool) -> None:
-        if not (may_execute and self.caller.is_waiting()):
+        if not (may_execute and self.caller.is_waiting()) or self.caller.has_left():
             self.finish(None)
             return
         requests = self.requests
@@ -265,6 +268,7 @@ class _Request(Job):
         self._exchange = postponed.exchange
         self._caller = postponed.caller
         self._pace = Pace(requests.jobs.stopwatch_ns)
+        self._is_unwanted = False
         self.restartable = not self.writes
 
     def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
@@ -284,7 +288,8 @@ class _Request(Job):
     def enter(self) -> None:
         self._pace.others_cpu += thread_time()
         self.jobs.view.now_ms = self._requests.clock.wall_ms()
-        if not self._caller.is_waiting():
+        if not self._caller.is_waiting() or (not self.slices and self._caller.has_left()):
+            self._is_unwanted = True
             self.abort(KvError(Fault.SHUTTING_DOWN))
 
     def leave(self) -> None:
@@ -318,7 +323,7 @@ class _Request(Job):
         postponed = self._postponed
         postponed.job = None
         result = self.result if fault is None else fault
-        if cannot_serve or not self._caller.is_waiting():
+        if cannot_serve or self._is_unwanted or not self._caller.is_waiting():
             postponed.finish(None)
         elif was_dropped:  # the request has read writes that were dropped
             postponed.leading = True

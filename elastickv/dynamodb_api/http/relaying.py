@@ -145,6 +145,9 @@ class _Long:
     def is_waiting(self) -> bool:
         return not self._incoming.follower.link.closed
 
+    def has_left(self) -> bool:
+        return False  # the follower has decided that
+
     def wrap(self, encoded: bytes) -> bytes:
         return encoded
 
