@@ -159,6 +159,7 @@ class Listener:
                     ssl_shutdown_timeout=math.inf,
                 )
                 self._shutdown.watch(transport)
+                _acknowledge(transport)
             else:
                 await self._loop.connect_accepted_socket(self._protocol, connection)
         except OSError as error:
@@ -186,6 +187,14 @@ class Listener:
         if now - self._reported_at >= REPORT_SECONDS:
             self._reported_at = now
             log.warning("a client was refused: %s", reason, extra={"client": str(address[0]), "port": self._port})
+
+
+def _acknowledge(transport: asyncio.BaseTransport) -> None:
+    """Acknowledge the end of a handshake at once. No session ticket does that, and a client without TCP_NODELAY would
+    hold its first request back for 40 ms."""
+    connection = None if transport.is_closing() else transport.get_extra_info("socket")
+    if connection is not None and connection.fileno() >= 0:  # TLS reports a closed socket a little later
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
 
 
 def _bind(host: str, port: int, backlog: int) -> list[socket.socket]:

@@ -161,6 +161,10 @@ class Tls:
         context.verify_mode = _VERIFY_MODES[self.auth_clients]
         if port is not Port.HTTP and context.verify_mode is ssl.CERT_NONE:
             context.verify_mode = ssl.CERT_OPTIONAL  # other nodes connect to this port, too
+        if port is not Port.NODES:
+            # TLS 1.3 sends its session tickets after the handshake. If the client has sent a write and closed by then,
+            # the sending fails, and the event loop closes the socket with the write in it.
+            context.num_tickets = 0
         if port.value:
             context.set_alpn_protocols([port.value])
         return context
