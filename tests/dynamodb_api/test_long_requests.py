@@ -119,10 +119,14 @@ async def test_a_long_write_is_forwarded_when_the_leadership_is_lost(node: Node)
     assert await node.numbers() == [1] * 20
 
 
-async def test_the_long_write_of_a_client_that_has_gone_is_dropped(node: Node) -> None:
+@pytest.mark.parametrize("is_aborted", [False, True])
+async def test_a_long_write_goes_on_unless_the_node_has_ended_its_connection(node: Node, is_aborted: bool) -> None:
     client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
+    if is_aborted:
+        client.abort = lambda: None
+        client.connection.abort()
     client.connection.connection_lost(None)
-    assert await node.numbers() == [0] * 20
+    assert await node.numbers() == [0 if is_aborted else 1] * 20
 
 
 async def test_items_do_not_expire_during_a_long_write(node: Node) -> None:

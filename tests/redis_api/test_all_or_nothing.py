@@ -464,11 +464,15 @@ async def test_commands_for_the_node_do_not_see_later_ones(other, commands, end)
     assert (await output(other, "MULTI", *commands, "EXEC")).endswith(end.replace(b" ", b"\r\n") + b"\r\n")
 
 
-async def test_a_client_that_has_gone_before_its_commit_is_not_subscribed(client, node):
+@pytest.mark.parametrize("is_aborted", [False, True])
+async def test_a_client_that_has_gone_before_its_commit_is_not_subscribed(client, node, is_aborted):
     node.store.hold = True
     client.send("MULTI", "SET a 1", "CONFIG SET timeout 9", "SUBSCRIBE a", "EXEC")
+    if is_aborted:
+        client.connection.abort()
     client.connection.connection_lost(None)
     node.store.tickets[0].release()
+    await until_idle()
     assert (DirectClient(node).run("PUBSUB", "NUMSUB", "a"), node.server.state.limits.timeout_seconds) == ([b"a", 0], 9)
 
 

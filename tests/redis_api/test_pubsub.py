@@ -105,9 +105,10 @@ async def test_a_message_is_published_after_its_client_has_disconnected(
     raw = other.writer.get_extra_info("socket")
     raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not an end
     other.abort()
-    await eventually(lambda: len(node.server.hub.clients) == 1)
+    await eventually(lambda: any(session.link.input.ended for session in node.server.hub.clients.values()))
     node.store.tickets[0].release()
     await client.expect("*3 $7 message $1 c $1 x")
+    await eventually(lambda: len(node.server.hub.clients) == 1)
 
 
 async def test_a_message_of_a_retried_command_is_published_once(

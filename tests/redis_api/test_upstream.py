@@ -159,6 +159,7 @@ async def test_a_node_that_stops_leaves_no_task_of_a_client(node, client, waits_
     client.send("ACL SETUSER u on")
     if waits_for == "copy":
         (await opened(client)).data_received(OK)
+    client.connection.abort()
     client.connection.connection_lost(None)
     node.server.hub.stop()
     await until_idle()
