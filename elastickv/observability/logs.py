@@ -105,7 +105,7 @@ class ThreadedHandler(logging.Handler):
     def __init__(self, stream: TextIO, *, lines: int = QUEUE_LINES) -> None:
         super().__init__()
         self._stream = stream
-        self._queue: queue.SimpleQueue[str | None] = queue.SimpleQueue()
+        self._queue: queue.SimpleQueue[str | threading.Event | None] = queue.SimpleQueue()
         self._max_lines = lines
         self._dropped = 0
         self._thread = threading.Thread(target=self._write, name="log writer", daemon=True)
@@ -123,6 +123,11 @@ class ThreadedHandler(logging.Handler):
         except Exception:
             self.handleError(record)
 
+    def wait_until_written(self) -> None:
+        written = threading.Event()
+        self._queue.put(written)
+        written.wait(CLOSE_SECONDS)
+
     def close(self) -> None:
         """Write the remaining lines, for at most `CLOSE_SECONDS`."""
         self._queue.put(None)
@@ -132,6 +137,10 @@ class ThreadedHandler(logging.Handler):
     def _write(self) -> None:
         while (line := self._queue.get()) is not None:
             try:
+                if isinstance(line, threading.Event):
+                    self._stream.flush()
+                    line.set()
+                    continue
                 self._stream.write(line + "\n")
                 if self._queue.empty():
                     self._stream.flush()
@@ -171,6 +180,10 @@ class Logging:
         # asyncio's debug messages ("Using selector", slow callbacks) are not about the node.
         logging.getLogger("asyncio").setLevel(logging.WARNING)
         logging.captureWarnings(True)
+
+    def wait_until_written(self) -> None:
+        """Wait for at most `CLOSE_SECONDS` until the lines so far are written. Not for the event loop."""
+        self._handler.wait_until_written()
 
     def __enter__(self) -> Logging:
         return self

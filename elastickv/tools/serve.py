@@ -8,6 +8,7 @@ from functools import partial
 
 from elastickv.config import FLAGS, Settings, UsageError, flags_of, load, read_command_line, settings_of
 from elastickv.config.settings import CheckSettings
+from elastickv.process import system_calls
 from elastickv.tools.frame import FAILED, OK, Failure, Show, require_linux, to_stderr, version
 
 
@@ -40,6 +41,8 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
     if _report_if_locked(settings):
         return FAILED
 
+    import logging
+
     from elastickv.observability import audit
     from elastickv.observability.logs import Logging
 
@@ -48,7 +51,14 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
             audit.open_file(settings.log.audit_file, settings.raft.id)
         except OSError as error:
             raise UsageError(f'--auditLogFile: "{error.filename}" cannot be written: {error.strerror}') from None
-    with Logging(settings.log.format, settings.log.level, node=settings.raft.id):
+    with Logging(settings.log.format, settings.log.level, node=settings.raft.id) as logs:
+        if system_calls.are_filtered():
+            # Libraries make calls that nobody has tried, and a process that a filter kills cannot say so afterwards.
+            logging.getLogger(__name__).info(
+                "a seccomp filter limits the system calls of this node; if the node ends with SIGSYS (exit code 159), "
+                "the filter forbids a call that it needs (docs/problems.md#a-node-ends-with-sigsys)"
+            )
+            logs.wait_until_written()
         return _run(settings, partial(load, line.texts, environment))
 
 
@@ -70,15 +80,7 @@ def _report_if_locked(settings: Settings) -> bool:
 def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
     import logging
 
-    from elastickv.process import system_calls
-
     log = logging.getLogger(__name__)
-    if system_calls.are_filtered():
-        # Libraries make calls that nobody has tried, and a process that a filter kills cannot say so afterwards.
-        log.info(
-            "a seccomp filter limits the system calls of this node; if the node ends with SIGSYS (exit code 159), "
-            "the filter forbids a call that it needs (docs/problems.md#a-node-ends-with-sigsys)"
-        )
     for warning in (*settings.warnings, *settings.notes, *system_calls.warnings()):
         log.warning(warning)
     try:

@@ -80,9 +80,11 @@ def test_a_node_and_subcommands_do_without_the_optional_calls(make_cluster, tmp_
     assert node.stop() == 0
 
 
-def test_a_node_that_is_killed_for_another_call_has_said_what_that_means(make_cluster):
+@pytest.mark.parametrize("calls", [["listen"], ["pipe2"]], ids=["listen", "child processes"])
+def test_a_node_that_is_killed_for_another_call_has_said_what_that_means(make_cluster, calls):
+    """The pipes to the child that tries the calls come directly after the message."""
     (node,) = make_cluster(1, started=False).nodes
-    node.launcher = forbidding(["listen"], "SIGSYS")
+    node.launcher = forbidding(calls, "SIGSYS")
     node.start()
     assert node.wait(120) == -signal.SIGSYS
     assert "if the node ends with SIGSYS (exit code 159), the filter forbids a call" in node.log_text()

@@ -128,7 +128,7 @@ def test_upgrade(make_cluster: ClusterFactory, next_release: Path, capsys: pytes
     n3.start()
     assert n3.wait(60) != 0
     refusal = f"has the format version {NEXT}, and release "
-    lines = [line for line in n3.log_text()[before:].splitlines() if line]
+    lines = [line for line in n3.log_text()[before:].splitlines() if line and "seccomp" not in line]  # as in Docker
     assert [refusal in line for line in lines] == [True], lines
     assert "; use release 99." in lines[0]
     change(n3, next_release)
