@@ -300,11 +300,12 @@ bench-releases: $(READY) ## compare the instructions of typical requests with th
 	@$(PYTHON) -m tests.bench.releases
 
 .PHONY: bench-check
-bench-check: $(READY) ## fail if a request costs more than its baseline, or if a command pauses a node for 250 ms
+bench-check: $(READY) ## fail if a request costs more than its baseline, a command pauses a node for 250 ms, or a test exceeds its limit on time
 	@$(PYTHON) -m tests.bench.releases --measures instructions
 	@$(PYTHON) -m tests.bench.growth --baselines-only
 	@$(PYTHON) -m tests.bench.pauses_at_limits --through-follower
 	@$(PYTHON) -m tests.bench.pauses_at_limits
+	@$(PYTHON) -m tests.bench.time_limits
 
 .PHONY: bench-details
 bench-details: $(READY) ## measure the CPU time per request in parts of a node; BENCHMARKS="bench_resp bench_writes"

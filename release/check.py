@@ -78,7 +78,7 @@ def all_parts() -> list[Part]:
 
     return [
         target("test"),
-        target("bench-check", *HOSTING, *MANUAL, *TEST_FILES, *ANSIBLE, "molecule", "release"),
+        target("bench-check", *HOSTING, *MANUAL, *ANSIBLE, "molecule", "release"),
         target("bench-page", *HOSTING, *MANUAL, *TEST_FILES, "molecule", "release"),
         target("test-rest"),
         target("test-slow", *HOSTING),

@@ -108,7 +108,7 @@ def restored_thresholds() -> Iterator[None]:
 
 @pytest.fixture
 def report_time(request: pytest.FixtureRequest) -> Callable[..., None]:
-    """Hands seconds and their limit to `tests.bench.time_limits`. They never make the test fail."""
+    """Hands seconds and their limit to `tests.bench.time_limits`, so they fail `make bench-check`, not the test."""
     return lambda seconds, *, limit, what="": request.node.user_properties.append((what, (seconds, limit)))
 
 

@@ -155,4 +155,4 @@ def test_many_stars_cost_no_more_than_pattern_times_string(report_time) -> None:
     started = time.process_time()
     assert not matches(b"a*" * 60 + b"b", b"a" * 5000)
     assert not matches(b"*a" * 60 + b"?" * 40 + b"b", b"a" * 5000)
-    report_time(time.process_time() - started, limit=10)
+    report_time(time.process_time() - started, limit=1)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import time
+import tracemalloc
 
 import pytest
 from hypothesis import given, settings
@@ -239,24 +240,29 @@ def test_a_header_with_a_large_length_allocates_no_memory() -> None:
     assert (len(parser._argv), len(parser._chunks)) == (0, 1)
 
 
-def test_big_values_take_linear_time(report_time) -> None:
-    size = 32 << 20
+@pytest.mark.parametrize("size", [1 << 20, 8 << 20], ids=["joined at once", "built in steps"])
+def test_the_chunks_of_a_big_value_are_not_copied_again_and_again(size: int) -> None:
+    """Each copy allocates memory. A parser that joined its input at each chunk would allocate 32 or 256 values."""
     chunk = b"v" * 16384
-    parser = Parser()
-    parser.feed(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % size)
-    started = time.process_time()
-    for _ in range(size // len(chunk)):
-        assert parser.feed(chunk) == []
-    [[name, value]] = parser.feed(b"\r\n")
-    report_time(time.process_time() - started, limit=10)
-    assert (name, len(value)) == (b"ECHO", size)
+    parser, commands, allocated = Parser(), [], 0
+    tracemalloc.start()
+    try:
+        for data in (b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % size, *[chunk] * (size // len(chunk)), b"\r\n"):
+            tracemalloc.reset_peak()
+            before, _ = tracemalloc.get_traced_memory()
+            commands += parser.feed(data)
+            allocated += tracemalloc.get_traced_memory()[1] - before
+    finally:
+        tracemalloc.stop()
+    assert [(name, len(value)) for name, value in commands] == [(b"ECHO", size)]
+    assert size <= allocated < 3 * size
 
 
 def test_values_with_line_ends_take_linear_time(report_time) -> None:
     command = encode_command([b"SET", b"key", b"line\r\nline"])
     started = time.process_time()
     assert len(Parser().feed(command * 20_000)) == 20_000
-    report_time(time.process_time() - started, limit=10)
+    report_time(time.process_time() - started, limit=1)
 
 
 @settings(max_examples=30)

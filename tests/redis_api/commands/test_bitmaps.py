@@ -267,7 +267,7 @@ def test_large_strings_are_quick(redis: DirectClient, report_time) -> None:
     assert redis.run("BITOP", "XOR", "d", "k", "ones") == size
     assert redis.run("BITOP", "NOT", "d", "d") == size
     assert redis.run("BITFIELD", "ones", "GET", "u8", 80) == [255]
-    report_time(time.process_time() - started, limit=20)
+    report_time(time.process_time() - started, limit=1)
 
 
 def test_long_strings_of_different_lengths() -> None:

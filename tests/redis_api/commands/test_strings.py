@@ -409,7 +409,7 @@ def test_lcs_of_the_largest_strings_is_fast(one: int, other: int, report_time) -
     second = (b"hgfedcba" * (other // 8 + 1))[:other]
     started = time.process_time()
     pieces = lcs.pieces(first, second)
-    report_time(time.process_time() - started, limit=10)
+    report_time(time.process_time() - started, limit=1)
     assert sum(piece.length for piece in pieces) == lcs.length(first, second)
 
 
