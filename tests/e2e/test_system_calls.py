@@ -80,6 +80,28 @@ def test_a_node_and_subcommands_do_without_the_optional_calls(make_cluster, tmp_
     assert node.stop() == 0
 
 
+RARE_WORK = """
+import asyncio, pathlib, sys
+from elastickv.console.drills import Drills
+from elastickv.errors import KvError
+from elastickv.storage.file_systems import release_deleted
+
+release_deleted(pathlib.Path(sys.argv[1]))
+drills = Drills(None, None, None)
+drills._command = lambda *_: ["echo", "the clients have run"]
+drills._change_leader = lambda directory: asyncio.sleep(0)
+try:
+    asyncio.run(drills._drill(pathlib.Path(sys.argv[1]), "", ""))
+except KvError as error:
+    print(error.message)
+"""
+
+
+def test_drills_and_the_release_of_space_do_without_their_calls(tmp_path):
+    launcher = forbidding(["syncfs", "setpriority"], "SIGSYS")
+    assert run(*launcher, sys.executable, "-c", RARE_WORK, tmp_path) == "the clients have run\n"
+
+
 @pytest.mark.parametrize("calls", [["listen"], ["pipe2"]], ids=["listen", "child processes"])
 def test_a_node_that_is_killed_for_another_call_has_said_what_that_means(make_cluster, calls):
     """The pipes to the child that tries the calls come directly after the message."""
