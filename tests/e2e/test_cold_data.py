@@ -6,11 +6,12 @@ import pytest
 
 from tests.bench.cold import loads
 from tests.bench.cold.cluster import ColdCluster
-from tests.bench.cold.data import Counts
 from tests.kit.clusters.cgroups import NoCgroup
 from tests.kit.delayed_disk import NoDisk
+from tests.kit.large_data.contents import Counts
+from tests.kit.large_data.states import kept_state
 
-COUNTS = Counts(strings=4000, hashes=4, documents=300, partitions=40, raw_keys=20, jobs=100)
+COUNTS = Counts(4000, largest_value_bytes=8000, large_hashes=4, documents=300, partitions=40, raw_keys=20, jobs=100)
 LOADS = [
     "MGET of 1,000 keys, one client",
     "GET, 50 clients of a follower",
@@ -26,13 +27,13 @@ LOADED = "elastickv_storage_reads_total"
 BLOCKING = "elastickv_storage_blocking_reads_total"
 
 
-def test_cold_data_cause_no_election_and_are_not_read_on_the_event_loop(make_cluster):
+def test_cold_data_cause_no_election_and_are_not_read_on_the_event_loop(make_cluster, tmp_path):
     """One MGET needs the disk for over ten seconds, so a node that waited for it would lose its leadership."""
     cluster = make_cluster(started=False)
-    nodes = ColdCluster(cluster, COUNTS, read_milliseconds=10)
+    state = kept_state(tmp_path / "state", COUNTS, make_cluster(1, started=False))
+    nodes = ColdCluster(cluster, state, read_milliseconds=10)
     with ExitStack() as stack:
         try:
-            nodes.fill()
             stack.enter_context(nodes.running())
         except (NoCgroup, NoDisk) as error:
             pytest.skip(str(error))

@@ -23,15 +23,6 @@ class NoDisk(Exception):
     """This user may not create devices or mount them."""
 
 
-class Disk:
-    def __init__(self, device: str) -> None:
-        self._statistics = Path("/sys/block", Path(device).name, "stat")
-
-    def reads(self) -> int:
-        """The number of reads that the disk has served."""
-        return int(self._statistics.read_text().split()[0])
-
-
 def _run(name: str, *arguments: object) -> str:
     command = [program(name), *map(str, arguments)]
     return subprocess.run(
@@ -46,18 +37,18 @@ def create_image(image: Path, size: int) -> None:
 
 
 @contextmanager
-def mounted(image: Path, directory: Path, read_milliseconds: int) -> Iterator[Disk]:
-    """Mount the image with nothing in the page cache. With 0 milliseconds, it is as fast as the disk beneath it."""
+def mounted(image: Path, directory: Path, read_milliseconds: int) -> Iterator[Path]:
+    """Mount the image with nothing in the page cache. The result is the device."""
     if os.geteuid() or not all(os.access(device, os.W_OK) for device in ("/dev/fuse", "/dev/loop-control")):
         raise NoDisk("this user may not mount file systems")
     directory.mkdir(exist_ok=True)
     with ExitStack() as stack:
-        file = stack.enter_context(_delayed(image, read_milliseconds)) if read_milliseconds else image
+        file = stack.enter_context(_delayed(image, read_milliseconds))
         device = _run("losetup", "--find", "--show", "--direct-io=on", file)
         stack.callback(_run, "losetup", "--detach", device)
         _run("mount", "-t", "ext4", device, directory)
         stack.callback(wait_until, lambda: _is_unmounted(directory))
-        yield Disk(device)
+        yield Path(device)
 
 
 def _is_unmounted(directory: Path) -> bool:

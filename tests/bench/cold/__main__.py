@@ -10,10 +10,11 @@ from pathlib import Path
 from tests.bench import cold
 from tests.bench.cold import loads
 from tests.bench.cold.cluster import ColdCluster, Result
-from tests.bench.cold.data import Counts
 from tests.bench.comparing.report import number
 from tests.bench.compiled_nodes import compile_nodes, nodes_of
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.large_data.contents import Counts
+from tests.kit.large_data.states import kept_state
 
 HEADING = (
     "load",
@@ -26,7 +27,16 @@ HEADING = (
     "elections",
 )
 _ADDRESS = "127.87.0.11"
-"""Always the same, because kept data contain the addresses of the members."""
+_COUNTS = Counts(
+    lasting_values=760_000,
+    largest_value_bytes=8000,
+    large_hashes=500,
+    documents=15_000,
+    partitions=10_000,
+    raw_keys=8_000,
+    jobs=40_000,
+)
+"""5.1 GB of keys and values."""
 _SECONDS_TO_RESTART = 60
 
 
@@ -47,7 +57,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--only", nargs="+", default=[""], metavar="WORD", help="the loads whose names contain a word")
     parser.add_argument("--seconds", type=float, default=10, help="of each load")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the amount of data")
-    parser.add_argument("--keep", type=Path, help="keep the disks in this directory, and use them again if they exist")
+    parser.add_argument("--keep", type=Path, help="keep the data in this directory, and use them again if they exist")
     parser.add_argument(
         "--build", type=Path, help="take the package elastickv from this directory, and compile nothing"
     )
@@ -85,18 +95,14 @@ def main() -> int:
     executable, environment = nodes_of(arguments.build) if arguments.build else compile_nodes()
     with ExitStack() as stack:
         (REPOSITORY / "build").mkdir(exist_ok=True)
-        root = arguments.keep or Path(stack.enter_context(tempfile.TemporaryDirectory(dir=REPOSITORY / "build")))
-        root.mkdir(exist_ok=True)
-        cluster = LocalCluster(root.resolve(), nodes=3, base=_ADDRESS, executable=executable, environment=environment)
-        nodes = ColdCluster(cluster, Counts().times(arguments.scale), read_milliseconds=1)
-        complete = root / "complete"
-        if not complete.exists():
-            for image in root.glob("*.img"):
-                image.unlink()
-            nodes.fill()
-            complete.touch()
-        if any(word in name for word in arguments.only for name in (loads.EXPIRY, loads.FLUSH_ALL)):
-            complete.unlink()  # these loads delete keys
+        root = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=REPOSITORY / "build")))
+
+        def cluster(name: str, nodes: int) -> LocalCluster:
+            return LocalCluster(root / name, nodes=nodes, base=_ADDRESS, executable=executable, environment=environment)
+
+        kept = (arguments.keep or root).resolve() / f"cold-{arguments.scale:g}"
+        state = kept_state(kept, _COUNTS.times(arguments.scale), cluster("loading", 1))
+        nodes = ColdCluster(cluster("nodes", 3), state, read_milliseconds=1)
         return int(_run(nodes, arguments.only, arguments.seconds) > 0)
 
 

@@ -11,17 +11,16 @@ from dataclasses import dataclass
 from random import Random
 from statistics import median
 
-from tests.bench.cold import data, loads
-from tests.bench.cold.data import Counts
+from tests.bench.cold import loads
 from tests.bench.cold.loads import Load, Target
 from tests.bench.cold.probes import watching
-from tests.kit import delayed_disk
-from tests.kit.clusters.cgroups import limited_memory
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.machines import DiskSpeed, Machine, machine
+from tests.kit.large_data.contents import HOT_KEY
+from tests.kit.large_data.states import State, install
 from tests.kit.processes import cpu_seconds
 
 MEMORY_BYTES = 512 << 20
-_IMAGE_BYTES = 16 << 30
 _PREAD_THREADS = 32
 
 
@@ -40,36 +39,13 @@ class Result:
 
 
 class ColdCluster:
-    def __init__(self, cluster: LocalCluster, counts: Counts, read_milliseconds: int) -> None:
+    def __init__(self, cluster: LocalCluster, state: State, read_milliseconds: int) -> None:
         self.cluster = cluster
-        self.counts = counts
-        self._read_milliseconds = read_milliseconds
-        self._disks: dict[Node, delayed_disk.Disk] = {}
+        self.counts = state.counts
+        self._state = state
+        self._speed = DiskSpeed(read_milliseconds)
+        self._machines: dict[Node, Machine] = {}
         self._rng = Random()
-
-    @contextmanager
-    def _mounted(self, read_milliseconds: int) -> Iterator[None]:
-        with ExitStack() as stack:
-            for node in self.cluster.nodes:
-                image = self.cluster.root / f"{node.id}.img"
-                node.log_path.parent.mkdir(parents=True, exist_ok=True)
-                if not image.exists():
-                    delayed_disk.create_image(image, _IMAGE_BYTES)
-                disk = self.cluster.root / f"{node.id}-disk"
-                self._disks[node] = stack.enter_context(delayed_disk.mounted(image, disk, read_milliseconds))
-                node.data_dir = disk / "data"
-            stack.callback(self.cluster.kill)
-            yield
-
-    def fill(self) -> None:
-        """Let the nodes write the data, without the limits."""
-        steady, self.cluster.steady = self.cluster.steady, True
-        with self._mounted(0):
-            self.cluster.start()
-            self.cluster.wait_until_ready()
-            data.write(self.cluster.wait_for_leader(), self.counts)
-            self._flush_and_stop()
-        self.cluster.steady = steady
 
     def _flush_and_stop(self) -> None:
         leader = self.cluster.wait_for_leader()
@@ -82,9 +58,15 @@ class ColdCluster:
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        """The nodes start with empty caches."""
-        with self._mounted(self._read_milliseconds), limited_memory(self.cluster, MEMORY_BYTES):
-            self.cluster.start()
+        """The nodes start with empty caches, and with the data that they had at the end of the last block."""
+        with ExitStack() as stack:
+            for node in self.cluster.nodes:
+                own = stack.enter_context(machine(self.cluster.root / node.id, MEMORY_BYTES, self._speed))
+                own.host(node)
+                self._machines[node] = own
+            if not self.cluster.nodes[0].data_dir.exists():
+                install(self._state, self.cluster.nodes)
+            stack.enter_context(self.cluster)
             self.cluster.wait_until_ready()
             yield
             self._flush_and_stop()
@@ -99,14 +81,14 @@ class ColdCluster:
     def measure(self, load: Load, target: Target) -> Result:
         nodes, term = self.cluster.nodes, self._term()
         with target.leader.redis() as client:
-            assert client.get(data.HOT_KEY)
-        with watching(target.leader.redis_address, data.HOT_KEY, [node.dynamo_address for node in nodes]) as waits:
-            before = [(self._disks[node].reads(), cpu_seconds(node.pid)) for node in nodes]
+            assert client.get(HOT_KEY)
+        with watching(target.leader.redis_address, HOT_KEY, [node.dynamo_address for node in nodes]) as waits:
+            before = [(self._machines[node].disk_use().reads, cpu_seconds(node.pid)) for node in nodes]
             began = time.monotonic()
             requests = load(target)
             seconds = time.monotonic() - began
             assert self.cluster.running == nodes, "a node has ended"
-            after = [(self._disks[node].reads(), cpu_seconds(node.pid)) for node in nodes]
+            after = [(self._machines[node].disk_use().reads, cpu_seconds(node.pid)) for node in nodes]
         reads, cpu = max((new[0] - old[0], new[1] - old[1]) for old, new in zip(before, after, strict=True))
         hot_key = median(waits.hot_key), max(waits.hot_key)
         return Result(requests, seconds, reads, cpu, *hot_key, max(waits.health_checks), self._term() - term)
@@ -128,10 +110,10 @@ class ColdCluster:
     def pread_rate(self, seconds: float) -> float:
         """Return the reads a second that threads get from random pages of the leader's database file."""
         leader = self.cluster.wait_for_leader()
-        file, disk = leader.data_dir / "state/data.mdb", self._disks[leader]
+        file, own = leader.data_dir / "state/data.mdb", self._machines[leader]
         pages, descriptor = file.stat().st_size // 4096, os.open(file, os.O_RDONLY)
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
-        before, began = disk.reads(), time.monotonic()
+        before, began = own.disk_use().reads, time.monotonic()
 
         def read(_: int) -> None:
             while time.monotonic() < began + seconds:
@@ -139,7 +121,7 @@ class ColdCluster:
 
         with ThreadPoolExecutor(_PREAD_THREADS) as pool:
             list(pool.map(read, range(_PREAD_THREADS)))
-        rate = (disk.reads() - before) / (time.monotonic() - began)
+        rate = (own.disk_use().reads - before) / (time.monotonic() - began)
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)  # these pages do not count against the node's limit
         os.close(descriptor)
         return rate

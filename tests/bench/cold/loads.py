@@ -17,10 +17,10 @@ from redis import TimeoutError as RedisTimeout
 
 from elastickv.pb import rawkv_pb2
 from tests.bench import dynamodb_load
-from tests.bench.cold import data
-from tests.bench.cold.data import Counts, string_key
 from tests.kit.clients.resp import Word, words
 from tests.kit.clusters.local_cluster import Node
+from tests.kit.large_data import contents
+from tests.kit.large_data.contents import Counts, value_key
 
 CLIENTS = 50
 EXPIRING_KEYS = 10_000
@@ -37,7 +37,7 @@ class Target:
     rng: Random
 
     def keys(self, count: int) -> list[bytes]:
-        return [string_key(self.rng.randrange(self.counts.strings)) for _ in range(count)]
+        return [value_key(self.rng.randrange(self.counts.lasting_values)) for _ in range(count)]
 
 
 Load = Callable[[Target], int]
@@ -97,20 +97,21 @@ def dynamodb(operation: str, request: Callable[[Target], dict[str, Any]]) -> Loa
             while time.monotonic() < end:
                 yield dynamodb_load.http(operation, request(target))
 
-        return len(dynamodb_load.send_all(data.dynamo_address(target.leader), requests(), target.clients))
+        host, port = target.leader.dynamo_address.split(":")
+        return len(dynamodb_load.send_all((host, int(port)), requests(), target.clients))
 
     return load
 
 
 def _batch_get(target: Target) -> dict[str, Any]:
-    items = target.rng.sample(range(target.counts.partitions * data.ITEMS_IN_PARTITION), 100)
-    keys = [data.item_key(*divmod(item, data.ITEMS_IN_PARTITION)) for item in items]
-    return {"RequestItems": {dynamodb_load.TABLE: {"Keys": keys}}}
+    items = target.rng.sample(range(target.counts.partitions * contents.ITEMS_IN_PARTITION), 100)
+    keys = [contents.item_key(*divmod(item, contents.ITEMS_IN_PARTITION)) for item in items]
+    return {"RequestItems": {contents.TABLE: {"Keys": keys}}}
 
 
 def _query(target: Target) -> dict[str, Any]:
-    values = {":p": data.item_key(target.rng.randrange(target.counts.partitions), 0)["p"]}
-    return {"TableName": dynamodb_load.TABLE, "KeyConditionExpression": "p = :p", "ExpressionAttributeValues": values}
+    values = {":p": contents.item_key(target.rng.randrange(target.counts.partitions), 0)["p"]}
+    return {"TableName": contents.TABLE, "KeyConditionExpression": "p = :p", "ExpressionAttributeValues": values}
 
 
 def _raw_get(target: Target) -> int:
@@ -120,7 +121,7 @@ def _raw_get(target: Target) -> int:
         get = channel.unary_unary("/RawKV/RawGet", *serializers)
 
         async def request() -> int:
-            key = data.raw_key(target.rng.randrange(target.counts.raw_keys))
+            key = contents.raw_key(target.rng.randrange(target.counts.raw_keys))
             assert (await get(rawkv_pb2.RawGetRequest(key=key))).exists
             return 1
 
@@ -130,23 +131,23 @@ def _raw_get(target: Target) -> int:
 
 
 def _hash(target: Target) -> str:
-    return f"h:{target.rng.randrange(target.counts.hashes)}"
+    return f"hash:{target.rng.randrange(target.counts.large_hashes)}"
 
 
 def _search(target: Target) -> list[list[Word]]:
-    text = "|".join(f"word{number}" for number in target.rng.sample(range(data.WORDS), 2))
+    text = "|".join(f"word{number}" for number in target.rng.sample(range(contents.WORDS), 2))
     return [["FT.SEARCH", "documents", text, "LIMIT", 0, 1000]]
 
 
 def set_deadlines(target: Target, seconds: float) -> int:
     """Let random keys expire at the same moment. Returns how many keys will be left."""
     counts = target.counts
-    numbers = target.rng.sample(range(counts.strings), min(EXPIRING_KEYS, counts.strings // 2))
+    numbers = target.rng.sample(range(counts.lasting_values), min(EXPIRING_KEYS, counts.lasting_values // 2))
     with target.leader.redis(socket_timeout=_PATIENCE_SECONDS) as client:
         pipeline, deadline = client.pipeline(transaction=False), round((time.time() + seconds) * 1000)
         left = client.dbsize()
         for number in numbers:
-            pipeline.pexpireat(string_key(number), deadline)
+            pipeline.pexpireat(value_key(number), deadline)
         return left - sum(pipeline.execute())
 
 
@@ -159,7 +160,7 @@ def _keys(target: Target) -> int:
 
 def flush_all(target: Target) -> int:
     with target.leader.redis(socket_timeout=_PATIENCE_SECONDS) as client:
-        client.pipeline().flushall().set(data.HOT_KEY, "x" * 100).execute()
+        client.pipeline().flushall().set(contents.HOT_KEY, "x" * 100).execute()
     time.sleep(target.seconds)
     return 1
 
@@ -184,9 +185,9 @@ LOADS: dict[str, Load] = {
     "SET, one client": redis(lambda target: [["SET", *target.keys(1), target.rng.randbytes(2500)]], 1),
     "SET, 50 clients": redis(lambda target: [["SET", *target.keys(1), target.rng.randbytes(2500)]]),
     "HSET in large hashes, 50 clients": redis(
-        lambda target: [["HSET", _hash(target), f"f{target.rng.randrange(data.FIELDS)}", target.rng.randbytes(500)]]
+        lambda target: [["HSET", _hash(target), f"f{target.rng.randrange(contents.FIELDS)}", target.rng.randbytes(500)]]
     ),
-    "BullMQ jobs of 16 KB from a backlog": lambda target: data.backlog(target.leader, "work", target.seconds),
+    "BullMQ jobs of 16 KB from a backlog": lambda target: contents.backlog(target.leader, "work", target.seconds),
 }
 """The loads that leave all keys in place."""
 EXPIRY = "10,000 keys expire"

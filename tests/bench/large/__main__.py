@@ -10,11 +10,21 @@ from pathlib import Path
 
 from tests.bench import large
 from tests.bench.compiled_nodes import compile_nodes, nodes_of
-from tests.bench.large import data
 from tests.bench.large.rows import Measurements, Rows
 from tests.bench.large.scene import Setup, Unfinished
 from tests.kit.clusters.local_cluster import REPOSITORY
+from tests.kit.large_data import states
+from tests.kit.large_data.contents import Counts
 
+_COUNTS = Counts(
+    lasting_values=1_150_000,
+    expiring_values=125_000,
+    small_keys=2_200_000,
+    small_hashes=15_000,
+    large_hashes=30,
+    documents=15_000,
+)
+"""A file of 5 GB."""
 _USUAL = ("sequential", "join", "resume", "absence", "comparison", "backup", "verify", "scaling")
 _FURTHER = ("restore", "export", "digest", "defrag")
 
@@ -46,9 +56,9 @@ def _parse_arguments() -> argparse.Namespace:
 def _run(arguments: argparse.Namespace, setup: Setup, kept: Path) -> int:
     def measurements(scale: float, setup: Setup) -> Measurements:
         cluster = setup.cluster(setup.root / f"loading-{scale:g}", 1)
-        state = data.kept_state(kept / f"scale-{scale:g}", data.Counts().times(scale), cluster)
+        state = states.kept_state(kept / f"scale-{scale:g}", _COUNTS.times(scale), cluster)
         if arguments.pad_to:
-            state = data.padded_state(kept / f"padded-{arguments.pad_to:g}", state, round(arguments.pad_to * 1e9))
+            state = states.padded_state(kept / f"padded-{arguments.pad_to:g}", state, round(arguments.pad_to * 1e9))
         print(state)
         return Measurements(setup, state)
 

@@ -13,10 +13,12 @@ from typing import NamedTuple
 
 from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.bench.large import data
-from tests.bench.large.machines import drop_from_cache, sequential_read_seconds
+from tests.bench.large.cloud import sequential_read_seconds
 from tests.bench.large.scene import Observed, Setup, Unfinished, scene
 from tests.kit.clusters.local_cluster import Node
+from tests.kit.clusters.machines import drop_from_cache
+from tests.kit.large_data import states
+from tests.kit.large_data.contents import small_key
 
 Rows = Iterator[tuple[str, str]]
 _LONG = "--timeout=24h"
@@ -57,7 +59,7 @@ class Joined(NamedTuple):
 class Measurements:
     """Of one state. Work that several rows need runs only once."""
 
-    def __init__(self, setup: Setup, state: data.State) -> None:
+    def __init__(self, setup: Setup, state: states.State) -> None:
         self._setup, self._state = setup, state
         self._backup_file = setup.root / f"{state.used_bytes}.backup"
 
@@ -116,7 +118,7 @@ class Measurements:
 
     def absence(self, minutes: float) -> Rows:
         def small_write(rng: Random) -> tuple[bytes, bytes]:
-            return data.small_key(rng.randrange(self._state.counts.small_keys)), rng.randbytes(30)
+            return small_key(rng.randrange(self._state.counts.small_keys)), rng.randbytes(30)
 
         nodes = max(2, self._setup.nodes or 3)
         with scene(
@@ -143,7 +145,7 @@ class Measurements:
             )
         yield "Growth of a file during a comparison", f"{observed.growth:.1%} ({observed.seconds:.0f} s)"
         writes = round(observed.seconds * self._setup.writes_per_second)
-        growth = data.growth_by_overwrites(self._setup.root / "overwritten", self._state, writes)
+        growth = states.growth_by_overwrites(self._setup.root / "overwritten", self._state, writes)
         yield "Growth of the data through as many writes alone", f"{growth:.1%}"
 
     def _with_cluster(self, *arguments: str | Path) -> Observed:

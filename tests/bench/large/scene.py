@@ -10,16 +10,17 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import partial
 from pathlib import Path
-from random import Random
 
 from elastickv.admin.client import AdminError, Report
 from elastickv.storage.lmdb_env import DATA_FILE
-from tests.bench.large import data
-from tests.bench.large.machines import DiskUse, Machine, drop_from_cache, machine
+from tests.bench.large.cloud import cloud_machine
 from tests.bench.large.writers import Write, Writes, writing
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.machines import DiskUse, Machine, drop_from_cache
+from tests.kit.large_data import states
+from tests.kit.large_data.contents import random_overwrite
 from tests.kit.processes import cpu_seconds
 
 _WARM_UP_SECONDS = 4.0
@@ -55,16 +56,10 @@ class Setup:
             extra_flags=flags,
         )
 
-    @cached_property
-    def format_version(self) -> int:
-        """The newest format of the build."""
-        program = "from elastickv.formats import SUPPORTED; print(SUPPORTED.newest)"
-        return int(subprocess.check_output([self.executable[0], "-P", "-c", program], env=self.environment))
-
     @contextmanager
     def tool(self, *arguments: str | Path) -> Iterator[Callable[[], bool]]:
         """Start a subcommand on a machine of its own. The result says whether it has ended."""
-        with machine(self.root) as own, tempfile.TemporaryFile("w+") as output:
+        with cloud_machine(self.root) as own, tempfile.TemporaryFile("w+") as output:
             command = [*own.launcher, *self.executable, *arguments]
             environment = os.environ | self.environment | {"TMPDIR": str(self.root)}
             process = subprocess.Popen(command, cwd=self.root, env=environment, stdout=output, stderr=output)
@@ -172,7 +167,7 @@ class Scene:
 @contextmanager
 def scene(
     setup: Setup,
-    state: data.State,
+    state: states.State,
     nodes: int,
     *,
     has_newcomer: bool = False,
@@ -182,22 +177,19 @@ def scene(
     rate_factor: float = 1,
 ) -> Iterator[Scene]:
     """Start a cluster with this state. A newcomer is the last node, and has no data; a learner is the last member."""
-
-    def overwrite_value(rng: Random) -> tuple[bytes, bytes]:
-        return data.value_key(rng.randrange(state.counts.lasting_values)), data.large_value(rng)
-
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=setup.root)))
         cluster = setup.cluster(directory, nodes, [f"--storageCompareInterval={compare_interval}"])
         members = cluster.nodes[: nodes - has_newcomer]
         cluster.members = ",".join(f"{node.id}={node.address}" for node in members)
         learners = members[-1:] if has_learner else []
-        data.install(state, members, learners, setup.format_version, in_place=setup.in_place)
-        machines = {node: stack.enter_context(machine(directory)) for node in cluster.nodes}
+        states.install(state, members, learners, in_place=setup.in_place)
+        machines = {node: stack.enter_context(cloud_machine(directory)) for node in cluster.nodes}
         for node, own in machines.items():
             node.launcher = own.launcher
         stack.enter_context(cluster)
         cluster.wait_until(lambda: all(node.ready() for node in members), "all members ready")
         cluster.wait_until(lambda: all(node.status() for node in cluster.nodes), "all nodes answer")
         address, rate = cluster.wait_for_leader().redis_address, rate_factor * setup.writes_per_second
-        yield Scene(setup, cluster, machines, stack.enter_context(writing(address, write or overwrite_value, rate)))
+        writes = stack.enter_context(writing(address, write or partial(random_overwrite, state.counts), rate))
+        yield Scene(setup, cluster, machines, writes)

@@ -1,4 +1,4 @@
-// For tests/bench/cold. Both forms write the number of jobs in the end, and fail after an error.
+// For tests/kit/large_data. Both forms write the number of jobs in the end, and fail after an error.
 //   node backlog.mjs HOST PORT add JOBS BYTES     adds jobs of this size
 //   node backlog.mjs HOST PORT work SECONDS BYTES completes such jobs with five workers, until the queue is empty at most
 import { randomBytes } from 'node:crypto';

@@ -6,10 +6,9 @@ import os
 import secrets
 import shutil
 import time
-from base64 import b64encode
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import asdict, astuple, dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from random import Random
 
@@ -30,31 +29,15 @@ from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import DATA, LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE, MAP_LIMIT_BYTES
-from tests.bench.large.machines import drop_from_cache
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.machines import drop_from_cache
+from tests.kit.large_data.contents import Counts, random_overwrite, small_key, value_key, write_collections
 
 _PAGE_BYTES = 4096
 _SAMPLED_RECORDS = 100_000
 _PADDING_ROUNDS = 6
 _PADDING_BYTES_IN_FILE = 10_250
 _TEN_YEARS_MS = 10 * 365 * 86_400_000
-
-
-@dataclass(frozen=True, slots=True)
-class Counts:
-    """The defaults result in a file of 5 GB."""
-
-    lasting_values: int = 1_150_000
-    """Of 1 to 4 KB."""
-    expiring_values: int = 125_000
-    small_keys: int = 2_200_000
-    hashes: int = 15_000
-    """One in a hundred has 500 fields, and the others have 20."""
-    documents: int = 15_000
-    """In a search index."""
-
-    def times(self, factor: float) -> Counts:
-        return Counts(*(max(1, round(count * factor)) for count in astuple(self)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,25 +57,13 @@ class State:
         )
 
 
-def value_key(number: int) -> bytes:
-    return b"value:%d" % number
-
-
-def small_key(number: int) -> bytes:
-    return b"small:%d" % number
-
-
-def large_value(rng: Random) -> bytes:
-    return rng.randbytes(rng.randrange(1000, 4000))
-
-
 def kept_state(directory: Path, counts: Counts, cluster: LocalCluster) -> State:
     """Return the state in this directory. If there is none, the only node of `cluster` helps to create it."""
     file, description = directory / DATA_FILE, directory / "description.json"
-    if not description.exists():
+    if not description.exists() or orjson.loads(description.read_bytes())["counts"] != asdict(counts):
         shutil.rmtree(directory, ignore_errors=True)
         _write_collections(cluster, counts)
-        (cluster.nodes[0].data_dir / "state").rename(directory)
+        shutil.move(cluster.nodes[0].data_dir / "state", directory)
         used_bytes = _write_records(directory, lambda db: _strings(db, counts))
         facts = {"counts": asdict(counts), "used": used_bytes, "requests": _requests_in_key_order(directory)}
         drop_from_cache(file)
@@ -126,8 +97,8 @@ def growth_by_overwrites(directory: Path, state: State, writes: int) -> float:
 
     def overwrites(db: Database) -> Iterator[tuple[bytes, bytes]]:
         for _ in range(writes):
-            key = value_key(rng.randrange(state.counts.lasting_values))
-            yield db.physical(key), build(key, RecordType.STRING, large_value(rng), 0)
+            key, value = random_overwrite(state.counts, rng)
+            yield db.physical(key), build(key, RecordType.STRING, value, 0)
 
     used_bytes = _write_records(directory, overwrites)
     shutil.rmtree(directory)
@@ -145,23 +116,11 @@ def _padding(db: Database, counts: Counts, count: int) -> Iterator[tuple[bytes, 
 
 
 def _write_collections(cluster: LocalCluster, counts: Counts) -> None:
-    rng, (node,) = Random(1), cluster.nodes
+    (node,) = cluster.nodes
     with cluster:
         cluster.wait_until_ready()
+        write_collections(node, counts)
         with node.redis(socket_timeout=600) as client:
-            client.config_set("json-and-search", "yes")
-            client.execute_command("FT.CREATE", "documents", "PREFIX", 1, "document:", "SCHEMA", "text", "TEXT")
-            pipeline = client.pipeline(transaction=False)
-            for number in range(max(counts.hashes, counts.documents)):
-                if number < counts.hashes:
-                    fields = range(20 if number % 100 else 500)
-                    pipeline.hset(f"hash:{number}", mapping={f"f{field}": rng.randbytes(100) for field in fields})
-                if number < counts.documents:
-                    text = " ".join(f"word{rng.randrange(200)}" for _ in range(10))
-                    pipeline.hset(f"document:{number}", mapping={"text": text, "body": b64encode(rng.randbytes(1500))})
-                if len(pipeline) >= 500:
-                    pipeline.execute()
-            pipeline.execute()
             client.save()
         cluster.stop()
 
@@ -173,7 +132,7 @@ def _strings(db: Database, counts: Counts) -> Iterator[tuple[bytes, bytes]]:
     for number in range(values):
         key = value_key(number)
         deadline = first_deadline + rng.getrandbits(32) if number >= counts.lasting_values else 0
-        yield db.physical(key), build(key, RecordType.STRING, large_value(rng), deadline)
+        yield db.physical(key), build(key, RecordType.STRING, counts.value(number), deadline)
         if deadline:
             yield expiry_key(deadline, db.physical(key)), b""
         for small in range(number * counts.small_keys // values, (number + 1) * counts.small_keys // values):
@@ -216,11 +175,11 @@ def _requests_in_key_order(directory: Path) -> int:
             return jumps * transaction.stat(data)["entries"] // records
 
 
-def install(
-    state: State, nodes: Sequence[Node], learners: Collection[Node], format_version: int, *, in_place: bool
-) -> None:
+def install(state: State, nodes: Sequence[Node], learners: Collection[Node] = (), *, in_place: bool = False) -> None:
     """Make the nodes the members of a new cluster with this state. With `in_place`, the first one gets no copy."""
     cluster_id, secret = secrets.token_hex(16), secrets.token_hex(32).encode()
+    with closing(LmdbEngine(state.file.parent)) as engine:
+        format_version = engine.applied().conf_state.format_version
     with ExitStack() as stack:
         directories = {node: stack.enter_context(closing(DataDirectory.open(node.data_dir, node.id))) for node in nodes}
         members = ConfState(
