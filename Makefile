@@ -23,6 +23,8 @@ unexport PYTHONUNBUFFERED
 SEEDS ?= 600
 # How long `make soak` runs the simulation.
 MINUTES_OF_SOAK ?= 30
+# How many seeds of the endurance trial `make soak` runs, for 15 minutes each.
+TRIALS ?= 8
 # How often `make failover` kills the leader, and how often it transfers the leadership.
 KILLS ?= 30
 TRANSFERS ?= 20
@@ -195,6 +197,10 @@ e2e-nodes: $(READY)
 e2e-playbooks: $(READY)
 	@$(E2E) --part rest -m "e2e and not slow" -n 2 $(E2E_OF_PLAYBOOKS)
 
+.PHONY: endurance
+endurance: $(READY) ## run a few minutes of the endurance trial with compiled nodes; needs root
+	@.ci/compiled $(E2E) -s tests/endurance
+
 # `make test-rest` gives these tests a low priority, so the usual time limit of a test is turned off.
 .PHONY: simulation
 simulation: $(READY)
@@ -271,7 +277,7 @@ scenario-%:
 	@$(PYTHON) molecule/run.py $* $(if $(STEP),--step "$(STEP)") $(if $(RESUME),--resume) </dev/null
 
 .PHONY: soak
-soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations, and 2000 each with search, under pressure and with cold data; then long tests of load, failover, damage, greedy clients and the archive
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations, and 2000 each with search, under pressure and with cold data; then TRIALS=8 endurance trials, and long tests of load, failover, damage, greedy clients and the archive
 	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
@@ -279,6 +285,7 @@ soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES
 	@$(PYTHON) -m tests.kit.sim --search --seeds 2000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --pressure --seeds 2000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --cold --seeds 2000 --start "$$(date +%s)"
+	@$(PYTHON) -m tests.endurance --seeds $(TRIALS) --start "$$(date +%s)"
 	@$(PYTHON) -m tests.e2e.pressure
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 	@$(PYTHON) -m tests.e2e.failover --drill --kills 100

@@ -67,7 +67,8 @@ def test_the_table_of_the_phases_shows_skips_and_failures(tmp_path: Path) -> Non
         "def test_leak(leak):\n    pass\ndef test_good():\n    pass\n"
     )
     (tmp_path / "Makefile").write_text(
-        "static core simulation compiled compiled-seeds deployment e2e-nodes:\n\ttrue\ne2e-playbooks:\n\tfalse\n"
+        "static core simulation compiled compiled-seeds deployment endurance e2e-nodes:\n\ttrue\n"
+        "e2e-playbooks:\n\tfalse\n"
         f"quick:\n\t{sys.executable} -m pytest -p tests.kit.results test_it.py\n"
     )
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}

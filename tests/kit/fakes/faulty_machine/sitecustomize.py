@@ -4,6 +4,7 @@ Python imports this module when it starts. SLOW_SYNC is the time that each fdata
 clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that writes the log never end. Nor does an
 fsync of a file whose path contains HANGING_FILES. With OLD_CPU, numpy cannot be imported.
 With SLOW_READ, the page cache seems to lack a third of the pages at random, and a read takes that many seconds.
+With SWITCH_SECONDS, threads take turns that often, and with COMPARED_RANGES, a comparison has that many ranges.
 
 FAULTS names a directory in which a test changes the faults of a running process: its syncs hang while the file
 `<pid>.hang` exists, and fail while `<pid>.broken` does.
@@ -72,6 +73,12 @@ if "HANGING_FILES" in os.environ:
 if "SLOW_READ" in os.environ:
     os.pread = slow_pread
     ctypes.PyDLL.mincore = staticmethod(forgetful_mincore)
+if "SWITCH_SECONDS" in os.environ:
+    sys.setswitchinterval(float(os.environ["SWITCH_SECONDS"]))
+if "COMPARED_RANGES" in os.environ:
+    from elastickv.thresholds import THRESHOLDS
+
+    THRESHOLDS.compared_ranges, THRESHOLDS.least_range_bytes = int(os.environ["COMPARED_RANGES"]), 64 << 10
 if "OLD_CPU" in os.environ:
     sys.modules["numpy"] = None
 if _FAULTS:

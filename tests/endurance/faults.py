@@ -1,0 +1,82 @@
+"""Kills, stops and pauses one node after the other."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import suppress
+
+from elastickv.admin.client import AdminClient, AdminError
+from elastickv.pb.raftadmin_pb2 import SnapshotRequest
+from tests.endurance.scene import PATIENCE_SECONDS, Finding, Harm, Scene
+from tests.kit.clusters.local_cluster import Node
+
+
+class Faults:
+    def __init__(self, scene: Scene) -> None:
+        self._scene, self._rng = scene, scene.rng("faults")
+        self._kinds: list[str] = []
+
+    async def step(self) -> None:
+        scene, rng = self._scene, self._rng
+        end = time.monotonic() + rng.uniform(0.5, 1.5) * scene.mixture.calm_seconds
+        while time.monotonic() < end:
+            await asyncio.sleep(0.2)
+            if scene.is_ending:
+                return
+        self._kinds = self._kinds or rng.sample(["pause", "pause", "pause", "kill", "stop", "absence"], 6)
+        kind, node, seconds = self._kinds.pop(), rng.choice(scene.cluster.nodes), rng.uniform(2, 7)
+        harm = Harm(kind, node, await asyncio.to_thread(node.leads), time.monotonic())
+        scene.harms.append(harm)
+        scene.note(f"{kind} of the {'leader' if harm.hit_leader else 'follower'} {node.id} for {seconds:.1f} s")
+        try:
+            await self._harm(harm, seconds)
+            await self._wait_until_healed(node)
+        finally:
+            harm.healed = time.monotonic()
+            harm.has_healed.set()
+        scene.done[f"{kind}s"] += 1
+
+    async def _harm(self, harm: Harm, seconds: float) -> None:
+        node = harm.node
+        if harm.kind == "pause":
+            node.pause()
+        elif harm.kind in ("kill", "absence"):
+            await asyncio.to_thread(node.kill)
+        elif code := await asyncio.to_thread(node.stop, PATIENCE_SECONDS):
+            self._scene.found(f"{node.id} has stopped with the exit code {code}\n{node.log_tail()}")
+        await asyncio.sleep(seconds)
+        if harm.kind == "absence":
+            await self._truncate_logs()
+        harm.ended = time.monotonic()
+        if harm.kind == "pause":
+            node.resume()
+        else:
+            node.start(**self._scene.mixture.faults_of_machine())
+
+    async def _truncate_logs(self) -> None:
+        """The absent node then needs a snapshot, unless the archiver still needs the same entries."""
+
+        def truncate(node: Node) -> None:
+            with suppress(AdminError), AdminClient(node.address, PATIENCE_SECONDS) as client:
+                client.change(SnapshotRequest())
+
+        await asyncio.gather(*(asyncio.to_thread(truncate, node) for node in self._scene.cluster.running))
+
+    async def _wait_until_healed(self, node: Node) -> None:
+        """The node must be ready for some seconds, because it takes a moment to learn how far behind it is."""
+        progress, progressed_at, ready_answers = None, time.monotonic(), 0
+        while ready_answers < 4:
+            await asyncio.sleep(0.5)
+            if not node.running:
+                raise Finding(f"{node.id} has ended with {node.process.poll()}\n{node.log_tail()}")
+            try:
+                report = await asyncio.to_thread(node.status)
+            except AdminError as error:
+                report = {"not_ready": [str(error)]}
+            ready_answers = 0 if report.get("not_ready") else ready_answers + 1
+            copied = [work["done_bytes"] for work in report.get("long_work") or () if "snapshot" in work["kind"]]
+            if progress != (progress := (report.get("applied_index"), copied)):
+                progressed_at = time.monotonic()
+            if time.monotonic() > progressed_at + PATIENCE_SECONDS:
+                raise Finding(f"{node.id} does not recover: {report.get('not_ready')}\n{node.log_tail()}")

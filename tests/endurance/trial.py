@@ -1,0 +1,138 @@
+"""Sets up the cluster of a seed, runs all parts of the trial beside each other, and collects what they find."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AsyncExitStack, ExitStack, contextmanager
+from pathlib import Path
+
+from elastickv.admin.client import use_tls
+from elastickv.config.tls_client import TlsClientSettings
+from tests.endurance.churn import Churn
+from tests.endurance.clients import Clients
+from tests.endurance.faults import Faults
+from tests.endurance.histories import APIS, Histories
+from tests.endurance.leavers import HASTY_SECONDS, PATIENT_SECONDS, Leavers
+from tests.endurance.mixture import MB, Mixture
+from tests.endurance.scene import PATIENCE_SECONDS, Finding, Scene
+from tests.endurance.stored_data import Overwrites, Scans
+from tests.endurance.subcommands import Subcommands
+from tests.endurance.watching import Watch
+from tests.kit.certificates import Authority
+from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.clusters.machines import machine
+from tests.kit.large_data.states import install, kept_state
+from tests.kit.ports import fresh_network
+
+REQUIRED = (
+    *(f"{api.name} transactions" for api in APIS),
+    *("scans", "overwritten values", "writes without a reply", "writes that were given up"),
+    *("large deletions", "expiry", "filled search indexes", "filled table indexes", "deleted raw batches"),
+    *("compared MB", "backups", "archived backups", "defrags", "snapshots", "kills", "pauses"),
+)
+"""A trial goes on until each of these has succeeded, so that it cannot pass by doing nothing."""
+
+
+@contextmanager
+def _cluster(
+    mixture: Mixture, root: Path, kept: Path, executable: Sequence[str], environment: dict[str, str], flags: list[str]
+) -> Iterator[tuple[LocalCluster, Authority | None]]:
+    def cluster_in(directory: Path, nodes: int, flags: Sequence[str] = ()) -> LocalCluster:
+        options = {"executable": executable, "environment": environment, "extra_flags": flags}
+        return LocalCluster(directory, nodes=nodes, base=f"{fresh_network()}11", **options)
+
+    state = kept_state(kept / f"data-{mixture.memory_mb}", mixture.counts, cluster_in(root / "loading", 1))
+    assert state.used_bytes > mixture.memory_mb * MB
+    cluster, authority = cluster_in(root, 3, flags), Authority(root / "tls") if mixture.has_tls else None
+    with ExitStack() as stack:
+        for node, speed in zip(cluster.nodes, mixture.disks, strict=True):
+            stack.enter_context(machine(root / node.id, mixture.memory_mb * MB, speed)).host(node)
+            if authority:
+                node.own_flags, node.authority = authority.flags(node.id, node.ip), authority.certificate
+        install(state, cluster.nodes)
+        stack.callback(use_tls, TlsClientSettings())
+        use_tls(TlsClientSettings(tls_ca_file=authority and authority.certificate))
+        stack.callback(cluster.kill)
+        for node in cluster.nodes:
+            node.start(**mixture.faults_of_machine())
+        cluster.wait_until_ready(PATIENCE_SECONDS)
+        yield cluster, authority
+
+
+async def _wait_for_end(scene: Scene, subcommands: Subcommands, seconds: float) -> None:
+    """Beyond its time, a trial lasts as long as further kinds of work succeed."""
+    missing, deadline = list(REQUIRED), scene.began + seconds + PATIENCE_SECONDS
+    while not (scene.is_ending or scene.findings) and (missing or time.monotonic() < scene.began + seconds):
+        await asyncio.sleep(0.5)
+        scene.done["archived backups"] = subcommands.archived_backups()
+        if missing != (missing := [name for name in REQUIRED if not scene.done[name]]):
+            deadline = max(deadline, time.monotonic() + 2 * PATIENCE_SECONDS)
+        if time.monotonic() > deadline:
+            scene.found(f"these have never succeeded: {', '.join(missing)}")
+    scene.is_ending = True
+    scene.seconds = time.monotonic() - scene.began
+
+
+async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(128))
+    tls_flags = ["--tlsCaFile", str(scene.authority)] if scene.authority else []
+    subcommands = Subcommands(scene, tls_flags)
+    async with AsyncExitStack() as stack:
+        clients = Clients(scene, stack)
+        histories, scans = Histories(scene, clients), Scans(scene, clients)
+        overwrites, leavers, churn = Overwrites(scene, clients), Leavers(scene, clients), Churn(scene, clients, scans)
+        steps = [
+            *[(histories.step, 0.1)] * 4,
+            *[(scans.step, 0.1)] * 3,
+            (overwrites.step, 0.1),
+            (churn.delete_large_key, 5),
+            (churn.expire_keys, 4),
+            (churn.fill_search_index, 5),
+            (churn.fill_table_index, 5),
+            (churn.delete_raw_keys, 3),
+            (subcommands.step, 3),
+            (Faults(scene).step, 0),
+            *[(watch.step, 0.5) for watch in watches],
+        ]
+        async with subcommands.archiving(), asyncio.TaskGroup() as tasks:
+            for step, pause_seconds in steps:
+                tasks.create_task(scene.repeat(step, pause_seconds))
+            for patience in [PATIENT_SECONDS] * 8 + [HASTY_SECONDS] * 2:
+                tasks.create_task(leavers.run(patience))
+            await _wait_for_end(scene, subcommands, seconds)
+        if not scene.findings:
+            for part in (leavers, histories, overwrites, subcommands):
+                try:
+                    await part.judge()
+                except Finding as finding:
+                    scene.found(str(finding))
+
+
+def run_trial(
+    seed: int,
+    seconds: float,
+    root: Path,
+    kept: Path,
+    executable: Sequence[str],
+    environment: dict[str, str],
+    *,
+    judges_speed: bool,
+) -> Scene:
+    """Run until the first finding, or for at least `seconds`. `kept` keeps the data with which nodes start."""
+    mixture = Mixture.of(seed)
+    print(mixture, flush=True)
+    flags = mixture.flags() + ([] if judges_speed else ["--watchdogTimeout=2m", "--shutdownTimeout=1m"])
+    with _cluster(mixture, root, kept, executable, environment, flags) as (cluster, authority):
+        scene = Scene(mixture, cluster, authority and authority.certificate, judges_speed)
+        watches = [Watch(scene, node) for node in cluster.nodes]
+        asyncio.run(_run(scene, watches, seconds))
+        if not scene.findings:
+            cluster.stop()
+            if any(codes := [node.process.poll() for node in cluster.nodes]):
+                scene.found(f"the nodes have stopped with the exit codes {codes}")
+        for watch in watches:
+            watch.read_log()
+    return scene
