@@ -72,7 +72,7 @@ FORMATS: Final = {
         "Snapshots are sent in one pass, and their receivers check them. "
         "RawKV has calls for batches, and the records of its deleted keys are apart from the others.",
     ),
-    7: Format("0.7.0", "The same records as in version 6."),
+    7: Format("0.7.0", "The reply to a forwarded write of a caching client waits for its invalidations."),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
@@ -149,6 +149,9 @@ class Since:
     RAW_BATCHES: Final = 6
     """A leader of an earlier release does not know RawBatchGet and RawBatchWrite."""
     SEPARATE_TOMBSTONES: Final = 6
+
+    INVALIDATION_FENCES: Final = 7
+    """A node of an earlier release would take a fence (`redis_api.messages.unsent_reads`) for a changed key."""
 
 
 def needs_finalize(what: str, version: int) -> str:

@@ -16,6 +16,7 @@ from elastickv.kv.ports import Ticket
 from elastickv.marks import reached
 from elastickv.problems import Code
 from elastickv.redis_api.client.forwarding.relay import (
+    FENCED,
     LIMIT_SHIFT,
     NO_EVICT,
     NO_TOUCH,
@@ -52,6 +53,7 @@ from elastickv.redis_api.execution.session import (
     Session,
     Unfinished,
 )
+from elastickv.redis_api.messages.tracking import fence
 from elastickv.relay.frames import ANSWER, INTERIM, dropped
 from elastickv.relay.server import Follower, IncomingRequest
 from elastickv.thresholds import THRESHOLDS
@@ -179,6 +181,9 @@ class RemoteClient(Requester):
         self._unblock = b""
         self._ended = False
         self._reply_limit = 0
+        self._is_fenced = False
+        self._fence = b""
+        """The name of the fence behind the recorded replies, from `record` until `send`."""
 
     def _origin(self) -> bytes:
         return self.name
@@ -210,6 +215,7 @@ class RemoteClient(Requester):
         session.no_evict = bool(modes & NO_EVICT)
         session.library_name = GLIDE if modes & USES_GLIDE else VALKEY_CLIENT if modes & USES_VALKEY_CLIENT else b""
         self._reply_limit = modes >> LIMIT_SHIFT
+        self._is_fenced = bool(modes & FENCED)
         session.origin = self.name if modes & TRACKING else b""
         session.name = fields[6]
         session.arrived_at = state.stopwatch_ns()
@@ -323,13 +329,19 @@ class RemoteClient(Requester):
         kind, count, parts = self._frame()
         if parts and self.incoming is not None:
             effect = bool(self.state.outgoing)
-            self._recorded = self.incoming.record(b"%d" % count, parts, effect=effect, kind=kind)
+            if self._is_fenced and count:
+                self._fence = b"%d.%d.%d" % (self.incoming.id, kind, count)
+                self.state.outgoing.append(fence(self._fence, self.name))
+            self._recorded = self.incoming.record(self._head(count), parts, effect=effect, kind=kind)
+
+    def _head(self, count: int) -> bytes:
+        return b"%d %b" % (count, self._fence) if self._fence else b"%d" % count
 
     def send(self, ticket: Ticket | None) -> None:
         kind, count, parts = self._frame()
         if parts and self.incoming is not None and not self._recorded:
-            self.incoming.send_after(ticket, b"%d" % count, parts, kind)
-        self._recorded, self._instead = False, None
+            self.incoming.send_after(ticket, self._head(count), parts, kind)
+        self._recorded, self._instead, self._fence = False, None, b""
         if kind == INTERIM:
             if isinstance(self.session.blocked, AwaitsWork):
                 self.session.blocked.confirm_with(ticket)

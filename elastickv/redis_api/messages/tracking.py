@@ -4,7 +4,7 @@ The client's own node remembers the keys that it reads (`remember`). For keys th
 them (`announce_reads`). The leader publishes each changed key to the nodes with tracking clients after the commit, as a
 message of `Kind.TRACKING`. Two rules prevent that a client keeps an outdated value:
 
-- An invalidation follows the reply that it concerns (`unsent_reads`).
+- An invalidation follows the reply that it concerns, and directly so after the client's own write (`unsent_reads`).
 - Clients are told to drop all keys when the source of invalidations changes. While there is none, each read is followed
   by its invalidation (`cover`).
 
@@ -32,6 +32,7 @@ from elastickv.thresholds import THRESHOLDS
 _ONE_KEY: Final = b"k"
 _EVERYTHING: Final = b"f"
 _READ: Final = b"r"
+_FENCE: Final = b"e"
 _INVALIDATE: Final = b">2\r\n$10\r\ninvalidate\r\n"
 _REDIRECTED: Final = b"*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"
 
@@ -43,6 +44,11 @@ NO_CLIENT: Final = b"-"
 def changed(key: bytes, origin: bytes) -> Event:
     """Return the message that a key has changed. An empty origin is the client of the request (`with_origin`)."""
     return Kind.TRACKING, key, _ONE_KEY + origin
+
+
+def fence(name: bytes, origin: bytes) -> Event:
+    """Return the message that follows all invalidations of a forwarded write of this client."""
+    return Kind.TRACKING, name, _FENCE + origin
 
 
 FLUSHED: Final[Event] = (Kind.TRACKING, b"", _EVERYTHING)
@@ -152,6 +158,8 @@ class Tracking:
         mode, session.tracking = session.tracking, None
         if mode is None:
             return
+        if session.unsent_reads is not None:
+            session.unsent_reads.stop_waiting()
         session.unsent_reads = None
         for prefix in mode.prefixes:
             listeners = self.prefixes.get(prefix, {})
@@ -209,6 +217,14 @@ class Tracking:
         if session.unsent_reads is not None and len(argv) <= THRESHOLDS.tracked_at_once:
             session.unsent_reads.add([key for key, _ in keys_with_access(command, argv)])
 
+    def expect_fence(self, session: TrackingClient) -> bool:
+        """Return whether the reply to a write that the client sends to the leader must wait for a fence. While this
+        node is not covered, no fence may come, and clients cache nothing."""
+        if session.unsent_reads is None or not self.covered:
+            return False
+        session.unsent_reads.add([])
+        return True
+
     def expect_reads(self, session: TrackingClient) -> None:
         """Note that a tracking client has sent a script to the leader, which will report the keys that the script
         reads."""
@@ -230,9 +246,17 @@ class Tracking:
                 reported.add(key)
                 events.append((Kind.TRACKING, key, _READ + origin))
 
-    def _take_read(self, key: bytes, origin: bytes) -> None:
+    def _own_client(self, origin: bytes) -> TrackingClient | None:
         node, _, client_id = origin.rpartition(b":")
-        session = self.sessions.get(int(client_id)) if node == self._node else None
+        return self.sessions.get(int(client_id)) if node == self._node else None
+
+    def _take_fence(self, name: bytes, origin: bytes) -> None:
+        session = self._own_client(origin)
+        if session is not None and session.unsent_reads is not None:
+            session.unsent_reads.take_fence(name)
+
+    def _take_read(self, key: bytes, origin: bytes) -> None:
+        session = self._own_client(origin)
         if session is None or session.tracking is None or session.unsent_reads is None:
             return
         if session.unsent_reads.runs_script:
@@ -273,12 +297,14 @@ class Tracking:
     # invalidations
 
     def handle(self, event: Event) -> None:
-        """Handle a message of the leader: a key was changed or read, or all keys have changed."""
+        """Handle a message of the leader: a key was changed or read, all keys have changed, or a fence."""
         _, key, message = event
         if message[:1] == _EVERYTHING:
             self.forget_all()
         elif message[:1] == _READ:
             self._take_read(key, message[1:])
+        elif message[:1] == _FENCE:
+            self._take_fence(key, message[1:])
         else:
             origin = message[1:]
             self._invalidate(key, origin)

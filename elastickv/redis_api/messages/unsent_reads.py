@@ -2,10 +2,15 @@
 
 If the invalidation came first, the client would cache the outdated value of the reply for good. Each key is held once,
 so the memory depends on the client's requests and not on the number of changes.
+
+The reply to a forwarded write travels on another connection than its invalidations, and may overtake them. Then the
+client would read its own old value from its cache. So the leader sends a *fence* behind the invalidations, and the
+reply waits for it.
 """
 
 from __future__ import annotations
 
+import asyncio
 from collections import deque
 from collections.abc import Callable
 
@@ -31,6 +36,9 @@ class UnsentReads:
         self._invalidate = invalidate
         self._present: _Request | None = None
         self._last: dict[bytes, _Request] = {}
+        self._fences: list[bytes] = []
+        """The fences of the present request that have arrived."""
+        self._awaited: tuple[bytes, Callable[[], None]] | None = None
 
     def add(self, keys: list[bytes]) -> None:
         """Note keys of the request that is being executed or forwarded."""
@@ -47,6 +55,7 @@ class UnsentReads:
         if self._present is not None:
             self._present.is_sent = is_sent
         self._present, self.runs_script = None, False
+        self._fences.clear()
 
     def hold(self, key: bytes) -> bool:
         """Invalidate the key after the last reply that concerns it. Return False if there is none."""
@@ -58,6 +67,27 @@ class UnsentReads:
     def hold_all(self) -> None:
         for request in self.requests:
             request.all_changed = True
+        self.stop_waiting()
+
+    def wait_for(self, fence: bytes, then: Callable[[], None]) -> bool:
+        """Return False if the reply to the present request may be sent now. Otherwise `then` is called later.
+
+        A fence can only be lost together with invalidations, and then all keys are invalidated."""
+        if fence in self._fences or self._present is None or self._present.all_changed:
+            return False
+        self._awaited = fence, then
+        return True
+
+    def take_fence(self, fence: bytes) -> None:
+        if self._awaited is not None and self._awaited[0] == fence:
+            self.stop_waiting()
+        elif self._present is not None:
+            self._fences.append(fence)
+
+    def stop_waiting(self) -> None:
+        awaited, self._awaited = self._awaited, None
+        if awaited is not None:
+            asyncio.get_running_loop().call_soon(awaited[1])
 
     def release(self) -> None:
         """Send the invalidations that were held for replies which are now sent. Call this after sending replies."""

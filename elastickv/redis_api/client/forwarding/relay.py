@@ -8,6 +8,7 @@ client that does not read them sends nothing more. The head of a request has the
 The leader may execute only some of the commands. The head of the answer is their number, and the body has their
 replies. If the number is 0, the body is the command to send instead of a blocking one: XREAD with an ID in place of $.
 This is also the answer that a blocked client gets in place of an element while its node is silent.
+With the mode FENCED, a space and the name of a fence (`messages.unsent_reads`) may follow the number.
 
 A signal is `node:id`, a zero byte, and TIMEOUT, ERROR (as in CLIENT UNBLOCK) or CLOSE.
 """
@@ -17,6 +18,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from functools import partial
 from typing import Final
 
 from elastickv._moved import add_former_names
@@ -54,6 +56,8 @@ USES_GLIDE: Final = 16
 """A mode: the client uses GLIDE. Sent only while search is turned on, which needs format 4."""
 USES_VALKEY_CLIENT: Final = 32
 """A mode: the client uses a library of Valkey. Sent from format 5 on."""
+FENCED: Final = 64
+"""A mode: the reply waits for the invalidations of the request. Sent from format 7 on."""
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 
@@ -129,6 +133,8 @@ class RelayForwarder(Forwarder):
             modes += TRACKING
             self._caching = session.tracking.caching
             self.track(commands)
+            if request.write and state.view.format_version >= Since.INVALIDATION_FENCES:
+                modes += state.tracking.expect_fence(session) * FENCED
         if not self._name:
             self._name = self.hub.state.tracking.origin(session)
         head = b"%b\0%b\0%d\0%d\0%d\0%d\0%b\0%b" % (
@@ -268,6 +274,9 @@ class RelayForwarder(Forwarder):
         return self.owner.has_left()
 
     def answered(self, head: bytes, parts: list[bytes]) -> None:
+        if b" " in head:
+            self._answer_after_fence(head, parts)
+            return
         done = int(head)
         commands = self._commands
         if not done:
@@ -295,6 +304,20 @@ class RelayForwarder(Forwarder):
         else:
             self._pass_on(commands, parts)
         self.owner.advance()
+
+    def _answer_after_fence(self, head: bytes, parts: list[bytes]) -> None:
+        count, _, fence = head.partition(b" ")
+        unsent = self.session.unsent_reads
+        if unsent is not None and unsent.wait_for(fence, partial(self._fence_has_come, count, parts)):
+            reached("a reply waits for its invalidations")
+            self.output.owed = parts
+        else:
+            self.answered(count, parts)
+
+    def _fence_has_come(self, count: bytes, parts: list[bytes]) -> None:
+        if self._commands:  # else the connection has ended
+            self.output.owed = ()
+            self.answered(count, parts)
 
     async def _parse_in_steps(self, body: bytes) -> None:
         parser, step = Parser(), THRESHOLDS.step_command_bytes
