@@ -94,3 +94,14 @@ def test_a_write_through_any_node_invalidates_copies_on_all(cluster: LocalCluste
         for reader in survivors:
             cluster.wait_until(partial(reader.heard, [b"k"]), f"{reader.node.id} hears of what {writer.id} wrote")
             assert reader.ask("GET", "k") == f"again {writer.id}".encode()
+
+
+def test_a_client_hears_of_its_own_write_before_its_next_reply(cluster: LocalCluster, stack: ExitStack) -> None:
+    for node in cluster.nodes:
+        reader = opened(stack, node)
+        for number in range(50):
+            reader.ask("GET", "k")
+            assert reader.ask("SET", "k", str(number)) == b"OK"
+            assert reader.ask("PING") == b"PONG"
+            assert [b"k"] in reader.invalidated or None in reader.invalidated, (node.id, number)
+            reader.invalidated.clear()

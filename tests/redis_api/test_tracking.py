@@ -9,6 +9,7 @@ from elastickv.redis_api.messages.tracking import changed
 from tests.kit.clients.socket_client import BlockingClient, SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 from tests.kit.references.redis_server import RedisReference
 
@@ -272,6 +273,96 @@ async def track(client, options=""):
 
 def tracking_of(cluster, name):
     return cluster.nodes[name].server.state.tracking
+
+
+INVALIDATE_A = ">2 $10 invalidate *1 $1 a"
+
+
+def hold_messages_of_leader(cluster):
+    """Keep the invalidations from n2. The replies to writes still reach n2, in the log."""
+    cluster.nodes["n1"].network._pipes["n2"].held = []
+
+
+@pytest.mark.parametrize("options", ["", "BCAST", "OPTOUT"])
+@pytest.mark.parametrize(
+    ("commands", "replies"),
+    [
+        (["LPUSH a 1"], ":2"),
+        (["BLPOP a 0"], "*2 $1 a $1 0"),
+        (["SET b 1 XX", "DEL a", "GET b"], "_ :1 _"),
+        (["MULTI", "DEL a", "EXEC"], "+OK +QUEUED *1 :1"),
+        (["EVAL return(redis.call('del','a')) 0"], ":1"),
+        (["CLIENT REPLY SKIP", "DEL a"], ""),
+        (["FLUSHALL"], "+OK"),
+    ],
+    ids=["command", "blocking", "pipeline", "transaction", "script", "silent", "flush"],
+)
+async def test_the_invalidation_of_an_own_write_precedes_the_next_reply(cluster, options, commands, replies):
+    async with cluster.client("n2") as client:
+        await client.ask("RPUSH a 0", ":1")
+        await track(client, options)
+        await client.ask("LLEN a", ":1")
+        hold_messages_of_leader(cluster)
+        client.send(*commands)
+        await until_idle()
+        client.send("PING")
+        await until_idle()
+        cluster.link("recover", "n2", "n1")
+        received = " ".join((await client.reader.readuntil(b"+PONG\r\n")).decode().split())
+        invalidation = ">2 $10 invalidate _" if commands == ["FLUSHALL"] else INVALIDATE_A
+        assert invalidation in received
+        assert received.replace(invalidation, "").split() == [*replies.split(), "+PONG"]
+
+
+async def test_a_redirected_invalidation_of_an_own_write_precedes_the_next_reply(cluster):
+    async with cluster.client("n2") as client, cluster.client("n2") as receiver:
+        receiver_id = await receiver.call("CLIENT", "ID")
+        await resp3(receiver)
+        await track(client, f"REDIRECT {receiver_id}")
+        await client.ask("GET a", "_")
+        hold_messages_of_leader(cluster)
+        client.send("SET a 1")
+        assert await client.silent()
+        cluster.link("recover", "n2", "n1")
+        await client.expect("+OK")
+        await receiver.ask("PING", f"{INVALIDATE_A} +PONG")
+
+
+@pytest.mark.parametrize("event", ["disconnect", "silence", "new leader"])
+async def test_a_reply_does_not_wait_for_invalidations_that_may_be_lost(cluster, event):
+    async with cluster.client("n2") as client:
+        await track(client)
+        await client.ask("GET a", "_")
+        hold_messages_of_leader(cluster)
+        client.send("SET a 1")
+        assert await client.silent()
+        if event == "new leader":
+            cluster.lead("n2")
+        else:
+            cluster.link(event, "n2", "n1")
+        await client.expect(">2 $10 invalidate _ +OK >2 $10 invalidate _")
+
+
+async def test_a_client_may_be_disconnected_while_its_reply_waits_for_invalidations(cluster, caplog):
+    async with cluster.client("n2") as client, cluster.client("n2") as operator:
+        client_id = await client.call("CLIENT", "ID")
+        await track(client)
+        hold_messages_of_leader(cluster)
+        client.send("SET a 1")
+        assert await client.silent()
+        cluster.nodes["n2"].server.hub.clients[client_id].link.abort()
+        await until_idle()
+        cluster.link("recover", "n2", "n1")
+        await operator.ask("GET a", "$1 1")
+    assert not [record for record in caplog.records if record.levelname == "ERROR"]
+
+
+@pytest.mark.parametrize("format_version", [6])
+async def test_no_fence_is_sent_while_a_member_may_not_know_fences(cluster):
+    async with cluster.client("n2") as client:
+        await track(client)
+        await client.ask("SET a 1 XX", "_")
+        assert cluster.nodes["n1"].server.state.pubsub.published == 0
 
 
 @on_every_path

@@ -53,6 +53,10 @@ class Redis:
     async def counter(self):
         return int(await self.call("GET", "n"))
 
+    def only_connection(self):
+        (session,) = self.connections.values()
+        return session.link
+
     def hold_writes(self, must_wait):
         self.leader.state.jobs.hold_writes(must_wait)
         self.leader.on_overload()
@@ -67,6 +71,10 @@ class DynamoDb:
         self.connections = servers[name].context.connections
         self.leader = servers["n1"]
         self.hold_writes = self.leader.context.long_requests.jobs.hold_writes
+
+    def only_connection(self):
+        (connection,) = self.connections
+        return connection
 
     async def call(self, operation, request):
         client = Client(self.leader)
@@ -290,8 +298,7 @@ async def test_a_tls_client_that_stays_gets_all_that_was_read_ahead_executed(clu
         await until_idle()
         cut_off(cluster.store(NODES[node]))
         writer.write(write[9:] + write[:9])
-        (connection,) = [getattr(one, "link", one) for one in _values(api.connections)]
-        assert not connection.has_left()
+        assert not api.only_connection().has_left()
         writer.write(write[9:])
 
     async def all_are_executed():
@@ -300,5 +307,31 @@ async def test_a_tls_client_that_stays_gets_all_that_was_read_ahead_executed(clu
     await eventually(all_are_executed, pause=0.001)
 
 
-def _values(connections):
-    return connections.values() if isinstance(connections, dict) else connections
+@pytest.mark.parametrize("api_class", [Redis, DynamoDb])
+async def test_a_write_is_executed_that_the_event_loop_has_not_decrypted(connect, api_class):
+    api, writer = await connect(api_class, "leader", "TLS reset")
+    api.only_connection()._presence.transport.pause_reading()
+    writer.write(api.writes["command"])
+    await until_idle()
+    leave(writer, "TLS reset")
+    assert await final_counter(api) == 2
+
+
+async def test_a_connection_reads_ahead_only_so_far(cluster, connect):
+    api, writer = await connect(Redis, "leader", "TLS close")
+    connection = api.only_connection()
+    cut_off(cluster.store("n1"))
+    connection.input.held.add(bytes(1 << 20))
+    writer.write(api.writes["command"])
+    assert (connection.has_left(), connection.input.held.size) == (False, 1 << 20)
+    connection.abort()
+
+
+async def test_a_blocking_command_behind_the_last_write_takes_no_element(cluster, connect):
+    api, writer = await connect(Redis, "follower", "reset")
+    await api.call("RPUSH", "jobs", "job")
+    async with client_pause(cluster, api):
+        writer.write(pipeline("INCR n", "BLPOP jobs 0"))
+        leave(writer, "reset")
+        await until_idle()
+    assert (await final_counter(api), await api.call("LLEN", "jobs")) == (2, 1)

@@ -166,7 +166,7 @@ def pieces_are_joined_in_the_wrong_order(monkeypatch):
     monkeypatch.setattr(Link, "whole_body", lambda link, *rest: original(link, *rest)[::-1])
 
 
-@inject(11, "impatient_set", faults=("pause_follower",))
+@inject(22, "impatient_set", faults=("pause_follower",))
 def commands_of_clients_that_have_left_are_forwarded(monkeypatch):
     monkeypatch.setattr(Presence, "has_left", lambda presence: False)
 

@@ -5,14 +5,18 @@ python -m tests.kit.sim --forwarding --seeds 20000        any number of seeds
 
 import asyncio
 from collections import Counter
+from functools import partial
 
 import pytest
 
+from elastickv.kv.outages import Presence
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.forwarding.faults import FURTHER_FAULTS, LEADER_FAULTS
 from tests.kit.sim.forwarding.impatience import ImpatientClient
 from tests.kit.sim.forwarding.requests import FEEDERS, KINDS
 from tests.kit.sim.pinned import run_until_enough
+from tests.kit.sim.runner import first_violation
 
 SEEDS = 40
 LOSSES = ("kill", "power_loss", "pause", "isolate", "transfer")
@@ -63,6 +67,21 @@ def test_clients_of_the_other_nodes_get_no_error_when_the_leader_is_lost(loss):
         sent_again += cluster.run().counts["sent again"]
         assert [(node, trouble) for node, trouble in cluster.troubles if loss == "transfer" or node not in lost] == []
     assert sent_again > 0
+
+
+def test_a_write_whose_client_closes_at_once_outlasts_a_hand_over(monkeypatch):
+    async def disturb(cluster):
+        await cluster.wait_for_replies(20, 5.0)
+        leader = await cluster.serving()
+        cluster.faults.transfer(leader, LOSS_SECONDS)
+        await cluster.serving(other_than=leader)
+        await cluster.wait_for_replies(20, 5.0)
+
+    clusters = partial(ForwardingCluster, kinds=("hasty_count",), disturb=disturb, **QUIET)
+    assert first_violation(map(clusters, range(4))) is None
+    if not IS_COMPILED:
+        monkeypatch.setattr(Presence, "replace_client", lambda *_: None)
+        assert first_violation(map(clusters, range(4))) is not None
 
 
 @pytest.mark.parametrize("loss", LOSSES)

@@ -279,6 +279,15 @@ class HalfClosingStream(Stream):
         return struct.pack("=B51xI", 8 if self._has_end else 1, silent_ms)
 
 
+class ResetStream(HalfClosingStream):
+    """Like `HalfClosingStream`, but the end of the input ends the connection, as with TLS or after a reset."""
+
+    def _deliver(self) -> None:
+        Stream._deliver(self)
+        if self._has_end and self._reading:
+            self.close()
+
+
 class Server:
     """The result of `create_server`."""
 

@@ -13,7 +13,7 @@ import orjson
 from elastickv.drill.clients import certainly_had_no_effect
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.streams import HalfClosingStream, Stream
+from tests.kit.sim.streams import Stream
 from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
@@ -44,16 +44,19 @@ class Connection(asyncio.Protocol, ABC):
         self._wanted = 0
         self._done: asyncio.Future[None] | None = None
 
-    def open(self, *, closes_halfway: bool = False) -> bool:
-        """Connect if necessary. Return False if the node does not listen."""
+    def open(self, *, far_class: type[Stream] = Stream) -> bool:
+        """Connect if necessary. Return False if the node does not listen. `far_class` is the node's side."""
         if self._transport is None:
             cluster = self._cluster
             self._life = self.node.life
             self._forget_input()
             port = self.node.redis_port + self.port_offset
-            far_class = HalfClosingStream if closes_halfway else Stream
             self._transport = cluster.streams.connect(cluster.client_loop, self, port, far_class=far_class)
         return self._transport is not None
+
+    def send_and_leave(self, data: bytes) -> None:
+        self._transport.write(data)
+        self.leave()
 
     def leave(self) -> None:
         """Close the connection, and ignore what still arrives."""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from tests.kit.sim.forwarding.connections import DynamoConnection, RedisConnection, Trouble
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.streams import HalfClosingStream
 
 if TYPE_CHECKING:
     from tests.kit.sim.forwarding.cluster import ForwardingCluster
@@ -45,7 +46,7 @@ class ImpatientClient:
 
     async def _write(self, node: SimNode, value: str, timeout: float) -> bool:
         connection = (DynamoConnection if self._uses_dynamodb else RedisConnection)(self._cluster, node)
-        if not connection.open(closes_halfway=True):
+        if not connection.open(far_class=HalfClosingStream):
             return False
         try:
             async with asyncio.timeout(timeout):

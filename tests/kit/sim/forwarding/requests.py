@@ -23,6 +23,7 @@ from tests.kit.sim.forwarding import impatience
 from tests.kit.sim.forwarding.connections import DynamoConnection, RedisConnection, Trouble
 from tests.kit.sim.front_end import SHORTEST_SHARE
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.streams import ResetStream
 from tests.kit.sim.violation import expect
 
 if TYPE_CHECKING:
@@ -176,6 +177,15 @@ class Caller:
             ReturnValues="UPDATED_NEW",
         )
         expect(not normal(reply) or reply == {"Attributes": {"n": {"N": "1"}}}, f"the first ADD to {token} got {reply}")
+
+    async def hasty_count(self) -> None:
+        """Only for runs without an outage: the write must take effect, although its client has closed."""
+        connection = RedisConnection(self._cluster, self.redis.node)
+        if connection.open(far_class=ResetStream):
+            token = self._ledger.token("count")
+            self._ledger.replies[token] = 1
+            connection.send_and_leave(f"INCR {token}\r\n".encode())
+            await self.count()
 
     async def impatient_set(self, *, uses_dynamodb: bool = False) -> None:
         client = impatience.ImpatientClient(self._cluster, uses_dynamodb=uses_dynamodb)

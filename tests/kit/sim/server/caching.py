@@ -5,6 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
+from elastickv.formats import Since
 from tests.kit.clients.resp import decode, words
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.clients import READ_OF, Client, transaction
@@ -35,6 +36,10 @@ class CachingClient(Client):
             options += f" REDIRECT {await self._open_receiver()}"
         await connection.send(tracking := Request(parse(f"CLIENT TRACKING ON {options}")))
         if tracking.reply == b"+OK\r\n":
+            has_fences = connection.node.running and (
+                connection.node.process.redis.state.view.format_version >= Since.INVALIDATION_FENCES
+            )
+            connection.hears_own_writes = has_fences and not (self._noloop or self._redirects)
             self._cluster.counts.update(f"tracking: {word}" for word in options.split() if word.isupper())
         else:
             connection.close()
@@ -69,6 +74,17 @@ class CachingClient(Client):
         if self._mode == ("OPTIN" if caches else "OPTOUT"):
             requests.insert(-1, Request(words("CLIENT", "CACHING", "YES" if caches else "NO")))
         await connection.send(*requests)
+        if writes and connection.hears_own_writes and self._mode != "OPTIN":
+            await self._change_own_key()
+
+    async def _change_own_key(self) -> None:
+        """No other client changes this key, so only the own write can invalidate it."""
+        connection, name = self.connection, f"t{self.connection.name}"
+        read, write = Request(parse(f"GET {name}")), Request(parse(f"INCR {name}"))
+        read.cached_as = write.changes = name.encode()
+        for request in (read, write, Request(parse("CLIENT GETREDIR"))):  # the client's own node answers the last one
+            await connection.send(request)
+        connection.cache.pop(name.encode(), None)
 
     def _requests(self, form: str, changes: list, read: list) -> list[Request]:
         if form == "script" and "scripts" in self._features:

@@ -11,7 +11,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.resp import OK, QUEUED, decode
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.history import Request
-from tests.kit.sim.server.replies import ReplyEnd, elements, is_refusal, is_unknown
+from tests.kit.sim.server.replies import NILS, ReplyEnd, elements, is_refusal, is_unknown
 from tests.kit.sim.violation import expect
 
 if TYPE_CHECKING:
@@ -25,6 +25,10 @@ class Connection(asyncio.Protocol):
         self.database = 0
         self.cache: dict[bytes, Request] | None = None
         """With CLIENT TRACKING: the last read of each key that was not invalidated since its reply."""
+        self.hears_own_writes = False
+        """Whether the invalidations of its own writes come over this connection, before its next replies."""
+        self._outdated: dict[bytes, Request] = {}
+        """The keys that were cached when the client changed them, until their invalidation."""
         self.receiver: Connection | None = None
         self.redirected_from: Connection | None = None
         """With REDIRECT, each of the two connections has the other, and they end together."""
@@ -111,6 +115,8 @@ class Connection(asyncio.Protocol):
         self._invalidated.set()
         for key in list(self.cache) if keys is None else keys:
             self.cache.pop(key, None)
+        for key in list(self._outdated) if keys is None else keys:
+            self._outdated.pop(key, None)
         if self.receiver is not None:  # two connections have no common order, so a reply on its way may be outdated
             for request in self.unanswered:
                 if keys is None or request.cached_as in keys:
@@ -119,6 +125,8 @@ class Connection(asyncio.Protocol):
     def _take(self, reply: bytes) -> None:
         expect(self._expected, f"{self.node.id} has sent a reply to no request: {reply[:200]}")
         request, usual = self._expected.popleft()
+        for key, write in self._outdated.items():
+            expect(request.sent < write.ended, f"{key} is still cached at a reply after the own write {write}")
         if reply == usual:
             return
         self._cluster.note(self.node.id, f"answers #{request.sent}", reply[:200])
@@ -129,8 +137,9 @@ class Connection(asyncio.Protocol):
             return
         request.reply = self._refusal if self._refusal and reply.startswith(b"-EXECABORT") else reply
         request.ended, self._refusal = self._cluster.history.moment(), b""
-        if request.changes:
-            self.cache.pop(request.changes, None)
+        if request.changes and self.cache.pop(request.changes, None) and self.hears_own_writes:
+            has_failed = reply in NILS or reply.startswith(b"-") or b"\r\n-" in reply
+            self._outdated |= {} if has_failed else {request.changes: request}
         if request.cached_as and not reply.startswith(b"-"):
             self.cache[request.cached_as] = request.last_read()
         if not self._expected:
