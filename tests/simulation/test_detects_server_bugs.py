@@ -99,7 +99,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(534, "disconnects")
+@inject(474, "disconnects")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -138,7 +138,7 @@ def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
-@inject(518, "tracking")
+@inject(266, "tracking")
 def the_reply_to_a_forwarded_write_overtakes_its_invalidation(monkeypatch):
     monkeypatch.setattr(UnsentReads, "wait_for", lambda self, fence, then: False)
 

@@ -57,7 +57,7 @@ def inject(seed, operation=""):
     return declare
 
 
-@inject(20, "log: read for a follower")
+@inject(103, "log: read for a follower")
 def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
     def propose(group, data):
         try:
