@@ -7,7 +7,7 @@ from random import Random
 
 from tests.conformance.groups import GROUPS, groups_of
 from tests.conformance.redis_commands import command
-from tests.conformance.words import Words
+from tests.conformance.words import KEYS, Words
 from tests.kit.clients.examples import comparable_examples, on_own_keys
 from tests.kit.clients.resp import words
 from tests.kit.references.redis_server import Server
@@ -86,6 +86,9 @@ class Commands:
                 argv = self.documents.draw(may_be_malformed=may_be_malformed)
             else:
                 argv = command(rng, group) if may_be_malformed else rng.choice(group.makers)(rng)
+            if argv[0].upper().startswith(b"PF"):
+                # BITOP or APPEND could let a sketch end in the middle of a run, and Valkey reads beyond such an end.
+                argv = [b"sketch:" + word if word in KEYS else word for word in argv]
             # What XREAD and XREADGROUP do when they begin to wait is not reported.
             if sum(map(len, argv)) <= MAX_COMMAND_BYTES and b"BLOCK" not in argv and b"block" not in argv:
                 return argv
