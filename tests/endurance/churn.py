@@ -83,8 +83,9 @@ class Churn:
                 return int(words[words.index(b"indexing") + 1]) == 0 or self._scene.is_ending
 
             await until(f"the filling of {index}", is_filled)
-            if not self._scene.is_ending:
-                await self._scans.search(self._client, index, db)
+            if self._scene.is_ending:
+                return
+            await self._scans.search(self._client, index, db)
             await self._client.redis("FT.DROPINDEX", index, *["DD"] * bool(db), db=db)
         self._scene.done["filled search indexes"] += 1
 

@@ -26,7 +26,7 @@ class Faults:
                 return
         self._kinds = self._kinds or rng.sample(["pause", "pause", "pause", "kill", "stop", "absence"], 6)
         kind, node, seconds = self._kinds.pop(), rng.choice(scene.cluster.nodes), rng.uniform(2, 7)
-        harm = Harm(kind, node, await asyncio.to_thread(node.leads), time.monotonic())
+        harm = Harm(kind, node, node.id == scene.leader_id, time.monotonic())
         scene.harms.append(harm)
         scene.note(f"{kind} of the {'leader' if harm.hit_leader else 'follower'} {node.id} for {seconds:.1f} s")
         try:

@@ -47,37 +47,31 @@ class Write:
 
 
 class Leavers:
-    def __init__(self, scene: Scene, clients: Clients) -> None:
+    def __init__(self, scene: Scene, clients: Clients, stack: AsyncExitStack) -> None:
         self._scene, self._clients = scene, clients
         self._rng, self._counts = scene.rng("leavers"), scene.mixture.counts
+        self._impatient = {seconds: Clients(scene, stack, seconds) for seconds in (PATIENT_SECONDS, HASTY_SECONDS)}
         self._numbers = {api: count() for api in ("redis", "dynamodb", "grpc")}
-        self._judgements: set[asyncio.Task[None]] = set()
+        self._judgements: list[asyncio.Task[None]] = []
 
-    async def run(self, patience: float) -> None:
-        async with AsyncExitStack() as stack:
-            own = Clients(self._scene, stack, patience)
-            await self._scene.repeat(lambda: self._step(own.any(self._rng), patience), 0.05)
-
-    async def _step(self, client: Client, patience: float) -> None:
+    async def step(self, patience: float) -> None:
+        client = self._impatient[patience].any(self._rng)
         # A gRPC call that ends at once may never have been sent.
         api = self._rng.choice(["redis", "redis", "dynamodb", *["grpc"] * (patience == PATIENT_SECONDS)])
         number = next(self._numbers[api])
+        send = {"redis": self._write_redis, "dynamodb": self._write_item, "grpc": self._write_raw}[api]
         write = Write(api, number, f"left {number}", client)
         try:
-            await {"redis": self._write_redis, "dynamodb": self._write_item, "grpc": self._write_raw}[api](
-                write, patience
-            )
+            await send(write, patience)
         except NoReply:
             await asyncio.sleep(0.01)  # asyncio closes in a later turn
             write.left = time.monotonic()
             if write.sent:
-                task = asyncio.create_task(self._judge(write))
-                self._judgements.add(task)
-                task.add_done_callback(lambda _: task.cancelled() or task.exception() or self._judgements.remove(task))
+                self._judgements.append(asyncio.create_task(self._judge(write)))
 
     async def _idle(self, write: Write) -> None:
         """The connection waits in a pool."""
-        await asyncio.sleep(self._rng.random())
+        await asyncio.sleep(self._rng.uniform(0, 3))
         write.sent = time.monotonic()
 
     def _redis_key(self, write: Write) -> bytes:

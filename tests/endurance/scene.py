@@ -65,6 +65,8 @@ class Scene:
     findings: list[str] = field(default_factory=list)
     done: Counter[str] = field(default_factory=Counter)
     """How often each kind of work has succeeded."""
+    leader_id: str = ""
+    """The last leader that a node has named."""
     peak_memory_mb: int = 0
     is_ending: bool = False
     seconds: float = 0.0
@@ -88,8 +90,9 @@ class Scene:
         self.note(f"FINDING: {text}")
 
     def any_node(self, rng: Random) -> Node:
-        """The node may be paused."""
-        return rng.choice(self.cluster.running or self.cluster.nodes)
+        """Few requests go to a harmed node, because otherwise all clients would soon wait there."""
+        harmed = [harm.node for harm in self.harms[-1:] if harm.ended == math.inf and rng.random() > 0.02]
+        return rng.choice([node for node in self.cluster.nodes if node not in harmed])
 
     def was_harmed(self, start: float, end: float) -> bool:
         return any(harm.began <= end and start <= harm.healed for harm in self.harms)

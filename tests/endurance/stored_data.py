@@ -9,11 +9,11 @@ from elastickv.pb import rawkv_pb2
 from tests.endurance.clients import Client, Clients
 from tests.endurance.scene import Scene, expect, insist
 from tests.kit.large_data import contents
-from tests.kit.large_data.contents import ITEMS_IN_PARTITION, MEMBERS, TABLE, value_key
+from tests.kit.large_data.contents import ITEMS_IN_PARTITION, TABLE, value_key
 
 _MANY_SCANS = """
 local lengths = {}
-for i = 1, 100 do lengths[i] = #redis.call('XRANGE', KEYS[1], i, '+', 'COUNT', 20) end
+for i = 1, 200 do lengths[i] = #redis.call('XRANGE', KEYS[1], i, '+', 'COUNT', 5) end
 return lengths
 """
 _members = cache(contents.members)
@@ -31,8 +31,8 @@ class Scans:
         self._words = [contents.document_words(number) for number in range(self._counts.documents)]
 
     async def step(self) -> None:
-        kinds = [self._values, self._hash, self._collections, self._script, self.search, self._query, self._raw_scan]
-        (scan,) = self._rng.choices(kinds, [2, 0.3, 4, 4, 1, 1, 0.5])
+        kinds = [self._values, self._hash, self._collections, self.search, self._query, self._raw_scan]
+        (scan,) = self._rng.choices(kinds, [2, 0.3, 4, 1, 1, 0.5])
         await scan(self._clients.any(self._rng))
         self._scene.done["scans"] += 1
 
@@ -61,10 +61,12 @@ class Scans:
         expect(f"ZRANGE zset:{first}", ranked, _members(first))
         expect(f"LRANGE list:{first}", elements, _members(first))
 
-    async def _script(self, client: Client) -> None:
+    async def many_in_script(self) -> None:
+        """A scan begins every few microseconds, and so also at the moment at which another thread ends one."""
+        client = self._clients.any(self._rng)
         key = f"stream:{self._rng.randrange(self._counts.collections)}"
-        assert MEMBERS >= 120
-        expect(f"a script that scans {key}", await client.redis("EVAL_RO", _MANY_SCANS, 1, key), [20] * 100)
+        expect(f"a script that scans {key}", await client.redis("EVAL_RO", _MANY_SCANS, 1, key), [5] * 200)
+        self._scene.done["scripts with many scans"] += 1
 
     def documents_with(self, word: str) -> list[bytes]:
         return sorted(b"document:%d" % number for number, words in enumerate(self._words) if word in words)

@@ -52,7 +52,8 @@ class Subcommands:
         """Run a subcommand on the cluster. It may fail only if the cluster was disturbed."""
         began = time.monotonic()
         code, output = await self._run(*words, *self._connection)
-        self._scene.note(f"{name}: {time.monotonic() - began:.0f} s{f', {output.strip()[-150:]!r}' * bool(code)}")
+        problems = [line[:150] for line in output.splitlines() if code and line.startswith(("problem", "elastickv:"))]
+        self._scene.note("; ".join([f"{name}: {time.monotonic() - began:.0f} s", *problems]))
         if not code:
             self._scene.done[name] += 1
         elif "different data" in output or (

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 
 from elastickv.admin.client import use_tls
@@ -83,10 +84,14 @@ async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
     async with AsyncExitStack() as stack:
         clients = Clients(scene, stack)
         histories, scans = Histories(scene, clients), Scans(scene, clients)
-        overwrites, leavers, churn = Overwrites(scene, clients), Leavers(scene, clients), Churn(scene, clients, scans)
+        overwrites, churn = Overwrites(scene, clients), Churn(scene, clients, scans)
+        leavers = Leavers(scene, clients, stack)
         steps = [
             *[(histories.step, 0.1)] * 4,
             *[(scans.step, 0.1)] * 3,
+            *[(scans.many_in_script, 0.02)] * 2,
+            *[(partial(leavers.step, PATIENT_SECONDS), 0.05)] * 18,
+            *[(partial(leavers.step, HASTY_SECONDS), 0.05)] * 6,
             (overwrites.step, 0.1),
             (churn.delete_large_key, 5),
             (churn.expire_keys, 4),
@@ -100,8 +105,6 @@ async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
         async with subcommands.archiving(), asyncio.TaskGroup() as tasks:
             for step, pause_seconds in steps:
                 tasks.create_task(scene.repeat(step, pause_seconds))
-            for patience in [PATIENT_SECONDS] * 8 + [HASTY_SECONDS] * 2:
-                tasks.create_task(leavers.run(patience))
             await _wait_for_end(scene, subcommands, seconds)
         if not scene.findings:
             for part in (leavers, histories, overwrites, subcommands):

@@ -51,8 +51,8 @@ class Watch:
         except AdminError as error:
             self.check_readiness([str(error)], began)
         else:
-            self.check_readiness(report["not_ready"], began)
             self._note_work(report)
+            self.check_readiness(report["not_ready"], began)
 
     def _check_memory(self) -> None:
         used, limit = own_memory_mb(self._node.pid), documented_memory_mb(self._scene.mixture.memory_mb)
@@ -77,6 +77,9 @@ class Watch:
         if report["term"] != self._term and self._term:
             self._scene.outages.append((self._reported_at, now))
         self._term, self._reported_at = report["term"], now
+        self._scene.leader_id = report["leader_id"] or self._scene.leader_id
+        for harm in self._scene.harms[-1:]:  # `defrag` may have moved the leadership just before
+            harm.hit_leader |= harm.ended > now and harm.node.id == report["leader_id"]
         for work in report.get("long_work") or ():
             if work["kind"] == "comparison" and report["state"] == "leader":
                 self._scene.done["compared MB"] += max(0, work["done_bytes"] // MB - self._compared_bytes // MB)
@@ -94,7 +97,7 @@ class Watch:
     def _judge_line(self, line: str) -> None:
         scene = self._scene
         if not line.startswith("{"):
-            if re.search("Traceback|Fatal|Exception|Error", line):
+            if not re.match(r"I\d{4} ", line):  # gRPC's library informs about a client in this form
                 scene.found(f"{self._node.id} has printed: {line}")
             return
         entry = json.loads(line)
