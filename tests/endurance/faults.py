@@ -64,7 +64,8 @@ class Faults:
         await asyncio.gather(*(asyncio.to_thread(truncate, node) for node in self._scene.cluster.running))
 
     async def _wait_until_healed(self, node: Node) -> None:
-        """The node must be ready for some seconds, because it takes a moment to learn how far behind it is."""
+        """The node must have caught up, because a node is also ready while it waits for a snapshot."""
+        missed_index = self._scene.commit_index
         progress, progressed_at, ready_answers = None, time.monotonic(), 0
         while ready_answers < 4:
             await asyncio.sleep(0.5)
@@ -74,7 +75,8 @@ class Faults:
                 report = await asyncio.to_thread(node.status)
             except AdminError as error:
                 report = {"not_ready": [str(error)]}
-            ready_answers = 0 if report.get("not_ready") else ready_answers + 1
+            is_well = not report["not_ready"] and report["applied_index"] >= missed_index
+            ready_answers = ready_answers + 1 if is_well else 0
             copied = [work["done_bytes"] for work in report.get("long_work") or () if "snapshot" in work["kind"]]
             if progress != (progress := (report.get("applied_index"), copied)):
                 progressed_at = time.monotonic()

@@ -67,6 +67,8 @@ class Scene:
     """How often each kind of work has succeeded."""
     leader_id: str = ""
     """The last leader that a node has named."""
+    commit_index: int = 0
+    """The highest one that a node has reported."""
     peak_memory_mb: int = 0
     is_ending: bool = False
     seconds: float = 0.0

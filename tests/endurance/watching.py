@@ -78,6 +78,7 @@ class Watch:
             self._scene.outages.append((self._reported_at, now))
         self._term, self._reported_at = report["term"], now
         self._scene.leader_id = report["leader_id"] or self._scene.leader_id
+        self._scene.commit_index = max(self._scene.commit_index, report["commit_index"])
         for harm in self._scene.harms[-1:]:  # `defrag` may have moved the leadership just before
             harm.hit_leader |= harm.ended > now and harm.node.id == report["leader_id"]
         for work in report.get("long_work") or ():
