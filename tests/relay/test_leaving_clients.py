@@ -14,6 +14,7 @@ from elastickv.dynamodb_api.http.connection import Connection as DynamoConnectio
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Port, Tls, TlsFiles
 from elastickv.redis_api.client.connection import Connection as RedisConnection
+from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN
 from tests.dynamodb_api.long_requests import ADD, FIRST, Client, server_of
 from tests.kit.certificates import NODE_NAME, Authority
@@ -327,11 +328,24 @@ async def test_a_connection_reads_ahead_only_so_far(cluster, connect):
     connection.abort()
 
 
-async def test_a_blocking_command_behind_the_last_write_takes_no_element(cluster, connect):
-    api, writer = await connect(Redis, "follower", "reset")
+@pytest.mark.parametrize("node", NODES)
+async def test_a_blocking_command_behind_the_last_write_takes_no_element(cluster, connect, node):
+    api, writer = await connect(Redis, node, "reset")
     await api.call("RPUSH", "jobs", "job")
     async with client_pause(cluster, api):
         writer.write(pipeline("INCR n", "BLPOP jobs 0"))
         leave(writer, "reset")
         await until_idle()
     assert (await final_counter(api), await api.call("LLEN", "jobs")) == (2, 1)
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("node", NODES)
+@pytest.mark.parametrize("command", ["WAIT 9 0", "WAITAOF 0 9 0"])
+async def test_a_wait_for_members_does_not_keep_the_connection(connect, monkeypatch, command, node, way):
+    monkeypatch.setattr(THRESHOLDS, "half_closed_ns", 10_000_000)
+    api, writer = await connect(Redis, node, way)
+    writer.write(pipeline("INCR n", command, "INCR n"))
+    await until_idle()
+    leave(writer, way)
+    assert await final_counter(api) == 2

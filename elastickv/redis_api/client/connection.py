@@ -50,7 +50,7 @@ from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.footprint import MAX_GROWTH
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.link import ConnectionStats
-from elastickv.redis_api.execution.session import AwaitsDisk, Session
+from elastickv.redis_api.execution.session import AsyncReply, AwaitsDisk, Session
 from elastickv.thresholds import THRESHOLDS
 
 CLOSE_CHECK_SECONDS: Final = 0.1
@@ -171,14 +171,21 @@ class Connection(asyncio.Protocol):
             return True
         if isinstance(blocked, (AwaitsDisk, Suspended)) and rules.outlives_client(blocked.original):
             return True
-        if any(
-            replies.wrote or replies.retry for replies in self.output.outbox
-        ):  # a new leader may have to repeat them
-            return True
+        if any(replies.wrote or replies.retry for replies in self.output.outbox):
+            return True  # a new leader may have to repeat them
         for entry in self.backlog:
             if isinstance(entry, Transaction) or (isinstance(entry, list) and rules.outlives_client(entry)):
                 return True
         return False
+
+    def _drop_needless_commands(self) -> None:
+        """The client has gone: drop what follows its last write, and end the connection if no write is left."""
+        backlog = self.backlog
+        if not self._has_waiting_write():
+            self.abort()
+        elif not (self.input.held.size or self.input.parser.waiting):
+            while backlog and isinstance(last := backlog[-1], list) and not self._rules.outlives_client(last):
+                backlog.pop()
 
     def _end(self) -> None:
         self._stop()
@@ -217,13 +224,18 @@ class Connection(asyncio.Protocol):
             self.hub.loop.call_later(THRESHOLDS.half_closed_ns / 1e9, self._cancel_read)
         return waits and self.transport is not None and self.transport.can_write_eof()  # TLS always closes both sides
 
-    def _cancel_read(self) -> None:
-        """Cancel the long read of a client that has closed its side. This is called after a delay, because a client
-        that has gone looks like `nc`, which closes its side and still waits for replies."""
+    def _cancel_read(self, earlier_wait: AsyncReply | None = None) -> None:
+        """Cancel the long read of a client that has closed its side, and a WAIT that has lasted since the last call.
+        This is called after a delay, because a client that has gone looks like `nc`, which closes its side and still
+        waits for replies."""
         if self._own_bytes:
+            blocked = self.session.blocked
+            wait = blocked if isinstance(blocked, AsyncReply) and blocked.route.blocking else None
+            if wait is not None and wait is earlier_wait:
+                self.close_after_replies()
             self._general_loop.cancel_read()
             self.forwarder.cancel_read()
-            self.hub.loop.call_later(THRESHOLDS.half_closed_ns / 1e9, self._cancel_read)
+            self.hub.loop.call_later(THRESHOLDS.half_closed_ns / 1e9, self._cancel_read, wait)
 
     def data_received(self, data: bytes) -> None:  # noqa: C901
         size = len(data)
@@ -315,8 +327,8 @@ class Connection(asyncio.Protocol):
 
     def advance(self) -> None:
         """Execute or forward the commands of the backlog, as far as that is possible now."""
-        if self._presence.transport is None and not (self.input.closed or self._has_waiting_write()):
-            self.abort()  # the client has gone, and only reads are left
+        if self._presence.transport is None and not self.input.closed:
+            self._drop_needless_commands()
         if self.output.has_pushes:
             self.output.release_pushes()
         backlog = self.backlog
