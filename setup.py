@@ -49,7 +49,7 @@ ASSIGNMENT_TO_ITEM = re.compile(
     r"Py_DECREF\(PyList_GET_ITEM\(list, (\w+)\)\);\s+//.*\s+PyList_SET_ITEM\(list, \1, value\);"
 )
 UNSAFE = re.compile(
-    r"_free_instance = self|Py_X?(?:DECREF|DecRef)\w*\((?:PyList_GET_ITEM|(?:self|\(\(\w+ \*\)\w+\))->_).*"
+    r"_free_instance = self|Py_X?(?:DECREF|DecRef)\w*\((?:PyList_GET_ITEM|\*\(|(?:self|\(\(\w+ \*\)\w+\))->_).*"
 )
 
 

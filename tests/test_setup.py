@@ -1,5 +1,6 @@
 """With MYPYC_REWRITE=1, setup.py rewrites the C files of mypyc, so that ccache compiles only changed modules."""
 
+import re
 import sys
 from unittest.mock import Mock
 
@@ -72,10 +73,11 @@ def test_only_a_build_that_asks_for_it_rewrites(monkeypatch, value, is_rewritten
     assert setup.isolate_modules.called == is_rewritten
 
 
-def test_an_unsafe_statement_of_an_unknown_form_stops_the_build(tmp_path):
+@pytest.mark.parametrize("attribute", ["self->_value", "*(PyObject * *)((char *)of_trait + offset)"])
+def test_an_unsafe_statement_of_an_unknown_form_stops_the_build(tmp_path, attribute):
     source = tmp_path / "module.c"
-    source.write_text("CPy_DECREF(self->_value);\nlog();\nself->_value = tmp;\n")
-    with pytest.raises(SystemExit, match=r"not safe with threads: Py_DECREF\(self->_value\)"):
+    source.write_text(f"CPy_DECREF({attribute});\nlog();\n{attribute} = tmp;\n")
+    with pytest.raises(SystemExit, match=re.escape(f"not safe with threads: Py_DECREF({attribute})")):
         setup.make_thread_safe(Extension("g__mypyc", [str(source)]))
 
 
