@@ -59,7 +59,7 @@ def redis_failure(what: object, error: Exception) -> Exception:
     if not isinstance(error, redis.ResponseError):
         return _lost_connection(error)
     text = f"{getattr(error, 'status_code', None) or ''} {error}".strip()
-    reply = text.rpartition("caused error: ")[2]  # of a pipeline
+    reply = text.rpartition("caused error: ")[2].lstrip("('\"")  # of a pipeline
     if "outcome unknown" in text:
         return OutcomeUnknown(text)
     if "disk full" not in text and (certainly_had_no_effect(text) or certainly_had_no_effect(reply)):

@@ -31,6 +31,7 @@ _MARGIN_SECONDS = 0.2
 """A signal takes effect, and an event loop closes a connection, within this time."""
 _LONGEST_WAIT_SECONDS = 30
 """For a write that must be executed, after a later write through the same node."""
+_EXCUSED = "writes dropped in outages without a fault"
 
 
 @dataclass
@@ -153,12 +154,17 @@ class Leavers:
                 if time.monotonic() > passed + _LONGEST_WAIT_SECONDS:
                     if self._scene.was_calm(write.sent - 1, passed + 1):
                         raise Finding(f"{write} without an outage, is lost")
+                    self._scene.done[_EXCUSED] += not self._scene.was_harmed(write.sent - 1, passed + 1)
                     return
                 await asyncio.sleep(3)
         self._scene.done["writes without a reply"] += 1
 
     async def judge(self) -> None:
+        """A node that invents outages would excuse each write that it drops."""
         await asyncio.gather(*self._judgements)
+        excused, executed = self._scene.done[_EXCUSED], self._scene.done["writes without a reply"]
+        if self._scene.judges_speed and excused > executed / 20:
+            raise Finding(f"{excused} {_EXCUSED}, and only {executed} were executed")
 
 
 def pause_around(harms: list[Harm], write: Write) -> Harm | None:

@@ -106,12 +106,17 @@ async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
             for step, pause_seconds in steps:
                 tasks.create_task(scene.repeat(step, pause_seconds))
             await _wait_for_end(scene, subcommands, seconds)
-        if not scene.findings:
-            for part in (leavers, histories, overwrites, subcommands):
-                try:
-                    await part.judge()
-                except Finding as finding:
-                    scene.found(str(finding))
+        await _judge(scene, leavers, histories, overwrites, subcommands)
+    await _judge(scene, *watches)
+
+
+async def _judge(scene: Scene, *parts: Leavers | Histories | Overwrites | Subcommands | Watch) -> None:
+    try:
+        for part in parts:
+            if not scene.findings:
+                await part.judge()
+    except Finding as finding:
+        scene.found(str(finding))
 
 
 def run_trial(

@@ -10,7 +10,7 @@ from datetime import datetime
 
 from elastickv.admin.client import AdminError, Report
 from tests.endurance.mixture import MB
-from tests.endurance.scene import Finding, Scene
+from tests.endurance.scene import Finding, Scene, until
 from tests.kit.clusters.local_cluster import Node
 from tests.kit.processes import own_memory_mb
 
@@ -18,6 +18,7 @@ _ELECTION_SECONDS = 10
 """After harm to the leader, the other nodes may be unready for this long."""
 _DROPPED_LOG_SECONDS = 10
 """A node says only once in this time that it drops writes."""
+_BAD_WARNING = re.compile("damaged|the signal|cannot see the page cache")
 
 
 def documented_memory_mb(ram_mb: int) -> int:
@@ -86,6 +87,15 @@ class Watch:
                 self._scene.done["compared MB"] += max(0, work["done_bytes"] // MB - self._compared_bytes // MB)
                 self._compared_bytes = work["done_bytes"]
 
+    async def judge(self) -> None:
+        """All clients have closed, so no connection may be left."""
+
+        async def has_no_clients() -> bool:
+            names = "elastickv_redis_connected_clients", "elastickv_dynamodb_connections"
+            return not any([await asyncio.to_thread(self._node.metric, name) for name in names])
+
+        await until(f"the end of all connections at {self._node.id}", has_no_clients)
+
     def read_log(self) -> None:
         with self._node.log_path.open("rb") as log:
             log.seek(self._log_offset)
@@ -103,7 +113,7 @@ class Watch:
             return
         entry = json.loads(line)
         message = entry["message"]
-        if entry["level"] in ("error", "critical") or "Traceback" in line or re.search("damaged|the signal", message):
+        if entry["level"] in ("error", "critical") or "Traceback" in line or _BAD_WARNING.search(message):
             scene.found(f"{self._node.id} has logged: {line[:3000]}")
         elif "writes are dropped" in message:
             at = datetime.fromisoformat(entry["time"]).timestamp() - time.time() + time.monotonic()
