@@ -26,7 +26,7 @@ from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
-QUICK = (2000093, 2000009, 190, 2000088, 7, 2000002, 168, 3, 2000013, 15)
+QUICK = (2000093, 2000009, 18, 2000088, 190, 2000002, 7, 3, 2000013, 28)
 SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
