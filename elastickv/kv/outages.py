@@ -107,7 +107,7 @@ class Presence:
         """None before the client has connected, and after the connection is lost."""
         self._outages = outages
         self._held = held
-        self._on_held = on_held
+        self._on_held: Callable[[], None] | None = on_held
         self._tls: TlsInput | None = None
         self._heard_at = -math.inf
         """When the client was last known to send. The kernel is asked only if an outage is newer."""
@@ -119,6 +119,10 @@ class Presence:
         self.transport, self._tls = transport, TlsInput.of(transport)
         if self._tls is not None:
             self.note_input(0, 0)  # the first request may have come with the handshake
+
+    def close(self) -> None:
+        """Let go of the connection and of the buffers of TLS, which would otherwise wait for the garbage collector."""
+        self.transport = self._tls = self._on_held = None
 
     def replace_client(self, protocol: asyncio.BaseProtocol, has_waiting_write: Callable[[], bool]) -> NoClient | None:
         """Call this when the connection is lost, unless this node has ended it. If writes must still be executed,
@@ -180,6 +184,6 @@ class Presence:
         return tls.has_ended
 
     def _hold(self, data: bytes) -> None:
-        if data:
+        if data and self._on_held is not None:
             self._held.add(data)
             self._on_held()

@@ -146,7 +146,8 @@ class Connection(asyncio.Protocol):
         self._buffered_bytes = 0
         self._reader.close()
         self.held.clear()
-        self._transport = self._presence.transport = None
+        self._transport = None
+        self._presence.close()
         for caller in self._long_callers():
             self._context.long_requests.abandon(caller)
         self._outbox.clear()

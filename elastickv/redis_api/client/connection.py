@@ -207,6 +207,7 @@ class Connection(asyncio.Protocol):
         # This object and its session refer to each other, so the garbage collector frees the rest much later.
         self.input.parser.clear()
         self.input.held.clear()
+        self._presence.close()
         session.last_command = []
         self._general_loop.close()
 
