@@ -184,6 +184,7 @@ async def asyncio_writers(stack, cluster, node, key, authority):
     stack.push_async_callback(client.aclose)
     context = ssl.create_default_context(cafile=authority)
     reader, writer = await asyncio.open_connection(node.ip, cluster.ports.dynamo, ssl=context)
+    stack.callback(writer.close)  # this also keeps the writer, which warns if it is freed while it is open
     stack.callback(writer.transport.abort)
     credentials = grpc.ssl_channel_credentials(authority.read_bytes())
     channel = await stack.enter_async_context(grpc.aio.secure_channel(node.address, credentials))

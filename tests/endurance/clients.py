@@ -113,7 +113,7 @@ class Client:
             library = redis.asyncio.Redis if self.is_async else redis.Redis
             client = self._redis[db] = library(db=db, ssl=bool(self._authority), **self.redis_options())
             client.response_callbacks.clear()
-            self._stack.push_async_exit(client) if self.is_async else self._stack.push(client)
+            self._stack.push_async_callback(client.aclose) if self.is_async else self._stack.callback(client.close)
         return self._redis[db]
 
     async def call(self, function: Any, *arguments: Any, **options: Any) -> Any:
