@@ -30,7 +30,9 @@ HASTY_SECONDS = 0.001
 _MARGIN_SECONDS = 0.2
 """A signal takes effect, and an event loop closes a connection, within this time."""
 _LONGEST_WAIT_SECONDS = 30
-"""For a write that must be executed, after a later write through the same node."""
+"""For a write that must be executed, after a later write of the same key."""
+_OVERTAKING_SECONDS = 3
+"""Nothing promises the order of two connections, so a fault this soon after the later write may drop the first."""
 _EXCUSED = "writes dropped in outages without a fault"
 
 
@@ -142,19 +144,30 @@ class Leavers:
                 raise Finding(f"{write} while its node was paused, has taken effect")
             self._scene.done["writes that were given up"] += 1
 
+    async def _write_behind(self, write: Write) -> None:
+        """Send a write that changes nothing, but waits for the same records at the same node."""
+        client = self._clients.at(write.client.node)
+        if write.api == "redis":
+            await client.redis("SET", self._redis_key(write), "", "NX")
+        else:
+            change = {"UpdateExpression": "REMOVE unused", "Key": self._item_key(write)}
+            await client.dynamodb("UpdateItem", TableName=TABLE, **change)
+
     async def _expect_executed(self, write: Write) -> None:
         await asyncio.sleep(0.5)
         if not await self._is_executed(write):
             try:
-                await self._clients.at(write.client.node).redis("SET", "later write", write.value)
+                await self._write_behind(write)
             except (NotExecuted, OutcomeUnknown):
                 return
             passed = time.monotonic()
             while not await self._is_executed(write):
                 if time.monotonic() > passed + _LONGEST_WAIT_SECONDS:
-                    if self._scene.was_calm(write.sent - 1, passed + 1):
+                    if self._scene.was_calm(write.sent - 1, passed + _OVERTAKING_SECONDS):
                         raise Finding(f"{write} without an outage, is lost")
-                    self._scene.done[_EXCUSED] += not self._scene.was_harmed(write.sent - 1, passed + 1)
+                    self._scene.done[_EXCUSED] += not self._scene.was_harmed(
+                        write.sent - 1, passed + _OVERTAKING_SECONDS
+                    )
                     return
                 await asyncio.sleep(3)
         self._scene.done["writes without a reply"] += 1
