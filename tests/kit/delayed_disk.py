@@ -65,10 +65,10 @@ def _delayed(image: Path, read_milliseconds: int) -> Iterator[Path]:
     with subprocess.Popen(command, stdin=subprocess.DEVNULL) as process:
         try:
             wait_until((directory / "nbd").exists)
+            try:
+                yield directory / "nbd"
+            finally:
+                wait_until(lambda: _is_unmounted(directory))
         except BaseException:
-            process.terminate()
+            process.terminate()  # it ends by itself only when it is unmounted
             raise
-        try:
-            yield directory / "nbd"
-        finally:
-            wait_until(lambda: _is_unmounted(directory))
