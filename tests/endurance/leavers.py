@@ -30,9 +30,11 @@ HASTY_SECONDS = 0.001
 _MARGIN_SECONDS = 0.2
 """A signal takes effect, and an event loop closes a connection, within this time."""
 _LONGEST_WAIT_SECONDS = 30
-"""For a write that must be executed, after a later write of the same key."""
+"""For a write that must be executed, after later writes of the same key."""
+_LATER_WRITES = 4
 _OVERTAKING_SECONDS = 3
-"""Nothing promises the order of two connections, so a fault this soon after the later write may drop the first."""
+"""Nothing promises the order of two connections: a later write may find the records that the first one has fetched, and
+pass it. So a write counts as lost only if several later writes, and then this time, have passed without a fault."""
 _EXCUSED = "writes dropped in outages without a fault"
 
 
@@ -157,7 +159,8 @@ class Leavers:
         await asyncio.sleep(0.5)
         if not await self._is_executed(write):
             try:
-                await self._write_behind(write)
+                for _ in range(_LATER_WRITES):
+                    await self._write_behind(write)
             except (NotExecuted, OutcomeUnknown):
                 return
             passed = time.monotonic()

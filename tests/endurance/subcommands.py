@@ -54,11 +54,11 @@ class Subcommands:
         code, output = await self._run(*words, *self._connection)
         problems = [line[:150] for line in output.splitlines() if code and line.startswith(("problem", "elastickv:"))]
         self._scene.note("; ".join([f"{name}: {time.monotonic() - began:.0f} s", *problems]))
+        # On a slow machine, the sorting processes of several backups overlap, and the kernel may kill one.
+        is_unexplained = "the signal" in output or self._scene.was_calm(began - 5, time.monotonic())
         if not code:
             self._scene.done[name] += 1
-        elif "different data" in output or (
-            self._scene.judges_speed and self._scene.was_calm(began - 5, time.monotonic())
-        ):
+        elif "different data" in output or (self._scene.judges_speed and is_unexplained):
             raise Finding(f"`{words[0]}` has failed without a fault: {output[-1500:]}")
         return not code
 
