@@ -6,6 +6,7 @@ import ssl
 import struct
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from functools import partial
+from typing import ClassVar
 
 import orjson
 import pytest
@@ -32,7 +33,7 @@ WAYS = ["close", "reset", "TLS close", "TLS reset"]
 class Redis:
     """Each of the `writes` raises a counter from 1 to 2."""
 
-    writes = {  # noqa: RUF012
+    writes: ClassVar = {
         "command": pipeline("INCR n"),
         "transaction": pipeline("MULTI", "INCR n", "EXEC"),
         "script": pipeline("EVAL return(redis.call('incr',KEYS[1])) 1 n"),
@@ -64,7 +65,7 @@ class Redis:
 
 
 class DynamoDb:
-    writes = {"command": post(orjson.dumps(FIRST | ADD), target="DynamoDB_20120810.UpdateItem")}  # noqa: RUF012
+    writes: ClassVar = {"command": post(orjson.dumps(FIRST | ADD), target="DynamoDB_20120810.UpdateItem")}
 
     def __init__(self, cluster, name):
         servers = {one: server_of(node.store, node.relay) for one, node in cluster.nodes.items()}

@@ -75,17 +75,22 @@ def option(stream: PacketStream, name: int) -> int:
     return found
 
 
+def all_streams():
+    return {one for one in gc.get_objects() if isinstance(one, PacketStream)}
+
+
 async def test_a_refused_caller_cannot_fill_the_memory(world: TcpWorld) -> None:
     node = await world.add("n1")
+    of_other_tests = all_streams()
     stream = await connect_to(node.member.address, SETTINGS)
     await stream.write(MESSAGES)
     await stream.write(wire.write_hello(STRANGER, "n2"))
     assert await stream.read() is not None  # the refusal
-    accepted = [one for one in gc.get_objects() if isinstance(one, PacketStream) and one is not stream]
+    (accepted,) = all_streams() - of_other_tests - {stream}
     for _ in range(20):
         stream.send(bytes(1 << 20))
         await until_idle()
-    assert max(sum(map(len, one._pieces)) for one in accepted) < 1 << 20
+    assert sum(map(len, accepted._pieces)) < 1 << 20
     stream.close()
 
 
