@@ -76,6 +76,11 @@ class CompactPages:
                 self._last_block = number, self._block(number)
         return self._last_block[1][skipped : skipped + size]
 
+    def free_bytes_for(self, value_bytes: int) -> int:
+        """Return the size of the free pages that values of this size can use. Each value needs adjacent pages."""
+        pages = -(-(PAGE_HEADER_BYTES + value_bytes) // self._page_bytes)
+        return self._used.count(bytes(pages)) * pages * self._page_bytes
+
     def _note_free_pages(self, number: int) -> None:
         """Mark the pages as unused that this page of the free list names, and the pages of that list itself."""
         page = self._reader.read(number * self._page_bytes, self._page_bytes)

@@ -73,6 +73,11 @@ class LmdbCopy:
         with self._reading(stop):
             return self._compact_pages().size_bytes
 
+    def free_bytes_for(self, value_bytes: int, stop: threading.Event) -> int:
+        """Return how much of the original file is free for values of this size, without reading the records."""
+        with self._reading(stop):
+            return self._compact_pages().free_bytes_for(value_bytes)
+
     def read(self, offset: int, size: int, stop: threading.Event) -> bytes:
         """Return `size` bytes, or fewer at the end. Reading from a later place than ever before reads the gap, too."""
         parts: list[bytes] = []

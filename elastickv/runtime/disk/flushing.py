@@ -271,7 +271,7 @@ class Flusher:
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
         self.commits += 1
-        self._reserve.after_commit()
+        self._reserve.after_commit(batch)
         if pause:
             await self._pause(began)
 

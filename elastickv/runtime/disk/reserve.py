@@ -7,7 +7,7 @@
 | less than the reserve | It reports a problem. A leader refuses requests that add data, and hands over (`faults`). |
 | a quarter less than that | A leader also refuses EXPIRE and all else that does not remove data. |
 | half of the reserve, outside of the state | It ends long reads, such as KEYS, whenever the file of the state grows. |
-| none | The log writer waits, so the node acknowledges no further entries. |
+| none | The log writer waits, so the node acknowledges nothing. A follower asks for a snapshot (`full_follower`). |
 
 Reads, requests that remove data and flushes always continue, and a follower writes its log as long as it can.
 """
@@ -24,11 +24,14 @@ from elastickv.kv.executor import Executor
 from elastickv.kv.room import Left
 from elastickv.kv.view import MAX_BUFFERED
 from elastickv.marks import reached
+from elastickv.observability.texts import size_text
 from elastickv.problems import NO_PROBLEM, Code, Problem
+from elastickv.runtime.disk.free_pages import FreePages
 from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.durable import shows_broken_disk
+from elastickv.storage.engine import WriteBatch
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
@@ -74,6 +77,9 @@ class Reserve:
         self.state_bytes = replica.engine.size_bytes()
         self.reclaimable_bytes = 0
         """The size of the free pages in the state, measured together with `state_bytes`."""
+        self.is_locked_in_state = False
+        """`DiskSpace.is_locked_in_state`."""
+        self._free_pages = FreePages(replica)
         self._log_problem = ""
         """Why the log writer waits; empty while it can write."""
 
@@ -88,7 +94,8 @@ class Reserve:
         if replica.paused or replica.damage:
             return None  # the engine is closed for a snapshot, or must not be read
         try:
-            space = measure(replica)
+            space = measure(replica, self._free_pages.fitting_bytes())
+            self._free_pages.adapt(space)
         except DamagedState:
             return None
         except OSError as error:
@@ -97,7 +104,7 @@ class Reserve:
             return None
         room = space.tightest
         self.state_bytes, self.reclaimable_bytes = space.state_bytes, space.reclaimable_bytes
-        self.scarce = space.scarce
+        self.scarce, self.is_locked_in_state = space.scarce, space.is_locked_in_state
         self.free_and_total = max(room.free, 0), room.total
         self._limit_writes(space)
         write_is_overdue = bool(self._log_problem) or replica.view.frozen is not None
@@ -105,7 +112,7 @@ class Reserve:
             self._tell_background_work(space)
             return space
         if room.free < room.reserve or (self.broken and not space.ample):
-            self._refuse_data(f"disk full: {room}")
+            self._refuse_data(f"disk full: {room}{self._scattered_text(space)}")
         elif self.problem and space.ample and not write_is_overdue:
             _log.warning("the disk works again" if self.broken else "there is enough disk space again")
             self.broken = False
@@ -113,6 +120,12 @@ class Reserve:
         self._set_low(self._is_low(space))
         self._tell_background_work(space)
         return space
+
+    def _scattered_text(self, space: DiskSpace) -> str:
+        scattered_bytes, value_bytes = space.reclaimable_bytes - space.reusable_bytes, self._free_pages.value_bytes
+        if not value_bytes or scattered_bytes < 1 << 20:
+            return ""
+        return f"; {scattered_bytes >> 20} MiB of free pages are too scattered for values of {size_text(value_bytes)}"
 
     def _tell_background_work(self, space: DiskSpace) -> None:
         room, state_room = self._replica.view.room, space.rooms[0]
@@ -207,8 +220,9 @@ class Reserve:
         """Whether a backup, an RDB file or a comparison must end."""
         return bool(self.why_reader_must_end(Reader.COPY, size_before))
 
-    def after_commit(self) -> None:
+    def after_commit(self, batch: WriteBatch) -> None:
         """End the long reads before the next commit, if their pages may have made the file grow into the reserve."""
+        self._free_pages.after_commit(batch)
         if not self.scarce:
             return
         with suppress(OSError):  # `check` reports it

@@ -1,7 +1,8 @@
 """Computes how much space a node has for further data, on each file system that it uses.
 
 The files of the state and the log do not shrink by themselves when data is deleted, so their unused parts count as
-free, but only for the same files, and only where overwriting them needs no new space.
+free, but only for the same files, and only where overwriting them needs no new space. Free pages that are too
+scattered for the values that clients write (`free_pages`) count for at most a quarter of the reserve.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ _SMALL_FILES_BYTES = 1 << 20
 _LOG_SHARE = 4
 _ALLOWANCE_SHARE = 16
 """The divisors of the reserve that give the log's minimum space and `DiskSpace.allowance`."""
-_PAGE_BYTES = 4096
+_SCATTERED_SHARE = 4
+PAGE_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,13 @@ class DiskSpace:
     """The space for the log. On a shared file system, it may be more or less than that for the state."""
     reusable_bytes: int = 0
     """The free pages that count as space for the state."""
+    is_locked_in_state: bool = False
+    """Whether the disk of the state lacks space, but would have twice the reserve if the file had no free pages."""
+
+    @property
+    def scattered_allowance(self) -> int:
+        """How many bytes of free pages count as space however scattered they are, because small values fit."""
+        return self.rooms[0].reserve // _SCATTERED_SHARE
 
     @property
     def spare_for_log(self) -> int:
@@ -74,7 +83,7 @@ class DiskSpace:
     @property
     def commit_keys(self) -> int:
         """How many keys one commit of the state may change while the space is `scarce`. Each may need a new page."""
-        return max(1, self.allowance // (2 * _PAGE_BYTES))
+        return max(1, self.allowance // (2 * PAGE_BYTES))
 
     @property
     def ample(self) -> bool:
@@ -106,8 +115,16 @@ def snapshot_reserve(directory: DataDirectory, setting: int) -> int:
     return reserve_of(setting, directory.space_of(directory.state_dir)[1]) // 2
 
 
-def measure(replica: Replica) -> DiskSpace:
-    """Return the present space. Raises OSError."""
+def spare_bytes(replica: Replica) -> int:
+    """Return the size of `SpareSpace`."""
+    try:
+        return unallocated(replica).reserve // _ALLOWANCE_SHARE
+    except OSError:
+        return 0
+
+
+def measure(replica: Replica, fitting_bytes: int | None = None) -> DiskSpace:
+    """Return the present space. `fitting_bytes` is that of `FreePages`. Raises OSError."""
     directory, engine, log = replica.data_dir, replica.engine, replica.log
     state_dir, log_dir = directory.state_dir, directory.log_dir
     state_disk, log_disk = directory.file_system_of(state_dir), directory.file_system_of(log_dir)
@@ -130,7 +147,10 @@ def measure(replica: Replica) -> DiskSpace:
     in_place = overwrites_in_place(state_dir / DATA_FILE)
     # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
     unflushed = replica.view.unflushed_bytes + replica.view.buffer.size_bytes
+    outside = room(state_disk, 0)
     reusable = unused if in_place else 0
+    if fitting_bytes is not None:
+        reusable = min(reusable, fitting_bytes + outside.reserve // _SCATTERED_SHARE)
     state_room = room(state_disk, reusable - unflushed)
     log_room = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
     rooms = [state_room]
@@ -139,6 +159,10 @@ def measure(replica: Replica) -> DiskSpace:
     if log_disk != state_disk or log_lacks_room:
         rooms.append(log_room)
     scarce = log_room.free < log_room.reserve or any(checked.free < 2 * checked.reserve for checked in rooms)
+    # Only their flush shows whether changes fit into the free pages, so they must not need the reserve if they do not.
+    scarce = scarce or unflushed > max(outside.free - outside.reserve, outside.reserve // _SCATTERED_SHARE)
+    is_lacking = any(checked.free < checked.reserve * 5 // 4 for checked in rooms if checked.path == state_disk)
+    is_locked = is_lacking and outside.free + unused - unflushed >= 2 * outside.reserve
     if directory.path not in (state_disk, log_disk):
         disk = directory.path
         rooms.append(Room(disk, free[disk], total[disk], min(state_room.reserve, _SMALL_FILES_BYTES)))
@@ -146,7 +170,16 @@ def measure(replica: Replica) -> DiskSpace:
     worth_compacting = pages_are_wasted and unused > max(used, state_room.reserve // 4) and 2 * used < free[state_disk]
     only_deletions_fit = log_lacks_room or state_room.free < state_room.reserve // _LOG_SHARE
     allowance = min(state_room.reserve, log_room.reserve, max(log_room.free, 0)) // _ALLOWANCE_SHARE
-    allowance = max(allowance, _PAGE_BYTES)
+    allowance = max(allowance, PAGE_BYTES)
     return DiskSpace(
-        tuple(rooms), scarce, size, unused, worth_compacting, only_deletions_fit, allowance, log_room, reusable
+        tuple(rooms),
+        scarce,
+        size,
+        unused,
+        worth_compacting,
+        only_deletions_fit,
+        allowance,
+        log_room,
+        reusable,
+        is_locked,
     )
