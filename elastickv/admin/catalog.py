@@ -67,6 +67,12 @@ SILENT_STRANGER: Final = (
         REPLACE,
     ),
 )
+NO_DELETES: Final = (
+    Way(
+        "Enlarge the disk, or remove other files from it. Deleting data cannot help now, because too few voters can "
+        "write. The node recovers without a restart."
+    ),
+)
 STILL_HEARD: Final = (
     Way(
         "The node is running, because other nodes still hear from it. Check the network, the firewall and TLS "
@@ -378,7 +384,9 @@ _NODE: Final = {
         "The node has too little disk space. Clients can still use the node ([what "
         "happens](#what-happens-after-a-failure)).",
         (Way("Delete data, or enlarge the disk. The node accepts data again without a restart."),),
-        more=_HIDDEN_SPACE,
+        {"If no majority of the voters can write, not even deletes": NO_DELETES},
+        more="If the message says that free pages are too scattered, delete large values, or whole ranges of keys "
+        f"([why](sizing.md#a-full-disk)). {_HIDDEN_SPACE}",
     ),
     Code.SPACE_UNKNOWN: Entry(
         "`the free space of the data directory cannot be determined: …`",

@@ -44,6 +44,7 @@ _EXPLANATIONS: Final[Mapping[str, str]] = {
     ),
     Hidden.LOG_FOR_MEMBER: "log entries that another member lacks. Start that member, or remove it from the cluster.",
 }
+_FOR_RUNNING_MEMBER: Final = "log entries that another member may lack. They are freed when it has caught up."
 
 
 def with_hidden_space(notice: Notice, answers: Sequence[Report]) -> Notice:
@@ -52,8 +53,11 @@ def with_hidden_space(notice: Notice, answers: Sequence[Report]) -> Notice:
     if report is None or notice.code not in _ABOUT_SPACE:
         return notice
     least = max(_LEAST_BYTES, _LEAST_SHARE * (report.get("state_bytes", 0) - report.get("reclaimable_bytes", 0)))
+    explanations = dict(_EXPLANATIONS)
+    if {member["id"] for member in report["members"]} <= {answer["id"] for answer in answers}:
+        explanations[Hidden.LOG_FOR_MEMBER] = _FOR_RUNNING_MEMBER
     large = [
-        Alternative(f"About {_rough_size(size)} are {_EXPLANATIONS.get(reason, f'kept as {reason}.')}", "")
+        Alternative(f"About {_rough_size(size)} are {explanations.get(reason, f'kept as {reason}.')}", "")
         for reason, size in sorted(report.get("hidden_bytes", {}).items(), key=lambda pair: -pair[1])
         if size >= least and not (notice.code is Code.MAXMEMORY_REACHED and reason in _IN_LOG)
     ]

@@ -11,10 +11,10 @@ from datetime import timedelta
 from typing import Final
 
 from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice, notice, warning, with_feasible_remedies
-from elastickv.admin.catalog import CATALOG, SILENT_STRANGER, START, STILL_HEARD, VOTERS_APART, Way
+from elastickv.admin.catalog import CATALOG, NO_DELETES, SILENT_STRANGER, START, STILL_HEARD, VOTERS_APART, Way
 from elastickv.admin.catching_up import catching_up
 from elastickv.admin.client import Report, with_codes
-from elastickv.admin.cluster import leader_of, lost_data, own_answers, stuck_members, summary, upgrade_of
+from elastickv.admin.cluster import leader_of, learners_of, lost_data, own_answers, stuck_members, summary, upgrade_of
 from elastickv.admin.hidden_space import with_hidden_space
 from elastickv.admin.link_faults import LinkFaults, remedy_for
 from elastickv.admin.other_clusters import strangers, two_clusters
@@ -97,6 +97,8 @@ def _problem(problem: Problem, reports: Sequence[Report], links: LinkFaults, pla
         return notice(PROBLEM, problem, playbooks, SILENT_STRANGER, outside)
     if code is Code.AMNESIAC:  # the playbook refuses to replace only some of them
         return notice(PROBLEM, problem, playbooks, replaced=lost_data(reports))
+    if code is Code.DISK_FULL and not _can_commit_deletes(reports):
+        return notice(PROBLEM, problem, ways=NO_DELETES)
     if faults := links.named_by(problem):
         if code is Code.NODE_SILENT:
             problem = Problem(code, "; ".join((problem, *map(str, faults))), node)
@@ -106,6 +108,14 @@ def _problem(problem: Problem, reports: Sequence[Report], links: LinkFaults, pla
     if code is Code.NO_LEADER and links.all and not any(links.seems_stopped(report["id"]) for report in reports):
         return notice(PROBLEM, problem, playbooks, (VOTERS_APART, *CATALOG[code].ways[1:]))
     return notice(PROBLEM, problem, playbooks)
+
+
+def _can_commit_deletes(reports: Sequence[Report]) -> bool:
+    """Whether a majority is left without the voters whose disks refuse all writes, if there are such voters."""
+    refusing = {report["id"] for report in own_answers(reports) if report.get("disk_refuses_writes")}
+    facts = summary(reports)
+    writing = set(facts["intact"]) - learners_of(facts["members"]) - refusing
+    return not refusing or len(writing) >= facts["quorum"]
 
 
 def _lags(reports: Sequence[Report], problems: Sequence[Problem]) -> list[Notice]:

@@ -124,6 +124,8 @@ class Facts(TypedDict, total=False):
     disk_bytes: int
     """The size of the fullest file system of the data directory; 0 when it is unknown."""
     disk_free_bytes: int
+    disk_refuses_writes: bool
+    """Whether the log or the state cannot be written, so that the node cannot even take deletes."""
     state_bytes: int
     """The size of the state on disk; 0 when it is unknown."""
     reclaimable_bytes: int
@@ -299,6 +301,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "timestamp_lead_ms": int(stats.get("timestamp_lead_ms", "0")),
         "disk_bytes": int(stats.get("disk_bytes", "0")),
         "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
+        "disk_refuses_writes": stats.get("disk_refuses_writes") == "True",
         "state_bytes": int(stats.get("state_bytes", "0")),
         "reclaimable_bytes": int(stats.get("reclaimable_bytes", "0")),
         "hidden_bytes": json.loads(stats.get("hidden_bytes", "{}")),

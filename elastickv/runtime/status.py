@@ -135,6 +135,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,
             "disk_bytes": total,
+            "disk_refuses_writes": not group.reserve.accepts_deletes,
             "state_bytes": group.reserve.state_bytes,
             "reclaimable_bytes": group.reserve.reclaimable_bytes,
         },

@@ -6,7 +6,7 @@ from elastickv.admin.cluster import problems
 from elastickv.admin.notices import notices
 from elastickv.observability.status import Hidden, from_stats, to_stats
 from tests.docs.pages import text as page
-from tests.kit.fakes.reports import report, three
+from tests.kit.fakes.reports import report, silent, three
 
 FULL = from_stats({}) | {"problem": "disk full: …", "problem_code": "disk_full"}
 AT_LIMIT = from_stats({}) | {"problem_code": "", "warnings": ["…"], "warning_codes": ["maxmemory_reached"]}
@@ -45,3 +45,17 @@ def test_other_releases():
 def test_each_reason_is_explained(reason):
     assert "kept as" not in named(FULL, {reason.value: 50e6})[0]
     assert f"| `{reason}` |" in page("docs/runbooks.md")
+
+
+def test_only_a_member_that_does_not_answer_is_to_be_started():
+    full = report("n1", **FULL | {"state_bytes": 100e6, "hidden_bytes": {"log_for_member": 50e6}})
+    for n3, is_advised in ((report("n3"), False), (silent("n3"), True)):
+        reports = three(n1=full, n3=n3)
+        assert ("Start that member" in str(notices(reports, problems(reports), 0))) == is_advised
+
+
+@pytest.mark.parametrize(("refusing", "can_delete"), [([], True), (["n2"], True), (["n2", "n3"], False)])
+def test_deleting_is_advised_only_if_a_majority_can_write(refusing, can_delete):
+    reports = [report(name, **FULL | {"disk_refuses_writes": name in refusing}) for name in ("n1", "n2", "n3")]
+    remedies = [found.remedy for found in notices(reports, problems(reports), 0) if found.code == "disk_full"]
+    assert [remedy.startswith("Delete data") for remedy in remedies] == [can_delete] * 3

@@ -29,6 +29,7 @@ from tests.kit.clients.searching import SearchClient
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.clusters.single_group import single_group
+from tests.kit.eventually import eventually
 from tests.kit.fakes.view import FakeView
 
 SMALL_BYTES = 16 << 10
@@ -288,6 +289,8 @@ async def test_the_log_entries_that_a_member_and_an_archive_lack(tmp_path, monke
         await space.measure()
         assert space.figures[Hidden.LOG_FOR_MEMBER] == pytest.approx(100_000, rel=0.3)
         assert space.figures[Hidden.LOG_FOR_ARCHIVE] == pytest.approx(40_000, rel=0.3)
+        await cluster.start("n3")
+        await eventually(lambda: space.figures[Hidden.LOG_FOR_MEMBER] == 0)  # without another measurement
     finally:
         await cluster.stop()
 

@@ -44,9 +44,14 @@ class HiddenSpace:
         self._task: asyncio.Task[None] | None = None
         self._stop = threading.Event()
         self._rng = Random()
-        self.figures: dict[str, int] = {}
-        """The bytes for each reason that could be measured last time."""
+        self._estimates: dict[str, int] = {}
         group.executor.hooks.on_no_space_for_reads.append(self._stop.set)
+
+    @property
+    def figures(self) -> dict[str, int]:
+        """The bytes for each reason that could be measured last time. Those in the log are always the present ones,
+        because they change within seconds, and cost nothing."""
+        return self._estimates | {reason.value: size for reason, size in self._in_log().items()}
 
     def start(self) -> None:
         self._task = asyncio.get_running_loop().create_task(self._run(), name="hidden space")
@@ -63,8 +68,8 @@ class HiddenSpace:
             await asyncio.sleep(min(max(pause, _LEAST_PAUSE_SECONDS), _LONGEST_PAUSE_SECONDS))
 
     async def measure(self) -> None:
-        sizes = {reason: await self._in_state(estimator) for reason, estimator in ESTIMATORS.items()} | self._in_log()
-        self.figures = {reason.value: size for reason, size in sizes.items() if size is not None}
+        sizes = {reason: await self._in_state(estimator) for reason, estimator in ESTIMATORS.items()}
+        self._estimates = {reason.value: size for reason, size in sizes.items() if size is not None}
 
     async def _in_state(self, estimator: Estimator) -> int | None:
         """Each estimate has a snapshot of its own, because LMDB cannot use freed pages again while one is open."""
@@ -94,7 +99,7 @@ class HiddenSpace:
         replica, log = self._replica, self._replica.log
         truncated = log.first_index() - 1
         archived = [first - 1 for first in replica.archives.needed(replica.data_dir.cluster_id) if first > truncated]
-        acknowledged = min(self._group.truncation.positions().values())
+        acknowledged = min(self._group.truncation.positions().values(), default=truncated)
         return {
             Hidden.LOG_FOR_ARCHIVE: log.bytes_after(min(archived)) if archived else 0,
             Hidden.LOG_FOR_MEMBER: log.bytes_after(max(acknowledged, truncated)),
