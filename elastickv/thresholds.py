@@ -412,6 +412,8 @@ class Thresholds:
     """The size of the log is noted at this distance, to find how many entries may be kept."""
     log_place_bytes: int = _threshold(64 << 10, least=0)
     """Adjacent records of the log up to this size are found and read together."""
+    full_follower_ns: int = _threshold(10_000_000_000, least=0)
+    """How long a follower that deletes cannot cure waits for space at least, before it asks for a snapshot."""
     log_step_files: int = _threshold(2, least=1)
     """The log is truncated by about this many files between two appends."""
     append_entries: int = _threshold(1024, least=1)

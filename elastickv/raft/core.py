@@ -84,6 +84,11 @@ class Core:
         self.damaged = False
         """The caller cannot use its state. Then this node takes no entries, only a snapshot that is at least as up to
         date as its log. It still votes."""
+        self.cramped = False
+        """The caller has no space for entries, and needs a snapshot that is newer than its log. Then this node takes
+        no entries, so that the others commit one that it lacks."""
+        self.offered_commit = 0
+        """The highest commit index of the appends that were not taken for this reason."""
         self.acknowledged: Mapping[NodeId, int] = {}
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""

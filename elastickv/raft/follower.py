@@ -14,6 +14,9 @@ def on_append(core: Core, message: Message) -> None:
         return
     if core.damaged:
         return  # `on_heartbeat` asks for the snapshot
+    if core.cramped:
+        core.offered_commit = max(core.offered_commit, message.commit)
+        return
     log = core.log
     if message.index < log.committed:
         last = min(len(message.entries), log.committed - message.index)
@@ -60,18 +63,16 @@ def _ask_for_snapshot(core: Core, leader: NodeId) -> None:
     )
 
 
-def _ask_for_repair(core: Core, leader: NodeId) -> None:
-    core.send_after_append(
-        Message(
-            Kind.APPEND_REPLY,
-            leader,
-            core.id,
-            core.term,
-            log_term=core.log.last_term,
-            reject=True,
-            reject_hint=core.log.last_index,
-            context=REPAIR_REQUEST,
-        )
+def _repair_request(core: Core, leader: NodeId, least_index: int) -> Message:
+    return Message(
+        Kind.APPEND_REPLY,
+        leader,
+        core.id,
+        core.term,
+        log_term=core.log.last_term,
+        reject=True,
+        reject_hint=least_index,
+        context=REPAIR_REQUEST,
     )
 
 
@@ -106,7 +107,10 @@ def on_heartbeat(core: Core, message: Message) -> None:
         # lease.
         core.send_after_append(reply)
     if core.damaged and not core.awaited[0]:
-        _ask_for_repair(core, message.sender)
+        core.send_after_append(_repair_request(core, message.sender, last))
+    elif core.cramped:
+        # The request confirms nothing, so it does not wait for a log that cannot be written.
+        core.send(_repair_request(core, message.sender, last + 1))
 
 
 def on_snapshot(core: Core, message: Message) -> None:
@@ -132,7 +136,7 @@ def _restore(core: Core, snapshot: SnapshotMeta) -> bool:
         log.commit_to(snapshot.index)
         return False
     log.restore(snapshot)
-    core.awaited, core.damaged = (0, 0), False
+    core.awaited, core.damaged, core.cramped = (0, 0), False, False
     core.adopt_config(confchange.from_conf_state(snapshot.conf_state))
     core.config_index = snapshot.index
     return True

@@ -135,7 +135,8 @@ def _on_snapshot_request(core: Core, message: Message, progress: Progress) -> No
 
 
 def _on_repair_request(core: Core, message: Message, progress: Progress) -> None:
-    """The follower needs a snapshot that is at least as up to date as its log (see `Core.damaged`)."""
+    """The follower needs a snapshot that is at least as up to date as the entry that it names (see `Core.damaged`
+    and `Core.cramped`)."""
     log = core.log
     if progress.match > message.reject_hint or progress.state is ProgressState.SNAPSHOT:
         return  # a delayed request
@@ -144,6 +145,8 @@ def _on_repair_request(core: Core, message: Message, progress: Progress) -> None
     progress.paused_flow = True
     if (log.term_or_zero(log.applied), log.applied) >= (message.log_term, message.reject_hint):
         replication.send_snapshot(core, message.sender, progress)
+    elif (message.log_term, message.reject_hint) == (core.term, log.last_index + 1) and not core.transferee:
+        propose(core, b"")  # the entry does not exist yet, and no client may write one
 
 
 def _on_loss(core: Core, node: NodeId, progress: Progress) -> None:

@@ -237,6 +237,26 @@ class RawNode:
         self._core.damaged = damaged
 
     @property
+    def cramped(self) -> bool:
+        """Whether the caller has no space for entries, and needs a snapshot that is newer than the log. The snapshot
+        resets this."""
+        return self._core.cramped
+
+    @cramped.setter
+    def cramped(self, cramped: bool) -> None:
+        self._core.cramped = cramped
+
+    @property
+    def is_left_behind(self) -> bool:
+        """Whether the others have committed an entry after the end of the log, while this node has taken none."""
+        core = self._core
+        return core.offered_commit > core.log.last_index or core.awaited[0] > 0
+
+    def has_entry(self, index: int, term: int) -> bool:
+        """Report whether the log has this entry, on the disk or not."""
+        return self._core.log.has(index, term)
+
+    @property
     def acknowledged(self) -> Mapping[NodeId, int]:
         """The index up to which each other node has acknowledged committed entries in any term."""
         return self._core.acknowledged

@@ -65,8 +65,9 @@ from elastickv.runtime.repair.backpressure import Backpressure
 from elastickv.runtime.repair.catching_up import CatchingUp
 from elastickv.runtime.repair.damaged_log import DamagedLog
 from elastickv.runtime.repair.emergency_stop import EmergencyStop
+from elastickv.runtime.repair.full_follower import FullFollower
 from elastickv.runtime.repair.healing import StateRepair
-from elastickv.runtime.repair.making_room import make_room
+from elastickv.runtime.repair.making_room import MakingRoom
 from elastickv.runtime.repair.old_entries import OldEntries
 from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.repair.stragglers import Stragglers
@@ -159,6 +160,9 @@ class Group:
         self.zones = Zones(replica, self.executor)
         self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check, self.damaged_log.check]
         """Called about twice a second."""
+        self._making_room = MakingRoom(replica, self.flushing, self.writer)
+        self._full_follower = FullFollower(replica, self.reserve, transport.connected)
+        self.checks += self._making_room.keep_spare_space, self._full_follower.check
         self.stragglers = Stragglers(replica, self.snapshots)
         self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
         self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
@@ -412,7 +416,9 @@ class Group:
             self.schedule_processing()
 
     async def make_room(self, message: Message, lacking_bytes: int) -> str:
-        return await make_room(self.replica, self.flushing, message, lacking_bytes)
+        if obstacle := await self._making_room.make_room(message, lacking_bytes):
+            self._full_follower.snapshot_refused()
+        return obstacle
 
     def last_index(self) -> int:
         return self.replica.node.last_index
@@ -480,6 +486,7 @@ class Group:
         self.membership.configured()
         self.executor.history_skipped(index)
         self.waiting.skipped_to(index)
+        self._full_follower.state_replaced()
         self.replica.resume()
         # This restarts the log after the snapshot; then the core regards the snapshot as applied.
         self.handle_rest(ready)

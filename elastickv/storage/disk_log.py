@@ -135,6 +135,11 @@ class DiskLog:
             hard = HardState(hard.term, hard.vote, self._applied)
         return hard, self._conf_state
 
+    @property
+    def written_commit(self) -> int:
+        """The commit index on the disk. No write replaces the entries up to it."""
+        return self._hard_state.commit
+
     def first_index(self) -> int:
         return self._compacted_index + 1
 
@@ -186,6 +191,12 @@ class DiskLog:
             if self._newest is None:
                 return 0
             return _size_of(self._segments[self._unneeded() :]) - self._newest.size + self._end
+
+    def bytes_freed_by_compaction(self, to_index: int) -> int:
+        """Return how much a compaction returns to the file system at least, while the space is scarce."""
+        needed_bytes = self.bytes_after(to_index) + 2 * self._segment_bytes
+        with self._lock:
+            return max(_size_of(self._segments[:-1]) - needed_bytes, 0)
 
     def bytes_after(self, index: int) -> int:
         """Return about how large the records with the entries after this one are."""

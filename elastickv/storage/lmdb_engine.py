@@ -254,16 +254,17 @@ class LmdbEngine:
         become invalid."""
         self._environment.use_draft(draft)
 
-    def keep_only(self, start: bytes, end: bytes) -> None:
-        """Replace the file by one that has only this small range of keys. Snapshots become invalid."""
-        with closing(self.snapshot()) as state:
-            batch = WriteBatch(self._applied, dict(state.scan(start, end)))
+    def replace_with(self, batch: WriteBatch) -> None:
+        """Replace the file by one that has only this small batch. Snapshots become invalid."""
 
         def write(directory: Path) -> None:
             with closing(LmdbEngine(directory, first_map_bytes=MIN_MAP_BYTES)) as small:
                 small.write(batch)
 
-        self._environment.replace_file(write)
+        try:
+            self._environment.replace_file(write)
+        finally:
+            self._applied = self._read_applied()
 
     def size_bytes(self) -> int:
         return self._environment.size_bytes()

@@ -12,7 +12,8 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from queue import Empty
 
@@ -117,6 +118,9 @@ class LogWriter:
         """An item that waits until the current batch is written. Only used on the writer's thread."""
         self._may_compact_to = 0
         """The highest index of all requested compactions. The writer's thread uses it when the disk is full."""
+        self._in_state_to = 0
+        """Like `_may_compact_to`, but the log on the disk may still have other entries at these indexes."""
+        self._is_held = False
         self._refused = False
         self._unfinished = 0
         """Items that the thread has not completed yet. Only used on the event loop's thread."""
@@ -150,6 +154,8 @@ class LogWriter:
 
         The state of the snapshot must be on disk already. Otherwise the state could lack entries after a crash.
         """
+        if snapshot is not None:
+            self._in_state_to = snapshot.index
         self._put(_Append(number, hard_state, entries, snapshot))
 
     def append_and_wait(self, number: int, hard_state: HardState | None, entries: Sequence[Entry]) -> bool:
@@ -185,6 +191,22 @@ class LogWriter:
         """Compact the log in the background. The state on disk must contain the entry `to_index`."""
         self._may_compact_to = max(self._may_compact_to, to_index)
         self._put(_Compact(to_index))
+
+    def compact_unwritten(self, to_index: int) -> None:
+        """Like `compact`, for committed entries that may still wait in the queue."""
+        self._in_state_to = to_index
+        self._put(_Compact(to_index))
+
+    @asynccontextmanager
+    async def held(self) -> AsyncIterator[None]:
+        """Within this block, a write that the disk has refused is not repeated."""
+        self._is_held = True
+        try:
+            while self._refused and self.writing_since is not None:  # noqa: ASYNC110  # there is no event
+                await asyncio.sleep(WAIT_SECONDS)
+            yield
+        finally:
+            self._is_held = False
 
     def discard_unreadable(self, to_index: int) -> None:
         """Like `compact`, for `DiskLog.discard_unreadable`."""
@@ -277,11 +299,19 @@ class LogWriter:
 
     def _free_space(self) -> bool:
         """On a full disk, do the compactions that wait in the queue. Return whether there was one."""
-        to_index = min(self._may_compact_to, self._log.last_index())
+        committed = min(self._in_state_to, self._log.written_commit)
+        to_index = min(max(self._may_compact_to, committed), self._log.last_index())
         if to_index < self._log.first_index():
             return False
         self._log.compact(to_index)
         return True
+
+    def _skip_entries_in_state(self, batch: _Batch) -> None:
+        """Do not write the committed entries that a compaction would remove at once, because they may not fit."""
+        if self._in_state_to > self._log.last_index() and batch.entries and batch.hard_state and not batch.snapshot:
+            index, first = min(self._in_state_to, batch.hard_state.commit), batch.entries[0].index
+            if index > self._log.last_index() and first <= index <= batch.entries[-1].index:
+                batch.snapshot = SnapshotMeta(index, batch.entries[index - first].term)
 
     def _persist(self, batch: _Batch) -> None:
         """Write a batch, and repeat this until the disk is no longer full."""
@@ -290,6 +320,11 @@ class LogWriter:
         while True:
             last_chance = self._stopping.is_set()
             began = self.writing_since = self._monotonic()
+            if self._refused and self._is_held and not last_chance:
+                self.writing_since = None
+                self._stopping.wait(FIRST_PAUSE_SECONDS)
+                continue
+            self._skip_entries_in_state(batch)
             try:
                 self._log.persist(batch.hard_state, batch.entries, snapshot=batch.snapshot)
             except KvError as error:

@@ -156,7 +156,6 @@ class IncomingFiles:
         for other in partial_snapshots(self._root):
             if other != self.directory:
                 shutil.rmtree(other)
-        self.directory.mkdir(exist_ok=True)
         written = [self._intact_prefix(position) for position in range(len(self._files))]
         # Files are written in order, so files after the first incomplete one are not valid.
         first = next((i for i, file in enumerate(self._files) if written[i] < file.size), len(self._files))
@@ -171,6 +170,7 @@ class IncomingFiles:
                 f"{missing / 2**20:.0f} MiB are needed, {free >> 20} MiB are free, "
                 f"{self._reserve_bytes >> 20} MiB are reserved",
             )
+        self.directory.mkdir(exist_ok=True)  # only now, because a full disk refuses even this
         self._file = 0
         self._offset = 0
         while not self.complete and written[self._file] == self._files[self._file].size:

@@ -67,7 +67,9 @@ def test_the_leader_sends_one_snapshot_and_only_if_it_has_applied_the_end_of_tha
     cluster, index = three_is_damaged()
     cluster.compact("1")
     assert replies(cluster, request(cluster, index - 1)) == [], "it is delayed"
-    assert replies(cluster, request(cluster, index + 1)) == []
+    assert replies(cluster, request(cluster, index + 2)) == []
+    # A follower without space names the next entry, which the leader must first append.
+    assert {message.kind for message in replies(cluster, request(cluster, index + 1))} == {Kind.APPEND}
     assert [message.kind for message in replies(cluster, request(cluster, index))] == [Kind.SNAPSHOT]
     assert replies(cluster, request(cluster, index)) == []
 

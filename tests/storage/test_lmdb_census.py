@@ -45,7 +45,7 @@ def test_a_census_that_cannot_be_right_reports_nothing(tmp_path, event):
         engine.write(WriteBatch(Applied(1, 1), dict.fromkeys(KEYS, b"a")))
         engine.count_records(b"", KEYS[50])
         if event == "another file":
-            engine.keep_only(KEYS[40], KEYS[70])
+            engine.replace_with(WriteBatch(Applied(1, 1), dict.fromkeys(KEYS[40:70], b"a")))
         engine.count_records(KEYS[50 if event == "another file" else 60], KEYS[80])
         assert engine._census is None
         engine.count_records(KEYS[80], b"")

@@ -38,7 +38,7 @@ class Backpressure:
         most_bytes = min(self._most_unflushed_bytes, THRESHOLDS.unflushed_backlog_bytes)
         if unflushed_bytes < most_bytes or not 0 <= known < len(append.entries):
             return append
-        if replica.awaits_snapshot:
+        if replica.awaits_snapshot or replica.node.cramped:
             return append  # no flush will come, and the core answers with a request for the snapshot
         self._flushing.hurry()
         if (

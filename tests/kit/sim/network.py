@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 SETTINGS = TransportSettings(
     backoff_min_seconds=0.02, backoff_max_seconds=0.3, snapshot_reserve_bytes=0, snapshot_chunk_bytes=16 << 10
 )
+ANY_STATE_IS_ENOUGH = -(1 << 30)
+"""What a snapshot lacks on a tight disk. The simulated states are much smaller than the reserve."""
 
 
 class _Scheduler:
@@ -202,7 +204,7 @@ class SimTransport(InMemoryTransport):
             return True
 
         async def make_room() -> None:
-            obstacle = await node.group.make_room(message, 1)
+            obstacle = await node.group.make_room(message, ANY_STATE_IS_ENOUGH)
             node.cluster.note(node.id, "make room", obstacle)
             self._has_made_room = not obstacle
 

@@ -11,7 +11,7 @@ from elastickv.raft.types import Message
 from elastickv.transport.base import Inbox
 from elastickv.transport.snapshot_files import IncomingFiles, NoRoom
 from elastickv.transport.tcp_transport import TcpTransport
-from tests.kit.sim.network import SETTINGS
+from tests.kit.sim.network import ANY_STATE_IS_ENOUGH, SETTINGS
 from tests.kit.sim.profile import ELECTION_SECONDS
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ class StreamTransport(TcpTransport):
         async def open_after_making_room(files: IncomingFiles, message: Message) -> tuple[int, ...]:
             if node.is_too_tight_for(message):
                 node.cluster.fault_schedule.making_room(node)
-                if obstacle := await inbox.make_room(message, 1):
+                if obstacle := await inbox.make_room(message, ANY_STATE_IS_ENOUGH):
                     raise NoRoom(1, obstacle)
             return await open_files(files, message)
 

@@ -1,0 +1,48 @@
+"""Keeps a little space on the disks of the identity and of the state, for the two small files with which a node deletes
+its state (`runtime.repair.making_room`). On a disk that is completely full, it could not write them otherwise.
+
+The files are drafts, so every release removes them at its start, and no tool takes them for data.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from elastickv.process import system_calls
+from elastickv.storage.data_dir import DataDirectory
+from elastickv.storage.file_systems import release_deleted
+
+SPARE_FILE: Final = "spare.draft"
+_LEAST_BYTES: Final = 256 << 10
+
+
+class SpareSpace:
+    def __init__(self, directory: DataDirectory, size_bytes: int) -> None:
+        self._files = sorted({directory.path / SPARE_FILE, directory.incoming_dir.parent / SPARE_FILE})
+        self._size_bytes = max(size_bytes, _LEAST_BYTES)
+        self._is_complete = False
+
+    def take(self) -> None:
+        """Take the space, or as much of it as there is."""
+        if not self._is_complete:
+            self._is_complete = all([self._fill(file) for file in self._files])  # noqa: C419  # each one is filled
+
+    def release(self) -> None:
+        """Waits for the disk. Raises OSError."""
+        self._is_complete = False
+        for file in self._files:
+            file.unlink(missing_ok=True)
+            release_deleted(file.parent)
+
+    def _fill(self, path: Path) -> bool:
+        with suppress(OSError), path.open("ab", buffering=0) as file:
+            while (size := os.fstat(file.fileno()).st_size) < self._size_bytes:
+                if "fallocate" in system_calls.forbidden():
+                    file.write(bytes(_LEAST_BYTES // 4))
+                else:
+                    os.posix_fallocate(file.fileno(), size, _LEAST_BYTES // 4)
+            return True
+        return False
