@@ -14,6 +14,7 @@ import pytest
 PROGRAM = """
 import asyncio, ctypes, re, sys, time, uvloop
 from elastickv.observability.logs import Logging
+from elastickv.process.activity import ACTIVITY, label
 from elastickv.process.watchdog import Watchdog
 
 def hang_in_python():
@@ -35,6 +36,7 @@ async def main():
     print("up", flush=True)
     await asyncio.get_running_loop().run_in_executor(None, sys.stdin.readline)
     if len(sys.argv) > 1:
+        ACTIVITY.note(label("EVAL"))
         globals()[sys.argv[1]]()
     await asyncio.sleep(5)
     watchdog.stop()
@@ -75,6 +77,7 @@ def test_a_loop_that_hangs_ends_the_process(where: str) -> None:
     line = json.loads(first_line)
     assert (line["level"], line["logger"], line["node"]) == ("critical", "process.watchdog", "n1")
     assert line["message"].startswith("the event loop hung for 1")
+    assert "(last request: EVAL)" in line["message"]
     assert abs(datetime.now(UTC) - datetime.fromisoformat(line["time"])) < timedelta(minutes=5)
     assert where in line.get("stack", stacks)
 

@@ -31,6 +31,7 @@ from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import STATUS, Context, Relayed, describe, trailers
+from elastickv.process.activity import ACTIVITY, label
 
 log = logging.getLogger(__name__)
 
@@ -291,6 +292,7 @@ class _Call:
         self._started = time.perf_counter_ns()
 
     async def __aenter__(self) -> None:
+        ACTIVITY.note(label(self._path))
         try:
             self._limit.__enter__()
         except KvError as error:

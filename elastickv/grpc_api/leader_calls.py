@@ -29,6 +29,7 @@ from elastickv.kv.ports import Leader, Store
 from elastickv.kv.scheduler import Scheduler
 from elastickv.kv.view import View
 from elastickv.marks import reached
+from elastickv.process.activity import ACTIVITY, label
 from elastickv.relay import Relay
 from elastickv.relay.client import NO_LEADER, Request
 from elastickv.relay.frames import GRPC
@@ -278,7 +279,9 @@ class LeaderCalls:
         raise KvError(Fault.OUTCOME_UNKNOWN, "the leader did not answer within the deadline; outcome unknown")
 
     def execute(self, incoming: IncomingRequest) -> None:
-        self._services[incoming.head](incoming)
+        service = self._services[incoming.head]
+        ACTIVITY.note(label(incoming.head.decode()))
+        service(incoming)
 
     def signal(self, head: bytes) -> None:
         """Drop a write that still waits for its turn or for the disk."""

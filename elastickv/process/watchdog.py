@@ -8,8 +8,9 @@ watchers check that the loop still runs:
   on that lock. It writes a line that was formatted in advance to the log. Then it sends a signal whose handler writes
   the stacks and ends the process without running any Python.
 
-Both count the intervals without a sign of life from the loop. They count intervals and not seconds, so that a process
-that was paused (SIGSTOP, a suspended machine) is not ended when it resumes.
+Both name the last request (`activity`). Both count the intervals without a sign of life from the loop. They count
+intervals and not seconds, so that a process that was paused (SIGSTOP, a suspended machine) is not ended when it
+resumes.
 """
 
 from __future__ import annotations
@@ -26,6 +27,8 @@ import threading
 import traceback
 from typing import Final
 
+from elastickv.process.activity import ACTIVITY, NO_REQUEST
+
 _log = logging.getLogger(__name__)
 
 EXIT_CODE: Final = 1
@@ -35,7 +38,7 @@ _CHILD_FACTOR: Final = 1.5
 """The child process waits this much longer than the thread, because the thread writes the better report."""
 _SECONDS_TO_REPORT: Final = 5
 """After this time, the process ends without a report, because writing the log may be what hangs."""
-_WHY: Final = "the event loop hung for %g seconds, so this process ends"
+_WHY: Final = "the event loop hung for %g seconds, so this process ends (last request: %s)"
 
 # The child ignores SIGINT and SIGTERM, which may be sent to all processes of a service, until the node has stopped.
 _CHILD_PROGRAM: Final = """
@@ -61,7 +64,9 @@ while missed < intervals:
     missed = 0 if received_beat(interval) or paused() else missed + 1
 if os.getppid() == node:
     now = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
-    line = os.fsencode(sys.argv[5].replace("1970-01-01T00:00:00", now, 1)) + os.linesep.encode()
+    request = os.pread(int(sys.argv[6]), 4096, 0).decode(errors="replace").strip() or "none"
+    line = sys.argv[5].replace("1970-01-01T00:00:00", now, 1).replace("<request>", request)
+    line = os.fsencode(line + os.linesep)
     writer = threading.Thread(target=os.write, args=(2, line), daemon=True)  # the reader of the log may hang, too
     writer.start()
     writer.join(1)
@@ -90,8 +95,11 @@ class Watchdog:
         self._loop_thread = threading.get_ident()
         _install_signal_handler()
         numbers = (os.getpid(), _INTERVALS, _CHILD_FACTOR * self._interval, _SECONDS_TO_REPORT)
+        activity = ACTIVITY.share()
+        arguments = (*map(str, numbers), self._line_for_child(), str(activity))
         self._child = subprocess.Popen(
-            [sys.executable, "-I", "-S", "-c", _CHILD_PROGRAM, *map(str, numbers), self._line_for_child()],
+            [sys.executable, "-I", "-S", "-c", _CHILD_PROGRAM, *arguments],
+            pass_fds=[activity],
             # Without a copy, the start fails with "Bad address" if a thread changes the environment meanwhile,
             # as the import of numpy does.
             env=os.environ.copy(),
@@ -99,15 +107,16 @@ class Watchdog:
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
         )
+        os.close(activity)
         assert self._child.stdin is not None
         os.set_blocking(self._child.stdin.fileno(), False)
         self._beat()
         threading.Thread(target=self._watch, name="watchdog", daemon=True).start()
 
     def _line_for_child(self) -> str:
-        """Return the child's line in the format of the log. Its time is 0, which the child replaces."""
-        seconds = _CHILD_FACTOR * self._limit
-        record = _log.makeRecord(_log.name, logging.CRITICAL, "", 0, _WHY + ". The stacks follow", (seconds,), None)
+        """Return the child's line in the format of the log. The child replaces its time, 0, and the request."""
+        values = (_CHILD_FACTOR * self._limit, "<request>")
+        record = _log.makeRecord(_log.name, logging.CRITICAL, "", 0, _WHY + ". The stacks follow", values, None)
         record.created = 0
         handlers = logging.getLogger().handlers
         return handlers[0].format(record) if handlers else record.getMessage()
@@ -122,6 +131,7 @@ class Watchdog:
 
     def _beat(self) -> None:
         self._beats += 1
+        ACTIVITY.note(NO_REQUEST)  # an earlier request cannot be the cause of a later hang
         if self._child is not None and self._child.stdin is not None:
             try:
                 self._child.stdin.write(b".")
@@ -148,7 +158,7 @@ class Watchdog:
         faulthandler.dump_traceback_later(_SECONDS_TO_REPORT, exit=True)
         frame = sys._current_frames().get(self._loop_thread)
         stack = "".join(traceback.format_stack(frame)) if frame is not None else "unknown"
-        _log.critical(_WHY, self._limit, extra={"stack": stack.rstrip()})
+        _log.critical(_WHY, self._limit, ACTIVITY.label.decode().strip() or "none", extra={"stack": stack.rstrip()})
         logging.shutdown()  # waits until the lines in the queue are written
         os._exit(EXIT_CODE)
 

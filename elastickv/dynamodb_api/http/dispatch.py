@@ -42,6 +42,7 @@ from elastickv.kv.fetching import Span
 from elastickv.kv.view import View
 from elastickv.metadata.access_keys import AccessKey
 from elastickv.observability.durations import Durations
+from elastickv.process.activity import ACTIVITY, label
 from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
@@ -57,11 +58,23 @@ UNPARSED: Final[dict[str, Any]] = {}
 class Route:
     """An operation and its metrics."""
 
-    __slots__ = ("body", "convert", "durations", "fast_path", "name", "operation", "outcomes", "undo_on_error", "write")
+    __slots__ = (
+        "body",
+        "convert",
+        "durations",
+        "fast_path",
+        "label",
+        "name",
+        "operation",
+        "outcomes",
+        "undo_on_error",
+        "write",
+    )
 
     def __init__(self, operation: Operation) -> None:
         self.operation = operation
         self.name = operation.name
+        self.label = label(operation.name)
         self.body = operation.body
         self.convert = operation.shape.accept
         self.write = operation.write
@@ -158,6 +171,8 @@ class Router:
         """Like `find`, for a POST of JSON. Raises ApiError, or OverflowError if the body is too large."""
         request = exchange.request
         route = self.routes.get(request.target)
+        if route is not None:
+            ACTIVITY.note(route.label)
         verify = self.verify
         try:
             if verify is not None:
@@ -194,6 +209,7 @@ class Router:
         after an exception."""
         route = exchange.route
         assert route is not None
+        ACTIVITY.note(route.label)
         access_key = exchange.access_key
         undo_on_error = route.undo_on_error
         if undo_on_error:

@@ -29,6 +29,7 @@ from elastickv.kv.ports import Store
 from elastickv.kv.scheduler import Scheduler
 from elastickv.kv.view import View
 from elastickv.marks import reached
+from elastickv.process.activity import ACTIVITY
 from elastickv.thresholds import THRESHOLDS
 
 _FETCH_BYTES: Final = 2048
@@ -268,6 +269,7 @@ class _Request(Job):
         self._exchange = postponed.exchange
         self._caller = postponed.caller
         self._pace = Pace(requests.jobs.stopwatch_ns)
+        self._label = route.label
         self._is_unwanted = False
         self.restartable = not self.writes
 
@@ -286,6 +288,7 @@ class _Request(Job):
         self._pace = Pace(self.jobs.stopwatch_ns)
 
     def enter(self) -> None:
+        ACTIVITY.note(self._label)
         self._pace.others_cpu += thread_time()
         self.jobs.view.now_ms = self._requests.clock.wall_ms()
         if not self._caller.is_waiting() or (not self.slices and self._caller.has_left()):

@@ -15,6 +15,7 @@ from elastickv.errors import NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.ports import Ticket
 from elastickv.kv.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT
+from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -76,6 +77,7 @@ class HotLoop(Recipient):
         call = self._call
         if self._session.permits is not None and call.denial(route.command, argv) is not None:
             return False
+        ACTIVITY.note(route.label)
         call.argv = argv
         call.view.now_ms = state.clock.wall_ms()
         self._session.last_active_at = before = state.stopwatch_ns()
@@ -159,6 +161,7 @@ class HotLoop(Recipient):
                     before = ends[-1]
                     ends.clear()
                 route = found
+                ACTIVITY.note(found.label)
                 wrote = wrote or found.write
                 current = found
                 name = argv[0]

@@ -15,6 +15,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted, Cold, NotReady, TooLong
 from elastickv.kv.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT, View
 from elastickv.marks import reached
+from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import (
     INTERNAL,
@@ -156,6 +157,7 @@ def _handle(call: Call, route: Route) -> object:
 
 
 def _begin(call: Call, route: Route) -> object:
+    ACTIVITY.note(route.label)
     if not route.job:
         try:
             return attempt(call, route)

@@ -29,6 +29,7 @@ from elastickv.kv.ports import Store
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.marks import reached
+from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.codecs.errors import SEARCH_TIMED_OUT
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
 from elastickv.redis_api.execution.session import Call, Unfinished
@@ -103,6 +104,7 @@ class RequestJob(Job):
         self.call = call
         self.argv = call.argv
         self.handler = handler
+        self._label = ACTIVITY.label
         self.on_end: Callable[[object], None] | None = None
         self._events: list[Event] = []
         """Swapped with `state.outgoing`: the job's messages between slices, and other requests' messages during one."""
@@ -136,6 +138,7 @@ class RequestJob(Job):
         return self.call.session.link.shed()
 
     def enter(self) -> None:
+        ACTIVITY.note(self._label)
         self._events, self.state.outgoing = self.state.outgoing, self._events
 
     def leave(self) -> None:

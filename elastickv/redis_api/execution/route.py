@@ -7,6 +7,7 @@ from functools import cache
 from typing import Final
 
 from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT
+from elastickv.process.activity import label
 from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unknown_subcommand
 from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.table.absent import why_absent
@@ -40,6 +41,7 @@ class Route(CommandStats):
         "internal",
         "irreversible",
         "job",
+        "label",
         "local",
         "may_grow",
         "no_auth",
@@ -63,6 +65,7 @@ class Route(CommandStats):
         super().__init__(command.name)
         flags = _members(command.flags)
         self.command = command
+        self.label = label(command.name.upper())
         self.handler = command.handler
         self.arity = command.arity
         self.write = Flag.WRITE in flags
