@@ -48,6 +48,10 @@ class MonitoredLink(Protocol):
         """One of the two ends has received nothing for nearly an election timeout. The link may still recover."""
 
     @property
+    def hangs(self) -> bool:
+        """Whether two pings are missing although the other machine can be reached: its process hangs or is paused."""
+
+    @property
     def silent_seconds(self) -> float:
         """How long the link has been silent, not counting pauses of this process."""
 

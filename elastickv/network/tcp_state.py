@@ -10,6 +10,8 @@ from typing import Final, NamedTuple
 
 _TCP_INFO: Final = Struct("=B51xI")
 """`tcpi_state` and `tcpi_last_data_recv` in the `struct tcp_info` of Linux."""
+_RETRANSMITS: Final = Struct("=2xB53xI")
+"""`tcpi_retransmits` and `tcpi_last_ack_recv`."""
 _ESTABLISHED: Final = 1
 
 
@@ -34,3 +36,17 @@ def peer_state(transport: asyncio.BaseTransport | None) -> PeerState:
     except OSError:
         return PeerState(False, math.inf)
     return PeerState(state != _ESTABLISHED, silent_ms / 1000)
+
+
+def is_unreachable(transport: asyncio.BaseTransport, seconds: float) -> bool:
+    """Return whether this kernel retransmits, and the other machine has acknowledged nothing for so long. The kernel of
+    a process that hangs still acknowledges."""
+    connection = transport.get_extra_info("socket")
+    if connection is None or connection.fileno() < 0:
+        return False
+    try:
+        info = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _RETRANSMITS.size)
+    except OSError:
+        return False
+    retransmits, unacknowledged_ms = _RETRANSMITS.unpack(info)
+    return bool(retransmits and unacknowledged_ms > 1000 * seconds)

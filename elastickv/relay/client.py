@@ -13,6 +13,9 @@ A request that was sent has no timeout as long as the link is not silent: the le
 script or a blocking command may take long. A blocking command that was sent waits longer for a leader
 (`Request.patience`).
 
+If the stream is lost because the leader's process hangs, a request that may be the cause first waits until that process
+answers again. If it does not within the request timeout, the caller is told so (`Request.leader_hung`).
+
 Each packet has a deadline. If it arrives later, the leader asks which writes are still wanted (`frames.LATE`).
 """
 
@@ -32,6 +35,7 @@ from elastickv.kv.forwarding import FIRST_PAUSE, MAX_PAUSE
 from elastickv.kv.outages import LATE_SECONDS
 from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
+from elastickv.network.nodes import MonitoredLink
 from elastickv.pb import relay_pb2 as pb
 from elastickv.problems import Code
 from elastickv.process.retrying import Backoff
@@ -104,6 +108,12 @@ class Request:
         self.pending = False
         self.losses = 0
         """How many streams were lost while they carried this request."""
+        self.is_suspect: Callable[[], bool] = bool
+        """Returns whether the request is of a kind that could make a leader hang."""
+        self.hung_link: MonitoredLink | None = None
+        """The link to a leader that hangs, perhaps because of this request, which waits for it to answer again."""
+        self.leader_hung = False
+        """That leader has not come back, so the caller must not repeat what is suspect. Kept until `submit`."""
         self.deadline = 0.0
         """The loop time until which the request may wait; 0 if it has not had to wait."""
         self.interim: tuple[bytes, list[bytes]] | None = None
@@ -113,7 +123,7 @@ class Request:
         self.pending = self.executed = False
         self.losses = 0
         self.deadline = self.waits_until = 0.0
-        self.interim = None
+        self.interim = self.hung_link = None
 
 
 @dataclass(slots=True)
@@ -196,7 +206,7 @@ class RelayClient:
 
     def submit(self, request: Request, api: int, head: bytes, body: bytes) -> None:
         """Before a write, the caller must have consulted `Store.outages`."""
-        request.pending = True
+        request.pending, request.leader_hung = True, False
         request.submitted_at = self._outages.checked_at
         link = self._link
         if link is None or not self._leader_known:
@@ -382,6 +392,7 @@ class RelayClient:
         now = self._loop.time()
         for doubt in list(self._doubts):
             self._resolve(doubt, now)
+        self._judge_suspects(now)
         self._continue_waiting(now)
         if self._timer is None and (self._sent or self._waiting):
             urgent = bool(self._doubts) and now < self._doubts[-1].deadline
@@ -398,8 +409,11 @@ class RelayClient:
         doubt = _Doubt([], self._term, deadline, self._answered_to)
         unanswered = [request for request in self._sent.values() if request.id > self._last_lost]
         self._last_lost = self._last_id
+        watched = link.stream.link
         for request in unanswered:
             request.losses += 1
+            if watched is not None and watched.hangs and request.is_suspect():
+                request.hung_link = watched
             if request.patient or request.losses <= MAX_LOSSES:
                 request.deadline = deadline
             if request.patient:
@@ -441,7 +455,10 @@ class RelayClient:
     def _not_executed(self, request: Request) -> None:
         if self._sent.pop(request.id, None) is None:
             return  # the request's client was closed while another client was answered
-        if request.interim is None:
+        self._wait_or_answer(request)
+
+    def _wait_or_answer(self, request: Request) -> None:
+        if request.interim is None or request.hung_link is not None:
             self._waiting[request] = None
         else:
             reached("a lost request is answered with its interim replies")
@@ -450,13 +467,23 @@ class RelayClient:
             if request.pending:  # a blocking command in another form
                 request.waits_until = waits_until
 
+    def _judge_suspects(self, now: float) -> None:
+        """End the wait of each suspect request whose former leader has come back, or has not done so in time."""
+        for request in list(self._waiting):
+            link = request.hung_link
+            if link is not None and (not link.late or now >= request.deadline or self._stopped):
+                request.hung_link, request.leader_hung = None, link.late
+                request.deadline = max(request.deadline, now + TICK_SECONDS)
+                del self._waiting[request]
+                self._wait_or_answer(request)
+
     def _continue_waiting(self, now: float) -> None:
         store = self._store
         ready = (self._link is not None and self._leader_known) or store.serving
         exclusion, leaderless = store.exclusion, store.leaderless
         for request in list(self._waiting):
             late = ((leaderless or now >= request.deadline) and now >= request.waits_until) or self._stopped
-            if request not in self._waiting or not (ready or late or exclusion):
+            if request not in self._waiting or request.hung_link is not None or not (ready or late or exclusion):
                 continue
             del self._waiting[request]
             if exclusion:

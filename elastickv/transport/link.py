@@ -45,6 +45,7 @@ class Link:
         """Ticks in which the other end has reported that it receives nothing."""
         self.outlived_ticks = 0
         """Consecutive ticks in which this link was silent while another link with the same node worked."""
+        self.hangs = False
         self.ping = Ping()
         """The last ping that has arrived."""
         self.on_recovered: Callable[[], None] = _nothing
@@ -86,7 +87,7 @@ class Link:
                 self.echo.received(self.ping)
         if self.quiet_ticks or self.unheard_ticks:
             was_silent = self.silent
-            self.quiet_ticks = 0
+            self.quiet_ticks, self.hangs = 0, False
             if not self.ping.deaf:
                 self.unheard_ticks = 0
             if was_silent and not self.silent:
@@ -100,6 +101,7 @@ class Link:
             return
         stream = self.stream
         self.quiet_ticks = 0 if stream.heard else self.quiet_ticks + 1
+        self.hangs = self.quiet_ticks >= LATE_TICKS and not stream.is_unreachable(self._tick_seconds)
         if self.ping.deaf and self._pinged:
             self.unheard_ticks = max(self.unheard_ticks + 1, LATE_TICKS)
         elif self.unheard_ticks and stream.heard:

@@ -16,6 +16,7 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.network.buffers import TCP_NOTSENT_LOWAT
 from elastickv.network.nodes import MonitoredLink
+from elastickv.network.tcp_state import is_unreachable
 from elastickv.network.writing import abort_after_failed_write
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
@@ -232,6 +233,10 @@ class PacketStream(asyncio.Protocol):
         """See `Tls.is_node`."""
         tls = self._settings.tls
         return tls is None or self._transport is None or tls.is_node(self._transport, node_id)
+
+    def is_unreachable(self, seconds: float) -> bool:
+        """See `tcp_state.is_unreachable`."""
+        return self._transport is not None and is_unreachable(self._transport, seconds)
 
     def allow_pauses(self, seconds: float) -> None:
         """Keep the connection while the other node does not read for this time, because it waits for its disk."""

@@ -175,6 +175,21 @@ def test_the_workers_of_a_silent_node_get_no_jobs(net, nodes, key, fault, report
         alive.expect("job")
 
 
+@pytest.mark.parametrize("fault", ["SIGSTOP", "power"])
+def test_a_script_is_repeated_unless_the_process_of_the_leader_hangs(net, nodes, key, fault):
+    leader, follower, _ = nodes
+    script = ("EVAL", "return redis.call('incr', KEYS[1])", 1, key)
+    with follower.redis(retry=None, socket_timeout=60) as client:
+        assert client.execute_command(*script) == 1
+        if fault == "SIGSTOP":
+            leader.pause()
+            with pytest.raises(redis.RedisError, match="the leader hung"):
+                client.execute_command(*script)
+        else:
+            net.power_off(leader)
+        assert client.execute_command(*script) == 2
+
+
 def test_nodes_need_only_one_port(net, nodes, listen, key):
     leader, follower, other = nodes
     net.admit_only(net.cluster.ports.grpc)

@@ -8,9 +8,12 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.replicator import ReadRound
+from elastickv.redis_api.client.forwarding.relay import LEADER_HUNG
+from elastickv.redis_api.codecs.replies import encode
 from elastickv.relay import frames
 from elastickv.relay.client import MAX_LOSSES, Request
 from elastickv.thresholds import THRESHOLDS
+from elastickv.transport.link import LATE_TICKS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import pipeline
 from tests.kit.clients.socket_client import SocketClient
@@ -70,6 +73,56 @@ async def test_a_write_that_has_not_arrived_goes_to_the_next_leader(cluster, pee
     cluster.lead("n3")
     await peer.expect_only(b":1\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n")
     assert (relay_of(cluster).recovered, relay_of(cluster).repeated) == (0, 1)
+
+
+async def unanswered(cluster, peer, *commands, hangs):
+    """Send commands, after which n1 falls silent."""
+    cluster.link("silence", "n2", "n1", seconds=0)
+    peer.send(*commands)
+    await eventually(lambda: relay_of(cluster)._sent)
+    link = cluster.nodes["n2"].network.links["n1"]
+    link.quiet_ticks, link.hangs = LATE_TICKS, hangs
+
+
+@pytest.mark.parametrize("request_timeout", [0.5])
+@pytest.mark.parametrize("successor", ["n2", "n3"])
+@pytest.mark.parametrize("command", ["EVAL return(1) 0", "EVAL_RO return(1) 0", "SCRIPT LOAD return(1)", "KEYS *a?"])
+async def test_a_program_under_which_the_leader_hung_is_not_repeated(cluster, peer, command, successor):
+    await unanswered(cluster, peer, "INCR a", command, "MULTI", "INCR a", command, "EXEC", "INCR a", hangs=True)
+    cluster.lead(successor)
+    refused = encode(LEADER_HUNG)
+    await peer.expect_only(b":1\r\n%b+OK\r\n+QUEUED\r\n+QUEUED\r\n%b:2\r\n" % (refused, refused))
+    await peer.ask("EVAL return(1) 0", ":1")
+
+
+@pytest.mark.parametrize("request_timeout", [0.5])
+async def test_nor_is_it_repeated_as_the_rest_of_an_interim_answer(cluster, peer):
+    await unanswered(cluster, peer, "INCR a", "EVAL return(1) 0", hangs=True)
+    arrived = frames.Frames()
+    arrived.add(frames.INTERIM, relay_of(cluster)._last_id, b"1", b":1\r\n")
+    relay_of(cluster)._take(arrived, None)
+    cluster.lead("n3")
+    await peer.expect_only(b":1\r\n" + encode(LEADER_HUNG))
+
+
+async def test_a_script_is_repeated_when_the_leader_that_hung_answers_again(cluster, peer):
+    await unanswered(cluster, peer, "EVAL return(1) 0", hangs=True)
+    cluster.lead("n3")
+    assert await peer.silent()
+    cluster.link("recover", "n2", "n1")
+    await peer.expect_only(b":1\r\n")
+
+
+async def test_other_commands_do_not_wait_for_a_leader_that_hangs(cluster, peer):
+    await unanswered(cluster, peer, "INCR a", "GET a", hangs=True)
+    cluster.lead("n3")
+    await peer.expect_only(b":1\r\n$1\r\n1\r\n")
+
+
+async def test_a_script_goes_to_the_next_leader_if_the_former_one_has_not_hung(cluster, peer):
+    await unanswered(cluster, peer, "EVAL return(1) 0", hangs=False)
+    cluster.lead("n3")
+    await peer.expect_only(b":1\r\n")
 
 
 @pytest.mark.parametrize("older", [True])

@@ -34,7 +34,7 @@ from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.pending import Answered, Entry
-from elastickv.redis_api.codecs.errors import UNBLOCKED, from_fault
+from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError, from_fault
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command, encode_in_steps
@@ -61,6 +61,10 @@ FENCED: Final = 64
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 
+LEADER_HUNG: Final = RedisError(
+    b"CLUSTERDOWN the leader hung, and this command may be the cause, so it was not sent to the next leader; "
+    b"nothing was done"
+)
 MIN_COMMANDS: Final = 16
 OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
 """Like `DROPPED`, this message must not change yet. After a failure with either code, the client is disconnected."""
@@ -74,6 +78,7 @@ class RelayForwarder(Forwarder):
         self._relay = hub.relay
         self._request = Request(self)
         self._request.patience = self._patience
+        self._request.is_suspect = self._has_program
         self._name = b""
         """The cluster-wide name of the client; empty before its first request."""
         self._commands: list[Words] = []
@@ -210,12 +215,18 @@ class RelayForwarder(Forwarder):
         self._put_back(commands, len(parts))
         return b"".join(parts)
 
-    def _put_back(self, commands: list[Words], kept: int) -> None:
-        """Move all but the first `kept` commands to the backlog. They have not been executed."""
+    def _put_back(self, commands: list[Words], kept: int, *, leader_hung: bool = False) -> None:
+        """Move all but the first `kept` commands to the backlog. They have not been executed. A command that may have
+        made the leader hang gets an error instead, so that it does not do the same to the next leader."""
         while len(commands) > kept:
             argv = commands.pop()
             before = commands[-1] if len(commands) > kept else None
-            if type(before) is Queued:
+            if leader_hung and self.rules.has_program(argv):
+                reached("a command under which the leader hung is not repeated")
+                self.backlog.appendleft(self.error_reply(argv, LEADER_HUNG))
+                if type(before) is Queued:
+                    self.backlog.appendleft(self.error_reply(commands.pop(), LEADER_HUNG))
+            elif type(before) is Queued:
                 commands.pop()
                 self.backlog.extendleft(reversed(before.original))
             else:
@@ -227,6 +238,9 @@ class RelayForwarder(Forwarder):
         if session.waiting_in is not argv:
             self._show([argv])
         return session.begin_waiting(argv, argv)
+
+    def _has_program(self) -> bool:
+        return any(self.rules.has_program(argv) for argv in self._commands)
 
     def _patience(self) -> float:
         if self._unblock or not self._commands:
@@ -295,7 +309,7 @@ class RelayForwarder(Forwarder):
                 max(MIN_COMMANDS, 2 * (done if done < len(commands) else self._max_commands)),
                 THRESHOLDS.forwarded_commands,
             )
-            self._put_back(commands, done)
+            self._put_back(commands, done, leader_hung=self._request.leader_hung)
         if not self._request.patient:
             self._show(commands)
             self.output.count_replies(done, self.hub.state.stopwatch_ns() - self._arrived_at, self._request.write)
@@ -383,7 +397,7 @@ class RelayForwarder(Forwarder):
             reply = encode(UNBLOCKED if how == b"ERROR" else NULL_ARRAY, session.call.protocol)
             self._continue_with([Answered(b"" if self.drop_replies else reply, wrote=True)])
         else:
-            self._put_back(commands, 0)
+            self._put_back(commands, 0, leader_hung=self._request.leader_hung)
             self.owner.advance()
 
     def failed(self, error: KvError) -> None:

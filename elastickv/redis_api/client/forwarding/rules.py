@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from itertools import islice
+from typing import Final
 
 from elastickv.marks import reached
 from elastickv.redis_api.client.forwarding.transactions import PackedTransaction, Queued
@@ -13,6 +14,9 @@ from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
+
+_WITH_PROGRAM: Final = frozenset(("scripting", "search", "json", "keys", "scan", "hscan", "sscan", "zscan"))
+"""The groups and commands that take a script, a query, a path or a pattern."""
 
 
 def watches(commands: list[Words]) -> bool:
@@ -140,6 +144,13 @@ class ForwardingRules:
             return True
         route = self._router.get(argv)
         return route is not None and (route.readonly or route.is_local(argv) or Flag.REPEATABLE in route.command.flags)
+
+    def has_program(self, argv: Words) -> bool:
+        """Whether the client says how the command computes, so that the size of the data does not limit its time."""
+        if type(argv) is PackedTransaction:
+            return any(self.has_program(queued) for queued in argv.queue)
+        route = None if type(argv) is Queued else self._router.get(argv)
+        return route is not None and (route.command.group in _WITH_PROGRAM or route.name in _WITH_PROGRAM)
 
     def outlives_client(self, argv: Words) -> bool:
         """Whether the command is executed although nobody can read its reply."""
