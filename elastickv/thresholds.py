@@ -99,6 +99,8 @@ class Thresholds:
     """This many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
     tracked_at_once: int = _threshold(1 << 16, least=3)
     """After a read with more words, the client is told to drop all keys, because remembering them would take long."""
+    lua_piece_values: int = _threshold(1000, least=1)
+    """At most this many values are passed to Lua at once. Its stack holds 8000."""
     watched_singly: int = _threshold(1 << 14, least=1)
     """A client that watches or waits for more keys has them in one `KeySet`. Clients can notice this: such a client
     does not keep its place among those that wait for the same key."""

@@ -14,7 +14,7 @@ from elastickv.redis_api.execution.policy import Policy
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.scripting.lua_state import ERROR, LuaState, host_failed
+from elastickv.redis_api.scripting.lua_state import ERROR, Interrupted, LuaState, host_failed
 from elastickv.redis_api.scripting.replies import NO_ROOM, to_lua
 from elastickv.redis_api.table.registry import Flag
 
@@ -96,7 +96,7 @@ class Bridge:
         """redis.call and redis.pcall: execute a command. `lua/sandbox.lua` evaluates the result. Never raises."""
         try:
             return self._perform(words)
-        except Aborted:
+        except (Aborted, Interrupted):
             self.ended = True
             return _ENDED
         except BaseException:

@@ -23,7 +23,7 @@ from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting.bridge import Bridge
-from elastickv.redis_api.scripting.lua_state import ERROR, RAW, STATUS, Function, LuaState, OutOfMemory
+from elastickv.redis_api.scripting.lua_state import ERROR, RAW, STATUS, Function, LuaError, LuaState, OutOfMemory
 from elastickv.redis_api.table.registry import Reply
 
 log = logging.getLogger(__name__)
@@ -84,6 +84,7 @@ class Engine:
         self._format_version = 0
         """The cluster's format version for which the constants in Lua were set."""
         self._load_until = self._kept_bytes = 0
+        self._compiling = False
         self.call = self._bridge.call
         self.set_protocol = self._bridge.set_protocol
         self.check_acl = self._bridge.check_acl
@@ -105,7 +106,8 @@ class Engine:
         """Collect the garbage that a large script has left. Lua only collects garbage while further scripts
         allocate."""
         self._kept_bytes = min(self._kept_bytes, self.used_bytes)
-        if self._lua is not None and self.running is None and self.used_bytes > self._kept_bytes + _GARBAGE_BYTES:
+        is_idle = self.running is None and not self._compiling
+        if self._lua is not None and is_idle and self.used_bytes > self._kept_bytes + _GARBAGE_BYTES:
             self._lua.collect_garbage()
             self._kept_bytes = self.used_bytes
 
@@ -117,19 +119,37 @@ class Engine:
             return _LOAD_TIMEOUT if self._state.stopwatch_ns() > self._load_until else None
         running = self.running
         if running is None:
-            return None
-        if not running.stop:
-            try:
-                self._state.view.pause()
-            except Aborted:  # no exception can pass through Lua
-                self._bridge.ended = True
-                running.stop = _ENDED
+            return _ENDED if self._compiling and self._is_aborted_in_pause() else None
+        if not running.stop and self._is_aborted_in_pause():
+            self._bridge.ended = True
+            running.stop = _ENDED
         return running.stop or None
+
+    def _is_aborted_in_pause(self) -> bool:
+        try:
+            self._state.view.pause()
+        except Aborted:  # no exception can pass through Lua
+            return True
+        return False
 
     def log(self, level: float, text: bytes) -> None:
         log.log(_LEVELS[int(level)], "%s", text.decode("utf-8", "replace"))
 
     # running
+
+    def compile(self, text: bytes) -> tuple[Function, bytes]:
+        """Call `LuaState.compile`. A job can be suspended and aborted meanwhile."""
+        lua = self.lua
+        self._compiling = True
+        try:
+            return lua.compile(text)
+        except LuaError:
+            self._compiling = False
+            lua.restore()
+            self._state.view.pause()  # raises Aborted again
+            raise
+        finally:
+            self._compiling = False
 
     def run(
         self,

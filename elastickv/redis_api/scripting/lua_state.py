@@ -9,6 +9,8 @@ Safety rules:
   passed in (`has_room`) and no host functions are called (`room` in lua/support.lua). The other half is more than the
   growth of Lua's string table, the only large allocation at such a moment, can need.
 - Scripts do not see the globals of the state. `debug` is removed from these, so lupa does not build tracebacks.
+- Lua compares each new string with all strings of the same hash, and hashes at most 32 bytes of a string. So a single
+  string can take milliseconds, and values are passed in pieces (`piece`), between which the script can be suspended.
 """
 
 from __future__ import annotations
@@ -16,16 +18,18 @@ from __future__ import annotations
 import hashlib
 import logging
 import struct
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from importlib import resources
 from typing import Any, Final, Protocol
 
 import lupa.lua51
 import orjson
 
+from elastickv.marks import reached
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.scripting.interrupts import Interrupts
 from elastickv.redis_api.scripting.tail_calls import without_tail_calls
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
@@ -40,8 +44,8 @@ RAW: Final = 4
 FAILED: Final = 5
 """The kind of a text, passed with it as a second value: see `lua/replies.lua` and `lua/sandbox.lua`."""
 
-_PIECE: Final = 1000
-"""The number of arguments that are pushed to Lua's stack at once; it holds 8000 values."""
+_SEARCHED_BYTES: Final = 1 << 29
+"""The limit for the values of a piece times the memory in use (`LuaState.piece`)."""
 
 _FLOATS: Final = {(size, big): struct.Struct((">" if big else "<") + ("f" if size == 4 else "d")) for size in (4, 8)
                   for big in (False, True)}  # fmt: skip
@@ -68,8 +72,14 @@ class OutOfMemory(Exception):
     """Lua has not enough free memory for the arguments."""
 
 
+class Interrupted(Exception):
+    """The script must end, and values for it were still being converted."""
+
+
 class LuaState:
     def __init__(self, host: Host, max_memory: int, seed: int) -> None:
+        self._tick = host.tick
+        self._left_of_piece = 0
         self._hard_limit = max_memory
         self._max_memory = max_memory // 2
         self._lua = lua = lupa.lua51.LuaRuntime(
@@ -129,7 +139,6 @@ class LuaState:
             lua.globals()[name.encode()] = None
         self._compile: Function = exports[b"compile_script"]
         self._load_library: Function = exports[b"load_library"]
-        self._push: Function = exports[b"push"]
         self._set_protocols: Callable[[int, int], None] = exports[b"set_protocols"]
         self._set_constant: Function = exports[b"set_constant"]
         self._protocols = (2, 2)
@@ -137,7 +146,7 @@ class LuaState:
         self._run = {False: exports[b"run_script"], True: exports[b"run_function"]}
         lua.gccollect()
         self._sandbox_bytes = int(lua.get_memory_used(total=True))
-        self._run_pushed = {False: exports[b"run_script_pushed"], True: exports[b"run_function_pushed"]}
+        self._run_with_tables = {False: exports[b"run_script_with_tables"], True: exports[b"run_function_with_tables"]}
         interrupts.start(self)
 
     @property
@@ -158,9 +167,34 @@ class LuaState:
         self.collect_garbage()
         return bool(lua.get_memory_used(total=True) + size <= self._max_memory)
 
-    def table(self, value: list[object] | dict[object, object]) -> object:
-        """Convert to a Lua table, including nested lists and dicts."""
-        return self._lua.table_from(value, recursive=True)
+    def piece(self) -> int:
+        """Return how many values may be passed to Lua in one call. Each string may be compared with all others."""
+        return max(1, min(THRESHOLDS.lua_piece_values, _SEARCHED_BYTES // int(self._lua.get_memory_used(total=True))))
+
+    def count_value(self) -> None:
+        """Count a value that is being converted, and call the hook after each piece. Raises `Interrupted`."""
+        self._left_of_piece -= 1
+        if self._left_of_piece < 0:
+            if self._tick():
+                raise Interrupted
+            self._left_of_piece = self.piece() - 1
+
+    def table(self, value: list[Any] | dict[Any, Any], most_values: int) -> object:
+        """Convert to a Lua table, including nested lists and dicts, which have at most `most_values` together.
+        Raises `Interrupted`."""
+        if most_values <= self.piece():
+            return self._lua.table_from(value, recursive=True)
+        reached("values are passed to Lua in pieces")
+        self._left_of_piece = 0
+        return self._filled(value)
+
+    def _filled(self, value: list[Any] | dict[Any, Any]) -> object:
+        table = self._lua.table()
+        items: Iterable[tuple[object, object]] = enumerate(value, 1) if isinstance(value, list) else value.items()
+        for key, item in items:
+            self.count_value()
+            table[key] = self._filled(item) if isinstance(item, (list, dict)) else item
+        return table
 
     def begin(self, client_protocol: int) -> None:
         """Prepare for a script. `client_protocol` is the RESP version of the script's reply."""
@@ -185,7 +219,8 @@ class LuaState:
         """Compile a script. Returns (function, b"") or (None, error message)."""
         if not self.has_room(16 * len(text)):
             return None, b"not enough memory"
-        compiled = self._compile(text)
+        with self._interrupts:
+            compiled = self._compile(text)
         return (None, compiled[1]) if isinstance(compiled, tuple) else (compiled, b"")
 
     def load_library(self, text: bytes) -> tuple[list[tuple[bytes, Function, bytes, bytes | None]], bytes, bool]:
@@ -208,16 +243,15 @@ class LuaState:
             )
         return functions, b"", False
 
-    def run(self, function: Function, key_count: int, words: Sequence[bytes], *, is_function: bool) -> Any:
+    def run(self, function: Function, key_count: int, words: list[bytes], *, is_function: bool) -> Any:
         """Run a function. Returns one value, or a tuple of a text and its kind (see `lua/sandbox.lua`)."""
         if not self.has_room(sum(map(len, words)) + 64 * len(words)):
             raise OutOfMemory
         with self._interrupts:
-            if len(words) <= _PIECE:
+            if len(words) <= self.piece():
                 return self._run[is_function](function, key_count, *words)
-            for start in range(0, len(words), _PIECE):
-                self._push(*words[start : start + _PIECE])
-            return self._run_pushed[is_function](function, key_count)
+            keys, arguments = self.table(words[:key_count], len(words)), self.table(words[key_count:], len(words))
+            return self._run_with_tables[is_function](function, keys, arguments)
 
 
 def _no_attributes(*_: object) -> object:

@@ -14,6 +14,7 @@ Verbatim              string          (RESP3: {verbatim_string={format=, string=
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from itertools import chain
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.errors import RedisError
@@ -28,8 +29,8 @@ from elastickv.redis_api.codecs.replies import (
 )
 from elastickv.redis_api.scripting.lua_state import ARRAY, ERROR, STATUS, LuaState
 
-_FLAT: Final = 1000
-"""Lists of up to this many plain values are passed on Lua's stack, which is faster than building a table in Python."""
+_VALUE_BYTES: Final = 16
+"""The size of the smallest value in Lua."""
 _SMALL: Final = 256 * 1024
 NO_ROOM: Final = (b"ERR not enough memory", ERROR)
 _LINES: Final[dict[bytes, Callable[[bytes], object]]] = {
@@ -44,7 +45,8 @@ _LINES: Final[dict[bytes, Callable[[bytes], object]]] = {
 
 
 def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
-    """Convert `reply` to the result of a host function: one value, or a tuple of several (see `lua/sandbox.lua`)."""
+    """Convert `reply` to the result of a host function: one value, or a tuple of several (see `lua/sandbox.lua`).
+    Raises `Interrupted`."""
     if isinstance(reply, bytes):
         return NO_ROOM if len(reply) > _SMALL and not lua.has_room(2 * len(reply)) else reply
     if isinstance(reply, int) and not isinstance(reply, bool):
@@ -55,10 +57,10 @@ def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
         return False if protocol == 2 else None
     flat = None
     if isinstance(reply, list):
-        if protocol == 2 or not isinstance(reply, Members):
+        if (protocol == 2 or not isinstance(reply, Members)) and len(reply) <= lua.piece():
             flat = _flat(reply, protocol)
     elif isinstance(reply, dict):
-        if protocol == 2 and 2 * len(reply) <= _FLAT:
+        if protocol == 2 and 2 * len(reply) <= lua.piece():
             flat = _flat([item for pair in reply.items() for item in pair], protocol)
     elif isinstance(reply, RedisError):
         return reply.text, ERROR
@@ -67,13 +69,16 @@ def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
     value, size = _value(reply, protocol, lua)
     if size > _SMALL and not lua.has_room(2 * size):
         return NO_ROOM
-    return lua.table(value) if isinstance(value, list | dict) else value
+    return _in_lua(value, size, lua)
+
+
+def _in_lua(value: object, size: int, lua: LuaState) -> object:
+    return lua.table(value, size // _VALUE_BYTES) if isinstance(value, list | dict) else value
 
 
 def _flat(items: list[Any], protocol: int) -> tuple[object, ...] | None:
-    """The result for a short list of plain values; None for all other lists."""
-    if len(items) > _FLAT:
-        return None
+    """The result for a list of plain values, which are passed on Lua's stack, because that is faster than building a
+    table in Python. None for all other lists."""
     values: list[object] = [False, ARRAY]
     size = 0
     for item in items:
@@ -113,7 +118,7 @@ def _value(reply: object, protocol: int, lua: LuaState) -> tuple[Any, int]:  # n
         return {b"verbatim_string": {b"format": reply.format, b"string": reply.text}}, len(reply.text) + 300
     if isinstance(reply, dict):
         if protocol == 2:
-            return _list([item for pair in reply.items() for item in pair], protocol, lua)
+            return _list(chain.from_iterable(reply.items()), protocol, lua)
         mapping: dict[Any, Any] = {}
         size = 150
         for key, value in reply.items():
@@ -146,6 +151,7 @@ def _list(items: Iterable[object], protocol: int, lua: LuaState) -> tuple[list[A
             values.append(item)
             total += len(item) + 40
             continue
+        lua.count_value()
         value, size = _value(item, protocol, lua)
         values.append(value)
         total += size
@@ -154,8 +160,9 @@ def _list(items: Iterable[object], protocol: int, lua: LuaState) -> tuple[list[A
 
 def _key(reply: object, protocol: int, lua: LuaState) -> tuple[object, int]:
     """Like `_value`, for the key of a map or the member of a set, which may be a table, too."""
+    lua.count_value()
     value, size = _value(reply, protocol, lua)
-    return lua.table(value) if isinstance(value, list | dict) else value, size
+    return _in_lua(value, size, lua), size
 
 
 def _decoded(data: bytes, at: int) -> tuple[object, int]:

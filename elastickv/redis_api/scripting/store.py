@@ -145,7 +145,7 @@ class ScriptStore:
 
     def _compile(self, sha: bytes, source: bytes) -> Script:
         head = script_head(source)
-        function, problem = self._engine.lua.compile(head.text)
+        function, problem = self._engine.compile(head.text)
         if function is None:
             raise RedisError(b"ERR Error compiling script (new function): " + problem)
         script = Script(sha, source, head, function)

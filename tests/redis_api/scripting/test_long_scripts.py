@@ -194,6 +194,26 @@ async def test_operators_on_huge_strings_do_not_block_the_event_loop(node: Redis
     assert "SCRIPT KILL" in str(await task)
 
 
+async def test_script_kill_ends_a_script_while_its_arguments_are_passed(node: RedisNode, monkeypatch: Any) -> None:
+    monkeypatch.setattr(THRESHOLDS, "lua_piece_values", 1)
+    other = await client(node)
+    _, task = await run(node, "EVAL", "return 1", 0, *range(50_000))
+    await eventually(lambda: scripts(node).engine.running, pause=0)
+    assert await other.call("SCRIPT", "KILL") == b"OK"
+    assert "SCRIPT KILL" in str(await task)
+    assert await other.call("EVAL", "return #ARGV", 0, 1, 2, 3) == 3
+
+
+@pytest.mark.parametrize("evaluates", [False, True])
+async def test_a_job_is_suspended_and_aborted_while_it_compiles(node: RedisNode, evaluates: bool) -> None:
+    script = "local a return a" + " or a" * 100_000
+    _, task = await run(node, *(("EVAL", script, "0") if evaluates else ("SCRIPT", "LOAD", script)))
+    node.server.state.jobs.abort_all(KvError(Fault.NO_QUORUM))
+    assert str(await task) == "CLUSTERDOWN no quorum"
+    assert scripts(node).store.compiled == 0
+    assert await (await client(node)).call("EVAL", "return 1 " + " " * 20_000, 0) == 1
+
+
 async def test_a_script_that_wrote_cannot_be_killed(node: RedisNode) -> None:
     _, task = await run(node, "EVAL", WRITES_AND_LOOPS, 0)
     other = await client(node)

@@ -1,11 +1,35 @@
--- Replacements for C functions of "string" and "table" that could run for hours without calling the hook.
+-- Replacements for C functions of "string" and "table" that could run for seconds or hours without calling the hook.
 local support, getinfo = ...
-local floor, find, rep, sub = math.floor, string.find, string.rep, string.sub
+local floor, min, find, rep, sub = math.floor, math.min, string.find, string.rep, string.sub
 local concat, insert, sort = table.concat, table.insert, table.sort
 local error, next, pcall, rawget, rawset, select, type = error, next, pcall, rawget, rawset, select, type
 local fail, real, spend = support.fail, support.real, support.spend
 
 local strings, tables = {}, {}
+
+local PIECE_BYTES = 1000000
+local PIECE_ELEMENTS = 10000
+
+-- The originals make a string of each 8 KB of their result, and Lua compares these with each other if they are similar.
+for _, name in next, { "lower", "upper", "reverse" } do
+    local original = string[name]
+    strings[name] = function(...)
+        local text = ...
+        if type(text) ~= "string" then
+            text = support.string(1, name, text, select("#", ...))
+        end
+        if #text <= PIECE_BYTES then
+            return original(text)
+        end
+        local parts, count = {}, floor(#text / PIECE_BYTES) + 1
+        for place = 1, count do
+            spend(PIECE_BYTES)
+            local piece = sub(text, (place - 1) * PIECE_BYTES + 1, place * PIECE_BYTES)
+            parts[name == "reverse" and count + 1 - place or place] = original(piece)
+        end
+        return concat(parts, "", 1, count)
+    end
+end
 
 local function repeated(text, count)
     if #text * count < 1e6 then
@@ -61,12 +85,28 @@ function tables.insert(...)
     rawset(t, place, value)
 end
 
+-- The original needs half a microsecond for each number.
 function tables.concat(...)
-    local t = ...
-    if type(t) == "table" then
+    local t, separator, first, last = ...
+    if type(t) ~= "table" then
+        return concat(...)
+    elseif last == nil and first == nil and #t <= PIECE_ELEMENTS then
         spend(#t)
+        return concat(...)
     end
-    return concat(...)
+    local given = select("#", ...)
+    separator = separator == nil and "" or support.string(2, "concat", separator, given)
+    first = first == nil and 1 or support.number(3, "concat", first, given)
+    last = last == nil and #t or support.number(4, "concat", last, given)
+    if not (last - first > PIECE_ELEMENTS and first > -2 ^ 31 and last < 2 ^ 31) or first % 1 ~= 0 then
+        return concat(...)
+    end
+    local parts = {}
+    for start = first, last, PIECE_ELEMENTS do
+        spend(100 * PIECE_ELEMENTS)
+        parts[#parts + 1] = concat(t, separator, start, min(start + PIECE_ELEMENTS - 1, last))
+    end
+    return concat(parts, separator)
 end
 
 function tables.maxn(...)
@@ -85,15 +125,28 @@ local function is_less(left, right)
     return left < right
 end
 
+local function is_quick_to_sort(t)
+    if #t >= 200 then
+        return false
+    end
+    for place = 1, #t do
+        local value = rawget(t, place)
+        if type(value) == "string" and #value > 1000 then
+            return false
+        end
+    end
+    return true
+end
+
 -- In the worst case, the number of comparisons is the square of the length. A comparison function in Lua calls the
--- hook, so one is always used for long tables.
+-- hook, so one is always used for long tables and for long strings.
 function tables.sort(...)
     local given = select("#", ...)
     local t, less = ...
     support.table(1, "sort", t, given)
     if less ~= nil and type(less) ~= "function" then
         support.wrong_type(2, "sort", "function", less, given)
-    elseif #t < 200 then
+    elseif is_quick_to_sort(t) then
         return sort(...)
     elseif not less then
         local ok, problem = pcall(sort, t, is_less)

@@ -537,7 +537,8 @@ end
 function strings.gsub(...)
     local text, pattern, by, most = ...
     local longest = quick[pattern]
-    if longest and by and most == nil and type(text) == "string" and #text <= longest then
+    local is_short = type(by) ~= "string" or #by <= SHORT -- Lua reads the replacement again for each match
+    if longest and by and is_short and most == nil and type(text) == "string" and #text <= longest then
         return gsub(text, pattern, by)
     end
     local given = select("#", ...)
@@ -549,11 +550,11 @@ function strings.gsub(...)
     elseif kind ~= "function" and kind ~= "table" then
         support.bad_argument(3, "gsub", "string/function/table expected")
     end
-    if is_harmless(text, pattern) then
+    if is_short and is_harmless(text, pattern) then
         return gsub(text, pattern, by, most)
     end
     local program = program_of(pattern)
-    if pieces and #text <= program.longest then
+    if pieces and #text <= program.longest and (#text + 1) * #pieces <= 8 * MAX_STEPS then
         local known = true
         for place = 1, #pieces do
             known = known and (type(pieces[place]) == "string" or pieces[place] <= max(1, program.captures))

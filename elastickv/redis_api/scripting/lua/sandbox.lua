@@ -7,7 +7,7 @@ local host, support, answer, libraries, debug, codes = ...
 local STATUS, ERROR, ARRAY = codes.STATUS, codes.ERROR, codes.ARRAY
 local assert, error, getmetatable, next, pcall, rawget, rawset, select, setmetatable, tostring, type, unpack, xpcall =
     assert, error, getmetatable, next, pcall, rawget, rawset, select, setmetatable, tostring, type, unpack, xpcall
-local collectgarbage, gcinfo, loadstring, setfenv = collectgarbage, gcinfo, loadstring, setfenv
+local collectgarbage, gcinfo, load, loadstring, setfenv = collectgarbage, gcinfo, load, loadstring, setfenv
 local byte, concat, dump, find, format, gsub, sub =
     string.byte, table.concat, string.dump, string.find, string.format, string.gsub, string.sub
 local create, resume, status = coroutine.create, coroutine.resume, coroutine.status
@@ -20,7 +20,8 @@ local host_entered, host_left = host.entered, host.left
 
 local READONLY, MAX_KILOBYTES = support.READONLY, support.MAX_KILOBYTES
 local HOOK_COUNT = 10000 -- instructions
-local LONGEST_PROGRAM = 1000000 -- in bytes, because the compiler cannot be interrupted
+local LONGEST_PROGRAM = 1000000 -- in bytes, because loading the compiled program cannot be interrupted
+local SOURCE_PIECE = 512 -- bytes
 
 -- proxies
 
@@ -234,6 +235,21 @@ function base.xpcall(...)
     end)
 end
 
+-- The time of the compiler grows with the square of a chain of `or`, `and`, `elseif` or `break`, and of the number of
+-- similar strings. So it gets the text in pieces, with a call of the hook before each.
+local function parse(text, name)
+    -- With an empty first piece, the collector could free the name while the compiler needs it (CVE-2025-49844).
+    if #text <= SOURCE_PIECE then
+        return loadstring(text, name)
+    end
+    local done = 0
+    return load(function()
+        hook()
+        done = done + SOURCE_PIECE
+        return sub(text, done - SOURCE_PIECE + 1, done)
+    end, name)
+end
+
 -- Compile source text. Bytecode is refused, because it could corrupt the interpreter.
 local function compile(environment, text, name)
     if byte(text, 1) == 27 then
@@ -241,7 +257,7 @@ local function compile(environment, text, name)
     elseif #text > LONGEST_PROGRAM then
         return nil, "program is longer than " .. LONGEST_PROGRAM .. " bytes"
     end
-    local compiled, problem = loadstring(text, name)
+    local compiled, problem = parse(text, name)
     if compiled then
         local program = dump(compiled)
         compiled = nil
@@ -734,27 +750,6 @@ function exports.set_protocols(client, script)
     client_protocol, script_protocol = client, script
 end
 
--- Long argument lists are passed in several parts, because Lua's stack is limited.
-local words = {}
-function exports.push(...)
-    local count = #words
-    for place = 1, select("#", ...) do
-        words[count + place] = (select(place, ...))
-    end
-end
-
-local function take(count)
-    local keys, arguments = {}, {}
-    for place = 1, count do
-        keys[place] = words[place]
-    end
-    for place = count + 1, #words do
-        arguments[place - count] = words[place]
-    end
-    words = {}
-    return keys, arguments
-end
-
 local function split(count, ...)
     if count == 0 then
         return {}, { ... }
@@ -769,8 +764,8 @@ function exports.run_script(body, count, ...)
     return finish(xpcall(body, on_error))
 end
 
-function exports.run_script_pushed(body, count)
-    script_globals.KEYS, script_globals.ARGV = take(count)
+function exports.run_script_with_tables(body, keys, arguments)
+    script_globals.KEYS, script_globals.ARGV = keys, arguments
     return finish(xpcall(body, on_error))
 end
 
@@ -784,9 +779,7 @@ function exports.run_function(body, count, ...)
     return run_function(body, split(count, ...))
 end
 
-function exports.run_function_pushed(body, count)
-    return run_function(body, take(count))
-end
+exports.run_function_with_tables = run_function
 
 -- Returns the list of functions, or nil, an error message, and whether it is a compile error.
 function exports.load_library(text)
@@ -821,7 +814,6 @@ function exports.restore()
     stopping, stopped_source, stopped_line = nil, nil, nil
     registered = nil
     function_behaviour.__index = function_globals
-    words = {}
     left(0)
     sethook(hook, "", HOOK_COUNT)
     return source, line
