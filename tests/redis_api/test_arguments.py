@@ -2,6 +2,8 @@
 
 import itertools
 
+import pytest
+
 from elastickv.redis_api.codecs.arguments import integer, lenient_float, string_to_float, string_to_integer
 from elastickv.redis_api.codecs.errors import RedisError
 
@@ -22,3 +24,11 @@ def test_digits_are_rounded_to_the_nearest_float():
     for word in SHORT + LONG:
         if word.isdigit():
             assert string_to_float(word) == lenient_float(word) == float(word), word
+
+
+@pytest.mark.parametrize("prefix", [b"", b"0x"])
+def test_a_long_word_that_is_nearly_a_number_is_read_once(prefix: bytes) -> None:
+    """Backtracking over these digits would take hours."""
+    word = prefix + b"1" * 1_000_000 + b"!"
+    assert string_to_float(word) is None
+    assert lenient_float(word) is None

@@ -7,8 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from elastickv.redis_api.codecs.glob import literal, matcher
+from elastickv.redis_api.codecs.glob import MAX_BYTES, MAX_PRODUCT, _pieces, literal, matcher
 from elastickv.redis_api.codecs.patterns import Patterns
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.soak import in_soak
 
 
@@ -156,3 +157,32 @@ def test_many_stars_cost_no_more_than_pattern_times_string(report_time) -> None:
     assert not matches(b"a*" * 60 + b"b", b"a" * 5000)
     assert not matches(b"*a" * 60 + b"?" * 40 + b"b", b"a" * 5000)
     report_time(time.process_time() - started, limit=1)
+
+
+def test_the_last_part_is_only_compared_with_the_end() -> None:
+    """Trying it at each place would take an hour."""
+    assert not matches(b"?*" + b"a" * 100_000 + b"b", b"a" * 30_000_000)
+
+
+def test_a_search_that_could_take_seconds_is_not_begun() -> None:
+    pattern, longest = b"*" + b"?" * 1024 + b"*", MAX_PRODUCT // 1024
+    assert matches(pattern, b"a" * longest)
+    assert not matches(pattern, b"a" * (longest + 1))
+
+
+def test_a_set_needs_no_more_room_than_its_text() -> None:
+    assert len(b"".join(_pieces(b"[^a][\0-\xff]", nocase=False)[0])) < 20
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["KEYS", "SCAN 0 MATCH", "PSUBSCRIBE", "PUBSUB CHANNELS", "CONFIG GET", "FUNCTION LIST LIBRARYNAME",
+     "COMMAND LIST FILTERBY PATTERN"],
+)  # fmt: skip
+def test_a_pattern_is_refused_if_compiling_it_would_take_seconds(command: str) -> None:
+    assert DirectClient.alone().error(*command.split(), b"?" * (MAX_BYTES + 1)).startswith(b"ERR the pattern has more")
+
+
+def test_a_long_prefix_is_no_such_pattern() -> None:
+    redis, key = DirectClient.alone(), b"k" * (MAX_BYTES + 1)
+    assert redis.run("KEYS", key + b"*") == []

@@ -28,8 +28,9 @@ _MINUS: Final = 45
 _SHORT: Final = 19
 """Numbers with fewer digits always fit into 64 bits."""
 _INTEGER: Final = re.compile(rb"(?:0|-?[1-9][0-9]{0,18})\Z").match
-_FLOAT = re.compile(rb"[+-]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[+-]?[0-9]+)?|inf(?:inity)?|nan)\Z", re.IGNORECASE).match
-_HEX_FLOAT = re.compile(rb"[+-]?0x(?:[0-9a-f]+\.?[0-9a-f]*|\.[0-9a-f]+)(?:p[+-]?[0-9]+)?\Z", re.IGNORECASE).match
+# Without possessive repeats, digits before a wrong byte would take a time in the square of their number.
+_FLOAT = re.compile(rb"[+-]?(?:(?:\d++\.?\d*+|\.\d++)(?:e[+-]?\d++)?|inf(?:inity)?|nan)\Z", re.IGNORECASE).match
+_HEX_FLOAT = re.compile(rb"[+-]?0x(?:[0-9a-f]++\.?[0-9a-f]*+|\.[0-9a-f]++)(?:p[+-]?\d++)?\Z", re.IGNORECASE).match
 
 
 def wrap_int64(number: int) -> int:

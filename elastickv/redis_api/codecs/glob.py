@@ -8,7 +8,7 @@ does not match it, therefore; KEYS and SCAN handle a single `*` themselves.
 
 Simple patterns become string methods, all others regular expressions. Each part between two stars matches a fixed
 number of bytes, so its first match is always the right one, and each star can be atomic. The time is therefore limited
-by the length of the pattern times that of the string, whatever a client sends.
+by the length of the string times that of the longest part between two stars, whatever a client sends.
 """
 
 from __future__ import annotations
@@ -18,15 +18,28 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Final
 
+from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.thresholds import THRESHOLDS
 
 Matcher = Callable[[bytes], object]
 """Returns a true value if a string matches."""
 
+MAX_BYTES: Final = 128 << 10
+"""The limit for a pattern that becomes a regular expression, because compiling that cannot be interrupted."""
+MAX_PRODUCT: Final = 1 << 29
+"""A string does not match if its length times that of a part between two stars is greater. A search cannot pause, and
+a subscriber's pattern is tried on a node that cannot send an error to the publisher."""
+
 _ESCAPE: Final = re.compile(rb"\\(.)", re.DOTALL)
 _NOT_LITERAL: Final = re.compile(rb"[*?]+|\\.|\[\^?(?:\\.|[^\]]-.|[^\]])*\]?", re.DOTALL)
-_ANY_BYTE: Final = rb"[\x00-\xff]"
 _NO_BYTE: Final = rb"(?!)"
+
+
+def checked(pattern: bytes, *, nocase: bool = False) -> bytes:
+    """Return the pattern of a client. Raises RedisError if it is too long."""
+    if len(pattern) > MAX_BYTES and (nocase or not _is_simple(pattern)):
+        raise RedisError(b"ERR the pattern has more than %d bytes" % MAX_BYTES)
+    return pattern
 
 
 def matcher(pattern: bytes, *, nocase: bool = False) -> Matcher:
@@ -55,15 +68,20 @@ def _cached(pattern: bytes, nocase: bool) -> Matcher:
 
 
 def _translate(pattern: bytes, nocase: bool) -> Matcher:
-    if not nocase and pattern:
-        body = pattern.strip(b"*")
-        if not any(special in body for special in (b"*", b"?", b"[", b"\\")):
-            return _simple(pattern, body)
+    if not nocase and pattern and _is_simple(pattern):
+        return _simple(pattern, pattern.strip(b"*"))
     flags = re.DOTALL | (re.IGNORECASE if nocase else 0)
-    match = re.compile(_regex(pattern, nocase), flags).fullmatch
     if not pattern:
         return lambda string: not string
-    return lambda string: match(string) if string else None
+    pieces = _pieces(pattern, nocase)
+    match = re.compile(_regex(pieces), flags).fullmatch
+    longest = MAX_PRODUCT // max([1, *map(len, pieces[1:-1])])
+    return lambda string: match(string) if 0 < len(string) <= longest else None
+
+
+def _is_simple(pattern: bytes) -> bool:
+    body = pattern.strip(b"*")
+    return not any(special in body for special in (b"*", b"?", b"[", b"\\"))
 
 
 def _simple(pattern: bytes, body: bytes) -> Matcher:
@@ -81,16 +99,16 @@ def _simple(pattern: bytes, body: bytes) -> Matcher:
     return lambda string: string == body
 
 
-def _regex(pattern: bytes, nocase: bool) -> bytes:
+def _pieces(pattern: bytes, nocase: bool) -> list[list[bytes]]:
+    """Split a pattern at its stars. Each part has one regular expression for each byte that it matches."""
     pieces: list[list[bytes]] = [[]]
-    """The parts between stars. Each part has one item for each byte that it matches."""
     at = 0
     while at < len(pattern):
         char = pattern[at : at + 1]
         if char == b"*":
             pieces.append([])
         elif char == b"?":
-            pieces[-1].append(_ANY_BYTE)
+            pieces[-1].append(b".")
         elif char == b"[":
             item, at = _set(pattern, at + 1, nocase)
             pieces[-1].append(item)
@@ -100,11 +118,16 @@ def _regex(pattern: bytes, nocase: bool) -> bytes:
                 char = pattern[at : at + 1]
             pieces[-1].append(re.escape(char))
         at += 1
+    return pieces
+
+
+def _regex(pieces: list[list[bytes]]) -> bytes:
     first, *rest = (b"".join(piece) for piece in pieces)
     if not rest:
         return first
     middle = b"".join(b"(?>.*?%b)" % piece for piece in rest[:-1] if piece)
-    return first + middle + b".*" + rest[-1]
+    # The last part is only tried at the end of the string.
+    return b"%b%b.{%d,}+(?<=%b)" % (first, middle, len(pieces[-1]), rest[-1])
 
 
 def _set(pattern: bytes, at: int, nocase: bool) -> tuple[bytes, int]:
@@ -112,33 +135,33 @@ def _set(pattern: bytes, at: int, nocase: bool) -> tuple[bytes, int]:
     negated = pattern[at : at + 1] == b"^"
     if negated:
         at += 1
-    members: set[int] = set()
+    ranges: set[tuple[int, int]] = set()
     while at < len(pattern) and pattern[at] != ord("]"):
         left = len(pattern) - at
         if pattern[at] == ord("\\") and left >= 2:
             at += 1
-            members.add(pattern[at])
+            ranges.add((pattern[at], pattern[at]))
         elif left >= 3 and pattern[at + 1] == ord("-"):
-            low, high = sorted((pattern[at], pattern[at + 2]))
-            if nocase:
-                # Redis converts both ends to lower case after it has sorted them.
-                low, high = _lower(low), _lower(high)
-                members.update(byte for byte in range(256) if low <= _lower(byte) <= high)
-            else:
-                members.update(range(low, high + 1))
+            ranges.update(_ranges(min(pattern[at], pattern[at + 2]), max(pattern[at], pattern[at + 2]), nocase))
             at += 2
-        elif nocase:
-            members.update(byte for byte in range(256) if _lower(byte) == _lower(pattern[at]))
         else:
-            members.add(pattern[at])
+            ranges.update(_ranges(pattern[at], pattern[at], nocase))
         at += 1
-    if negated:
-        members = set(range(256)) - members
-    if not members:
-        return _NO_BYTE, at
-    listed = b"".join(b"\\x%02x" % byte for byte in sorted(members))
-    # `members` has both cases already, so IGNORECASE must not apply to the set.
-    return (b"(?-i:[%b])" if nocase else b"[%b]") % listed, at
+    if not ranges:
+        return b"." if negated else _NO_BYTE, at
+    listed = b"".join(b"\\x%02x" % low + (b"-\\x%02x" % high if high > low else b"") for low, high in sorted(ranges))
+    # `ranges` has both cases already, so IGNORECASE must not apply to the set.
+    return (b"(?-i:[%b%b])" if nocase else b"[%b%b]") % (b"^" * negated, listed), at
+
+
+def _ranges(low: int, high: int, nocase: bool) -> list[tuple[int, int]]:
+    """Return the first and last bytes of the ranges that `low-high` matches."""
+    if not nocase:
+        return [(low, high)]
+    # Redis converts both ends to lower case after it has sorted them.
+    low, high = _lower(low), _lower(high)
+    ranges = [(low, min(high, 64)), (max(low, 91), high), (max(low, 97) - 32, min(high, 122) - 32)]
+    return [(first, last) for first, last in ranges if first <= last]
 
 
 def _lower(byte: int) -> int:

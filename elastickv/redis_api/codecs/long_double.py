@@ -20,8 +20,8 @@ _DECIMALS: Final = 17
 _MAX_TEXT: Final = 5 * 1024
 """The size of Redis' buffer. Longer arguments are not valid numbers."""
 
-_DECIMAL = re.compile(rb"([+-]?)(?:(\d+)\.?(\d*)|\.(\d+))(?:[eE]([+-]?\d+))?").fullmatch
-_HEX = re.compile(rb"([+-]?)0[xX](?:([0-9a-fA-F]+)\.?([0-9a-fA-F]*)|\.([0-9a-fA-F]+))(?:[pP]([+-]?\d+))?").fullmatch
+_DECIMAL = re.compile(rb"([+-]?)(?:(\d++)\.?(\d*+)|\.(\d+))(?:[eE]([+-]?\d+))?").fullmatch
+_HEX = re.compile(rb"([+-]?)0[xX](?:([0-9a-fA-F]++)\.?([0-9a-fA-F]*+)|\.([0-9a-fA-F]+))(?:[pP]([+-]?\d+))?").fullmatch
 _INFINITY = re.compile(rb"[+-]?inf(?:inity)?", re.IGNORECASE).fullmatch
 
 

@@ -218,7 +218,7 @@ def command_list(call: Call) -> Reply:
         category = value.decode("latin-1").lower()
         return [declared.name.encode() for declared in offered if category in categories(declared)]
     if kind == b"PATTERN":
-        wanted = glob.matcher(value, nocase=True)
+        wanted = glob.matcher(glob.checked(value, nocase=True), nocase=True)
         return [declared.name.encode() for declared in offered if wanted(declared.name.encode())]
     raise SYNTAX
 

@@ -60,7 +60,7 @@ container("config", group="server")
 """)
 @command("config|get", arity=-3, flags=_ADMIN | Flag.REPEATABLE)
 def config_get(call: Call) -> Reply:
-    names: dict[bytes, list[str]] = {pattern.lower(): [] for pattern in call.argv[2:]}
+    names: dict[bytes, list[str]] = {glob.checked(pattern).lower(): [] for pattern in call.argv[2:]}
     if len(names) == 1:
         wanted = glob.matcher(call.argv[2].lower())
         found = [name for name in PARAMETERS if wanted(name.encode())]

@@ -257,7 +257,7 @@ def move(call: Call) -> Reply:
 """)
 @command("keys", arity=2, flags=Flag.READONLY, keys=NO_KEYS, categories=("dangerous",))
 def keys(call: Call) -> Reply:
-    pattern = call.argv[1]
+    pattern = glob.checked(call.argv[1])
     if glob.literal(pattern) is None:
         call.view.will_read(call.db.size)
     if pattern == b"*":

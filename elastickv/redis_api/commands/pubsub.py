@@ -136,6 +136,8 @@ def unsubscribe(call: Call) -> Reply:
 """)
 @command("psubscribe", arity=-2, flags=_LISTEN, channels=ALL_KEYS, channel_patterns=True)
 def psubscribe(call: Call) -> Reply:
+    for pattern in call.argv[1:]:
+        glob.checked(pattern)
     return _subscribe(call, b"psubscribe", Kind.PATTERN)
 
 
@@ -245,7 +247,7 @@ def _active(call: Call, kind: Kind) -> Reply:
     names = call.state.pubsub.counts(kind)
     if len(argv) == 2:
         return list(names)
-    wanted = glob.matcher(argv[2])
+    wanted = glob.matcher(glob.checked(argv[2]))
     return [name for name in names if wanted(name)]
 
 

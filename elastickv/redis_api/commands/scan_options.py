@@ -51,4 +51,6 @@ def scan_options(words: list[bytes], *, with_type: bool = False, names_option: b
             raise SYNTAX
     given = options.given
     pattern, wanted = given.get(b"MATCH", b"*"), given[b"TYPE"].lower() if b"TYPE" in given else None
-    return ScanOptions(count, None if pattern == b"*" else glob.matcher(pattern), wanted, names_option in given)
+    return ScanOptions(
+        count, None if pattern == b"*" else glob.matcher(glob.checked(pattern)), wanted, names_option in given
+    )

@@ -34,6 +34,7 @@ READS_SCRIPT: Final = (
 )
 RUNS_SCRIPT: Final = READS_SCRIPT & ~Flag.READONLY | Flag.MAY_REPLICATE
 
+_SOURCE_BYTES_PER_STEP: Final = 4
 _NO_SCRIPT: Final = RedisError(b"NOSCRIPT No matching script. Please use EVAL.")
 _TOO_MANY_KEYS: Final = RedisError(b"ERR Number of keys can't be greater than number of args")
 _NEGATIVE_KEYS: Final = RedisError(b"ERR Number of keys can't be negative")
@@ -191,8 +192,9 @@ def _script(name: str, arity: int, flags: Flag) -> Callable[[Handler], Handler]:
     since: 2.6.0, complexity: O(N) with N being the length in bytes of the script body.
     example: SCRIPT LOAD {script}
 """)
-@command("script|load", arity=3, flags=Flag.NOSCRIPT | Flag.STALE, stores_arguments=True)
+@command("script|load", arity=3, flags=Flag.NOSCRIPT | Flag.STALE | Flag.AT_ONCE, stores_arguments=True)
 def script_load(call: Call) -> Reply:
+    call.view.before_change(len(call.argv[2]) // _SOURCE_BYTES_PER_STEP)
     return scripts_of(call.state).store.load(call.argv[2]).sha
 
 
@@ -465,7 +467,7 @@ def function_list(call: Call) -> Reply:
                 raise _NO_PATTERN
         else:
             raise RedisError(b"ERR Unknown argument " + option)
-    matches = glob.matcher(pattern, nocase=True) if pattern is not None else None
+    matches = glob.matcher(glob.checked(pattern, nocase=True), nocase=True) if pattern is not None else None
     functions = scripts_of(call.state).functions
     functions.depend_on_records()
     found = []

@@ -51,7 +51,7 @@ def ft_config(call: Call) -> Reply:
     settings = _FIXED | {
         name: str(PARAMETERS[parameter].show(call.state)).encode() for name, parameter in _PARAMETERS.items()
     }
-    matches = glob.matcher(option)
+    matches = glob.matcher(glob.checked(option))
     found = {name: value for name, value in settings.items() if matches(name)}
     return found if call.protocol == 3 else list(found.items())
 
