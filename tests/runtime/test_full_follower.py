@@ -138,10 +138,8 @@ async def test_it_takes_entries_again_when_space_comes_back(
     assert DELETED not in caplog.text
 
 
-async def test_a_follower_gives_back_the_space_that_is_locked_in_its_file(
-    three: GroupCluster, disks: ExitStack
-) -> None:
-    """It can write, but its log lacks room, and no compact copy fits beside the file."""
+async def lock_space_in_file(three: GroupCluster, disks: ExitStack) -> None:
+    """Then n3 can write, but its log lacks room, and no compact copy fits beside its file."""
     disk = disks.enter_context(mounted(three.root / "n3", 32))
     three.changes["disk_reserve_bytes"] = 2 * MIB
     await fill(three)
@@ -159,4 +157,21 @@ async def test_a_follower_gives_back_the_space_that_is_locked_in_its_file(
     await asyncio.to_thread(n3.replica.log._remove_unneeded, 0)
     await eventually(has_noticed)
     assert n3.reserve.accepts_deletes
+
+
+async def test_a_follower_gives_back_the_space_that_is_locked_in_its_file(
+    three: GroupCluster, disks: ExitStack
+) -> None:
+    await lock_space_in_file(three, disks)
     await assert_recovers(three)
+
+
+async def test_a_follower_that_can_write_helps_again_when_another_one_fails(
+    three: GroupCluster, disks: ExitStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(snapshots.Snapshots, "check_wanted", lambda _: None)
+    await lock_space_in_file(three, disks)
+    node = three.running["n3"].group.replica.node
+    await eventually(lambda: node.is_left_behind)
+    await three.stop("n2")
+    await eventually(lambda: not node.cramped)

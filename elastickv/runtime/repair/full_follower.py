@@ -52,7 +52,7 @@ class FullFollower:
             self._ask_at = now + THRESHOLDS.full_follower_ns / 1e9 + data_bytes / _SNAPSHOT_BYTES_PER_SECOND
             self._pauses = self._new_pauses()
         elif node.cramped:
-            if not node.is_left_behind and now - self._ask_at > replica.settings.election_timeout:
+            if self._is_of_more_use_with_entries(now - self._ask_at):
                 reached("a full follower takes entries again, because the others need it")
                 self._pause()
         elif now >= self._ask_at and self._has_majority_without_it():
@@ -79,6 +79,14 @@ class FullFollower:
         if not replica.awaits_snapshot and replica.log.last_index() < replica.machine.snapshot_index:
             return False  # the log has not even taken the last snapshot, so another one would not help
         return not reserve.accepts_deletes or reserve.is_locked_in_state
+
+    def _is_of_more_use_with_entries(self, asked_seconds: float) -> bool:
+        replica = self._replica
+        if not replica.node.is_left_behind:
+            return asked_seconds > replica.settings.election_timeout
+        # The leader may be unable to send a snapshot, or another voter may have failed meanwhile.
+        is_in_vain = asked_seconds > _LONGEST_PAUSE_SECONDS or not self._has_majority_without_it()
+        return is_in_vain and self._reserve.accepts_deletes
 
     def _has_majority_without_it(self) -> bool:
         voters = self._replica.peers.voters
