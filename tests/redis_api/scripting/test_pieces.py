@@ -80,11 +80,16 @@ def test_a_long_script_is_compiled_in_pieces(counting: Counting) -> None:
         "ARGV[1]:lower()",
         "ARGV[1]:reverse()",
         "local t = {} for i = 1, 199 do t[i] = ARGV[2] end for i = 1, 100 do table.sort(t) end",
-        "string.gsub(('a'):rep(2000), '()', ('%0'):rep(5000), 10)",
     ],
 )
 def test_long_calls_of_the_libraries_call_the_hook(counting: Counting, script: str) -> None:
     assert counting.ticks_of(lambda: counting.run(script, b"a" * 30_000_000, b"a" * 2000)) >= 10
+
+
+def test_a_long_replacement_is_not_left_to_the_matcher_in_c(counting: Counting) -> None:
+    script = "string.gsub(ARGV[1], '()', ('%0'):rep(5000), 10)"
+    parsing = counting.ticks_of(lambda: counting.run(script, b"a" * 200))
+    assert counting.ticks_of(lambda: counting.run(script, b"a" * 2000)) >= parsing + 10
 
 
 def test_many_numbers_are_joined_in_pieces(counting: Counting) -> None:
