@@ -277,7 +277,7 @@ scenario-%:
 	@$(PYTHON) molecule/run.py $* $(if $(STEP),--step "$(STEP)") $(if $(RESUME),--resume) </dev/null
 
 .PHONY: soak
-soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations, and 2000 each with search, under pressure and with cold data; then TRIALS=8 endurance trials, and long tests of load, failover, damage, greedy clients and the archive
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, 5000 with failing operations, and 2000 each with search, under pressure, with cold data and with unequal disks; then TRIALS=8 endurance trials, and long tests of load, failover, damage, greedy clients and the archive
 	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
@@ -285,6 +285,7 @@ soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES
 	@$(PYTHON) -m tests.kit.sim --search --seeds 2000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --pressure --seeds 2000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.kit.sim --cold --seeds 2000 --start "$$(date +%s)"
+	@$(PYTHON) -m tests.kit.sim --majority --seeds 2000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.endurance --seeds $(TRIALS) --start "$$(date +%s)"
 	@$(PYTHON) -m tests.e2e.pressure
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100

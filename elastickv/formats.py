@@ -72,7 +72,12 @@ FORMATS: Final = {
         "Snapshots are sent in one pass, and their receivers check them. "
         "RawKV has calls for batches, and the records of its deleted keys are apart from the others.",
     ),
-    7: Format("0.7.0", "The reply to a forwarded write of a caching client waits for its invalidations."),
+    7: Format(
+        "0.7.0",
+        "The reply to a forwarded write of a caching client waits for its invalidations. "
+        "The state lists the deleted ranges whose records are still in its file. "
+        "Followers tell the leader how far their disks are behind.",
+    ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
@@ -152,6 +157,8 @@ class Since:
 
     INVALIDATION_FENCES: Final = 7
     """A node of an earlier release would take a fence (`redis_api.messages.unsent_reads`) for a changed key."""
+    DELETED_RANGES: Final = 7
+    """An earlier release cannot read a mark with `storage.deleted_ranges`."""
 
 
 def needs_finalize(what: str, version: int) -> str:

@@ -113,6 +113,7 @@ class Code(StrEnum):
     SEARCH_UNAVAILABLE = auto()
     BACKLOG_GROWS = auto()
     WORK_LACKS_ROOM = auto()
+    DISK_BEHIND = auto()
     PAGE_CACHE_UNSEEN = auto()
     SYSTEM_CALL_FORBIDDEN = auto()
 

@@ -408,6 +408,11 @@ class Thresholds:
     """How many large neighbours a transaction remembers."""
     known_gap_bytes: int = _threshold(4 << 20, least=0)
     """The memory for pairs of neighbours whose checksums were right, so that further misses there test nothing."""
+    erased_records: int = _threshold(16384, least=1)
+    erasing_ns: int = _threshold(50_000_000, least=0)
+    """One commit removes this many records of deleted ranges, or as many as it can in this time."""
+    deleted_ranges: int = _threshold(1024, least=0)
+    """While the records of more deleted ranges are in the file, a flush removes records before it writes others."""
     checksum_step_records: int = _threshold(2048, least=1)
     """This many older records, of at most `commit_bytes`, get their checksums in one commit."""
     log_mark_bytes: int = _threshold(1 << 20, least=1)
@@ -420,8 +425,8 @@ class Thresholds:
     """The log is truncated by about this many files between two appends."""
     append_entries: int = _threshold(1024, least=1)
     """A message to a follower has at most this many entries."""
-    unflushed_backlog_bytes: int = _threshold(256 << 20, least=1024)
-    """A follower takes no committed entries while this much is not flushed, or less if it has little memory."""
+    unflushed_memtables: int = _threshold(8, least=2)
+    """A node holds changes of at most this many times `memtable_bytes` outside of its write buffer."""
     lag_marks: int = _threshold(512, least=2)
     """When the leader has noted more times of commits, it joins those that are close to each other."""
     log_batch_bytes: int = _threshold(16 << 20, least=1)

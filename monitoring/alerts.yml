@@ -164,6 +164,14 @@ groups:
           summary: "The disk of {{ $labels.node_id }} has I/O errors, or is read-only"
           runbook: docs/runbooks.md#elastickvdiskbroken
 
+      - alert: ElastickvDiskBehind
+        expr: elastickv_storage_behind == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.node_id }} is too slow for the writes, so the node lags or slows them down"
+          runbook: docs/runbooks.md#elastickvdiskbehind
+
       - alert: ElastickvStateDamaged
         expr: elastickv_storage_damaged == 1
         for: 1m

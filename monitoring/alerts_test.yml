@@ -203,6 +203,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'elastickv_storage_disk_broken{instance="a"}', values: 1x20}
+      - {series: 'elastickv_storage_behind{instance="a"}', values: 1x20}
       - {series: 'elastickv_storage_damaged{instance="a"}', values: 1x20}
       - {series: 'elastickv_storage_recent_repairs{instance="a"}', values: 3x20}
       - {series: 'elastickv_storage_comparison_overdue{instance="a"}', values: 1x20}
@@ -213,6 +214,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="ElastickvComparisonOverdue"}', value: 1}
           - {labels: '{alertname="ElastickvDataDiffer"}', value: 1}
+          - {labels: '{alertname="ElastickvDiskBehind"}', value: 1}
           - {labels: '{alertname="ElastickvDiskBroken"}', value: 1}
           - {labels: '{alertname="ElastickvRepairedOften"}', value: 1}
           - {labels: '{alertname="ElastickvStateDamaged"}', value: 1}

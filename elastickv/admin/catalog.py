@@ -396,7 +396,7 @@ _NODE: Final = {
     Code.DISK_STALLED: Entry(
         "`disk stalled: …`",
         "A write to the Raft log has taken longer than `--requestTimeout` plus one second for each 4 MB, or a write "
-        "to the database file has taken longer than six times `--requestTimeout`.",
+        "to the database file has taken longer than six times `--requestTimeout` plus one second for each 50 keys.",
         (Way("Check the disk and the kernel's log. The node recovers by itself when the write ends."),),
     ),
     Code.AWAITS_SNAPSHOT: Entry(
@@ -498,9 +498,9 @@ _CANNOT_CATCH_UP: Final = {
         (_READ_THE_LOG,),
     ),
     Code.NOT_ACKNOWLEDGING: Entry(
-        "`it has acknowledged no entry for … s`",
-        "The member's disk is full or hangs. The leader reports this after 10 s. A member that only writes slowly is "
-        "not reported.",
+        "`it has acknowledged no entry for … s`, `…, because its disk is behind`",
+        "The member's disk is full or hangs, or is so slow that one write to its database file takes this long. The "
+        "leader reports this after 10 s.",
         (_READ_THE_LOG,),
     ),
     Code.NOT_ANSWERING: Entry(
@@ -772,6 +772,17 @@ _WARNINGS: Final = {
             Way("Otherwise look for errors in the leader's log, and give it more CPU time or fewer writes."),
         ),
         more="See [background work](sizing.md#background-work).",
+    ),
+    Code.DISK_BEHIND: Entry(
+        "`disk behind: changes arrive faster than they can be written to …`, `disk behind: the disk of n2 has made no "
+        "room for further writes in … s`",
+        "For 10 s, the node has had more [unflushed changes](sizing.md#slow-disks) than its disk writes. A follower "
+        "falls behind. If the node leads, or no majority is faster, all writes slow down. The second message is the "
+        "error of writes that have waited for six times `--requestTimeout`.",
+        (
+            Way("During a bulk load, nothing needs to be done."),
+            Way("Otherwise give the node a disk with more IOPS, or more memory, so that it reads fewer pages."),
+        ),
     ),
     Code.WORK_LACKS_ROOM: Entry(
         "`the background work … waits: … must have … MiB more free, so that clients keep their room`",

@@ -36,6 +36,7 @@ QUERY_SECONDS = 5.0
 ELECTION_SECONDS = 15.0
 """How long to wait for a leader before a change fails."""
 MAX_LAG = 1000
+"""For programs that pass a `max_lag`. Without one, the leader judges who is fit to lead."""
 """How many entries a node may lag behind to become the leader."""
 CHANGE_SECONDS = 300.0
 """The default timeout of a change for which no data is copied."""
@@ -110,7 +111,7 @@ def change_member(
         if step in _LOSES_VOTE and member_id == facts["leader"]:
             seconds = min(timeout or QUERY_SECONDS, QUERY_SECONDS)
             try:
-                transfer_leadership(addresses, away_from=member_id, max_lag=MAX_LAG, timeout=seconds, secret=secret)
+                transfer_leadership(addresses, away_from=member_id, timeout=seconds, secret=secret)
             except AdminError as error:  # then it steps down after the change
                 done["warning"] = f"clients may have waited for an election, because {error}"
         if step == "AddVoter":
@@ -198,7 +199,7 @@ def transfer_leadership(
     *,
     to: str = "",
     away_from: str = "",
-    max_lag: int,
+    max_lag: int | None = None,
     timeout: float,
     secret: str = "",
     dry_run: bool = False,
@@ -217,19 +218,22 @@ def transfer_leadership(
         raise AdminError(f"{away_from} is the leader, and no other voter answers")
     if dry_run:
         return {"changed": True, "previous": before, "leader": target}
-    request = pb.RaftAdminTransferLeadershipRequest(
-        target_id=target, target_address=members[target], gated=True, max_lag=max_lag
-    )
+    request = pb.RaftAdminTransferLeadershipRequest(gated=max_lag is not None, max_lag=max_lag)
+    if to:  # otherwise the leader chooses, as when it stops
+        request.target_id, request.target_address = to, members[to]
     try:
         with AdminClient(facts["leader_address"], max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
             client.call(request, pb.RaftAdminTransferLeadershipResponse)
     except AdminError as error:
-        raise AdminError(f"{before} did not transfer the leadership to {target}: {error}", code=error.code) from None
-    while summary(ask(members, QUERY_SECONDS))["leader"] != target:
+        raise AdminError(
+            f"{before} did not transfer the leadership{to and f' to {to}'}: {error}", code=error.code
+        ) from None
+    wanted = {to} if to else members.keys() - {before}
+    while (leader := summary(ask(members, QUERY_SECONDS))["leader"]) not in wanted:
         if time.monotonic() > deadline:
             raise AdminError(f"{target} did not become the leader within {timeout:g} s after {before}")
         time.sleep(POLL_SECONDS)
-    return {"changed": True, "previous": before, "leader": target}
+    return {"changed": True, "previous": before, "leader": leader}
 
 
 def choose_transferee(reports: Sequence[Report], away_from: str) -> str:

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import TypedDict
 
-from elastickv.admin.changes import ELECTION_SECONDS, MAX_LAG, QUERY_SECONDS, transfer_leadership, with_leader
+from elastickv.admin.changes import ELECTION_SECONDS, QUERY_SECONDS, transfer_leadership, with_leader
 from elastickv.admin.client import AdminError, Report
 from elastickv.admin.cluster import POLL_SECONDS, ask_members, learners_of, problems, summary
 from elastickv.admin.watching import Watcher
@@ -78,7 +78,7 @@ def defragment(
 def _hand_over(addresses: Sequence[str], node_ids: Sequence[str], node_id: str, secret: str) -> None:
     """Transfer the leadership away from the node if there is another voter, to spare the leader's disk the copying."""
     if summary(_healthy(addresses, node_ids, wait=ELECTION_SECONDS))["quorum"] > 1:
-        transfer_leadership(addresses, away_from=node_id, max_lag=MAX_LAG, timeout=ELECTION_SECONDS, secret=secret)
+        transfer_leadership(addresses, away_from=node_id, timeout=ELECTION_SECONDS, secret=secret)
 
 
 def _healthy(addresses: Sequence[str], node_ids: Sequence[str], wait: float) -> list[Report]:

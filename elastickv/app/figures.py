@@ -139,6 +139,8 @@ class NodeMetrics:
         )
         # Installing a snapshot replaces the engine, so it is looked up each time.
         metrics.register_value(m.STORAGE_STATE_BYTES, lambda: group.replica.engine.size_bytes(), group_id)  # noqa: PLW0108
+        metrics.register_value(m.STORAGE_DELETED_RANGES, lambda: group.replica.engine.deleted.count, group_id)
+        metrics.register_value(m.STORAGE_BEHIND, lambda: int(bool(group.flushing.backlog.warning)), group_id)
         metrics.register_value(m.STORAGE_RECLAIMABLE_BYTES, lambda: group.reserve.reclaimable_bytes, group_id)
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, group_id)
         metrics.register_value(m.TLS_RENEWAL, lambda: parts.tls.renewal_due if parts.tls is not None else 0)

@@ -28,8 +28,6 @@ from elastickv.pb import console_pb2 as pb
 ANSWER_SECONDS: Final = 1.5
 """How long a node may take to answer. Then the page says that it does not answer."""
 HOT_KEYS_SECONDS: Final = 4.0
-MAX_LAG: Final = 1000
-"""A node that lags further behind does not become the leader, as with `elastickv leader`."""
 
 
 class Cluster:
@@ -108,6 +106,6 @@ class Cluster:
         """Let this member become the leader. Raises KvError."""
         leader = await self._store.wait_for_leader(timeout=timeout)
         if leader.id == self._control.status().node_id:
-            await self._control.transfer_leadership(target, max_lag=MAX_LAG, timeout=timeout)
+            await self._control.transfer_leadership(target, timeout=timeout)
         elif leader.id != target:
-            await self._carrier.transfer_leadership(leader, target, MAX_LAG, timeout)
+            await self._carrier.transfer_leadership(leader, target, None, timeout)

@@ -66,9 +66,11 @@ class ConsoleCarrier:
                 raise AdminError("not reachable", code=Code.UNREACHABLE) from None
             raise AdminError(error.message, code=error.code) from None
 
-    async def transfer_leadership(self, leader: Leader, target: str, max_lag: int, timeout: float) -> None:
+    async def transfer_leadership(self, leader: Leader, target: str, max_lag: int | None, timeout: float) -> None:
         """Let the leader, which is another node, transfer its leadership. Raises KvError."""
-        request = admin_pb.RaftAdminTransferLeadershipRequest(target_id=target, gated=True, max_lag=max_lag)
+        request = admin_pb.RaftAdminTransferLeadershipRequest(
+            target_id=target, gated=max_lag is not None, max_lag=max_lag
+        )
         try:
             await self._forwarder.send(_TRANSFER, request, leader, timeout)
         except Relayed as error:

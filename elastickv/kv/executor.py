@@ -33,6 +33,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from typing import Final
 
 from elastickv._moved import add_former_names, keep_moved_names
 from elastickv.clock import Clock
@@ -40,9 +41,10 @@ from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import EffectsEncoder, encode
 from elastickv.kv.hooks import Hooks
+from elastickv.kv.layers import ENTRY_OVERHEAD
 from elastickv.kv.replicator import Lease, ReadRound, Replicator
 from elastickv.kv.spacing import MinRoundTrip, Spacing
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -57,6 +59,8 @@ GATHER_ROUNDS = 8
 GATHER_SHARE = 8
 """See `Executor.committed`."""
 _PAUSED_SECONDS = 0.01
+_KEY_BYTES: Final = ENTRY_OVERHEAD + USUAL_KEY_BYTES
+"""The memory that a key of a batch will take in the applied layer, besides its value."""
 
 
 def _call_all(hooks: list[Callable[[], None]]) -> None:
@@ -113,7 +117,7 @@ class Executor:
         """Batches that were refused or dropped, or whose outcome is unknown."""
         self.hooks = Hooks()
         self.refusal: KvError | None = None
-        """The error of all writes while the log cannot be written to disk. Reads still work."""
+        """The error of all writes while the log cannot be written, or a disk makes no room. Reads still work."""
         self.distance = MinRoundTrip()
         """The round-trip time to the nearest majority, which the Raft group measures."""
         self._spacing = Spacing(self.distance, later, self.seal)
@@ -132,6 +136,8 @@ class Executor:
         self.disk_allowance: int | None = None
         """A lower limit for the bytes that are not flushed, committed or not, while there is little disk space."""
         self.flush_fails = False
+        self.credit_bytes = math.inf
+        """Writes wait when their changes have used this up (`runtime.throttle`)."""
         self._inflight_bytes = 0
         """Size of the entries in `_logged`."""
         self._term = 0
@@ -269,7 +275,7 @@ class Executor:
         try:
             if self.refusal is not None and (batch.puts or batch.unwritten or batch.ranges or batch.timestamp):
                 # Each batch has its own exception: one that is raised several times collects all the tracebacks.
-                raise KvError(self.refusal.fault, self.refusal.message)
+                raise KvError(self.refusal.fault, self.refusal.message, code=self.refusal.code)
             self._propose(batch)
         except KvError as fault:
             self._drop_forming(fault)
@@ -295,6 +301,7 @@ class Executor:
         else:
             self._log(batch, encode(batch, batch.timestamp, () if batch.receipts is None else batch.receipts.values()))
         view.inflight.append(batch)
+        self.credit_bytes -= batch.size_bytes + _KEY_BYTES * len(batch.puts)
         self._spacing.pause()
         self._start_new_batch()
         self.check_load()
@@ -343,7 +350,7 @@ class Executor:
         overloaded = uncommitted >= self._max_inflight_bytes
         unflushed, allowance = view.unflushed_bytes, self.disk_allowance
         if self.serving and not self.flush_fails and self.refusal is None:
-            if unflushed >= self._max_unflushed_bytes:
+            if unflushed >= self._max_unflushed_bytes or self.credit_bytes <= 0:
                 overloaded = True
             elif allowance is not None and unflushed + uncommitted >= allowance:
                 reached("writes wait for a flush, because there is little disk space")

@@ -18,6 +18,7 @@ from typing import Final, Protocol
 from elastickv._moved import add_former_names
 from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.merging import Pair, Scan, merged
+from elastickv.storage.deleted_ranges import DeletedRanges
 from elastickv.thresholds import THRESHOLDS
 
 _FREED_AT_ONCE: Final = 4
@@ -191,6 +192,20 @@ class WriteBuffer:
         self.size_bytes -= block.size_bytes
         self.key_count -= len(block.puts)
         self._replace(block, [Block(block.start)])
+
+    def discard(self, deleted: DeletedRanges) -> Iterator[None]:
+        """Forget the changes of keys that a newer entry has deleted. Yields after each block that it has searched."""
+        for block in self.overlapping(deleted.ranges()):
+            if any(map(deleted.has, block.puts)):
+                rest = Block(block.start)
+                rest.since = block.since
+                for key, value in block.puts.items():
+                    if not deleted.has(key):
+                        rest.put(key, value)
+                self.size_bytes += rest.size_bytes - block.size_bytes
+                self.key_count += len(rest.puts) - len(block.puts)
+                self._replace(block, [rest])
+            yield
 
     def _replace(self, block: Block, others: list[Block]) -> None:
         at = bisect_left(self._starts, block.start)

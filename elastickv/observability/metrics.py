@@ -398,6 +398,12 @@ STORAGE_FLUSH_DURATION = _declare(
 STORAGE_MEMTABLE_BYTES = _gauge(
     "elastickv_storage_memtable_bytes", "Size of the applied changes that are not in the database file yet.", "group"
 )
+STORAGE_BEHIND = _gauge(
+    "elastickv_storage_behind", "1 while changes keep arriving faster than the disk of the node writes them.", "group"
+)
+STORAGE_DELETED_RANGES = _gauge(
+    "elastickv_storage_deleted_ranges", "Deleted ranges of keys whose records are still in the database file.", "group"
+)
 STORAGE_STATE_BYTES = _gauge("elastickv_storage_state_bytes", "Size of the database file.", "group")
 STORAGE_RECLAIMABLE_BYTES = _gauge(
     "elastickv_storage_reclaimable_bytes",

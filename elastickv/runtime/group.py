@@ -43,12 +43,15 @@ from elastickv.raft.types import (
     NodeId,
     Role,
 )
+from elastickv.runtime.disk.backlog import most_unflushed_bytes
+from elastickv.runtime.disk.erasing import Eraser
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.old_records import OldRecords
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.leadership.elections import ElectionLog
+from elastickv.runtime.leadership.fitness import Fitness
 from elastickv.runtime.leadership.lags import Lags
 from elastickv.runtime.leadership.leaderless import Leaderless
 from elastickv.runtime.leadership.round_trips import RoundTrips
@@ -73,6 +76,7 @@ from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
+from elastickv.runtime.throttle import Throttle
 from elastickv.runtime.waiting import ApplyWaiters
 from elastickv.storage.codec import decode_conf_change, effects_in
 from elastickv.storage.log_writer import LogWriter
@@ -84,8 +88,6 @@ from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusa
 _log = logging.getLogger(__name__)
 
 _WITH_OWN_CLOCK: Final = frozenset((Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY))
-_MEMTABLES: Final = 8
-"""When changes of this many times `memtable_bytes` wait for the disk, further writes must wait, too."""
 _CHECK_SECONDS: Final = 0.5
 
 
@@ -106,7 +108,7 @@ class Group:
             self._later,
             request_timeout=replica.settings.request_timeout,
             max_inflight_bytes=replica.settings.max_inflight_bytes,
-            max_unflushed_bytes=_MEMTABLES * replica.settings.memtable_bytes,
+            max_unflushed_bytes=most_unflushed_bytes(replica.settings.memtable_bytes),
         )
         self._emergency_stop = EmergencyStop(replica, self.executor)
         self._pacing = Pacing(replica, self.schedule_processing)
@@ -134,6 +136,7 @@ class Group:
         self.truncation = Truncation(replica, self.writer, self.reserve)
         self.flushing = Flusher(replica, self.executor, self.reserve, self.truncation, threads)
         self._old_records = OldRecords(replica, self.flushing, self.reserve)
+        self._eraser = Eraser(replica, self.flushing)
         self.snapshots = Snapshots(
             replica,
             self.flushing,
@@ -145,29 +148,24 @@ class Group:
         )
         self.lags = Lags(replica)
         self.transfers = Transfers(replica, self.schedule_processing)
-        self.succession = Succession(replica, self.lags, self.transfers)
-        self.disk_faults = DiskFaults(
-            replica,
-            self.writer,
-            self.flushing,
-            self.reserve,
-            self.succession.hand_over,
-            self.succession.has_fit_successor,
-        )
+        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.reserve, self._hand_over)
+        self.standing = FollowerReporter(replica, transport, self.disk_faults, self.flushing.backlog)
+        self.fitness = Fitness(replica, self.lags, self.standing.report)
+        self.succession = Succession(replica, self.fitness, self.transfers)
+        self._throttle = Throttle(replica, self.executor, self.flushing.backlog, self.fitness)
         self._healing = StateRepair(replica, self.executor, self.succession.hand_over, self.schedule_processing)
         self.damaged_log = DamagedLog(replica, self.writer, self.flushing)
-        self.standing = FollowerReporter(replica, transport, self.disk_faults)
         self.zones = Zones(replica, self.executor)
-        self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check, self.damaged_log.check]
+        self.checks: list[Callable[[], None]] = [self.zones.check, self.damaged_log.check]
         """Called about twice a second."""
         self._making_room = MakingRoom(replica, self.flushing, self.writer)
         self._full_follower = FullFollower(replica, self.reserve, transport.connected)
         self.checks += self._making_room.keep_spare_space, self._full_follower.check
-        self.stragglers = Stragglers(replica, self.snapshots)
+        self.stragglers = Stragglers(replica, self.snapshots, self.fitness.is_behind)
         self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
         self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
         replica.node.pace_reads(self._old_entries.may_read)
-        self._backpressure = Backpressure(replica, self.flushing, _MEMTABLES * replica.settings.memtable_bytes)
+        self._backpressure = Backpressure(replica, self.flushing.backlog)
         self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.leaderless = Leaderless(replica, transport)
@@ -304,7 +302,10 @@ class Group:
         self.membership.tick(now)
         self.process_ready()
         self.flushing.tick(now)
+        self._eraser.tick(now)
         self._old_records.tick(now)
+        self._throttle.tick(now)
+        self.standing.update()
         self.snapshots.tick(now)
         self._acknowledged.tick(now)
         self._elections.tick()
@@ -329,6 +330,9 @@ class Group:
             self.executor.seal()
         self._forming_at_tick = forming.sequence if forming else -1
         self.disk_faults.tick(now, serving=self.executor.serving)
+
+    def _hand_over(self, fault: str) -> bool:
+        return self.succession.hand_over(fault)
 
     # identity (transport.Inbox)
 
@@ -391,11 +395,8 @@ class Group:
                 self.rounds.answer(message)
                 return
             self.rounds.open_soon()
-        elif message.entries and message.index + len(message.entries) <= message.commit:
-            admitted = self._backpressure.admit(message, now)
-            if admitted is None:
-                return
-            message = admitted
+        elif message.entries and not self._backpressure.admits(message):
+            return
         replica.node.step(message)
         self.schedule_processing()
 

@@ -102,6 +102,11 @@ class GroupSettings:
         return self.stable_timeouts * self.election_timeout
 
     @property
+    def slow_disk_seconds(self) -> float:
+        """For how long writes wait for the disk of a state, before the node regards that as a fault."""
+        return 6 * max(self.request_timeout, self.election_timeout)
+
+    @property
     def tick_interval(self) -> float:
         return self.heartbeat_interval / self.ticks_per_heartbeat
 

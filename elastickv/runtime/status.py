@@ -100,6 +100,8 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
     warnings += [Problem(Code.MEMBER_ELSEWHERE, text) for text in replica.peers.addresses.warnings(now)]
     if group.damaged_log.reason:
         warnings.append(Problem(Code.LOG_DAMAGED, f"the log is being repaired: {group.damaged_log.reason}"))
+    if group.flushing.backlog.warning:
+        warnings.append(group.flushing.backlog.warning)
     time_error = replica.clock.error(replica.peers.voters) if group.executor.serving else None
     agreeing = replica.clock.agreeing(replica.settings.node_id, replica.peers.voters) if time_error else []
     return ClusterStatus(

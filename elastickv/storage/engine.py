@@ -6,7 +6,7 @@ to 4 GiB. Keys are ordered by their bytes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from typing import Protocol
@@ -28,6 +28,15 @@ class Applied:
     the first flush. The instance ID of this node proves that its log contained the entry `index`."""
 
 
+@dataclass(frozen=True, slots=True)
+class ErasingStep:
+    """Limits how many records of deleted ranges one commit removes from the file."""
+
+    records: int
+    is_over: Callable[[], bool] = lambda: False
+    """Whether the time of the step has passed. Called on the writer's thread."""
+
+
 @dataclass(slots=True)
 class WriteBatch:
     """Changes that are written atomically: first the ranges are deleted, then the puts are written."""
@@ -41,6 +50,9 @@ class WriteBatch:
     """The format version of the cluster, which is used if it is newer than the version in `applied`."""
     adds_checksums: bool = False
     """Whether some of the records from before format version 3 get their checksums."""
+    erasing: ErasingStep | None = None
+    """How much of `ranges`, and of the ranges that earlier commits have left, is removed from the file. None: all of
+    `ranges`, and nothing else."""
 
 
 class ReadView(Protocol):
@@ -89,8 +101,13 @@ class Engine(ReadView, Protocol):
         """Return the last log entry in the state on disk."""
         ...
 
-    def write(self, batch: WriteBatch) -> None:
-        """Write a batch atomically and durably, or raise KvError(DISK_FULL) and change nothing."""
+    def write(self, batch: WriteBatch) -> list[tuple[bytes, bytes]]:
+        """Write a batch atomically and durably, or raise KvError(DISK_FULL) and change nothing.
+
+        What `batch.erasing` leaves of the ranges is noted as deleted (`deleted_ranges`). A state before format version
+        7 cannot note it, so it is returned instead, and the caller writes it again. Therefore a batch with both
+        `erasing` and `ranges` must have no puts, and must keep the applied index.
+        """
         ...
 
     def size_bytes(self) -> int:

@@ -12,8 +12,9 @@ from dataclasses import dataclass
 import lmdb
 
 from elastickv.storage.codec import Corruption
-from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_records import seek
+
+Puts = dict[bytes, bytes | None]
 
 
 @dataclass(slots=True)
@@ -36,15 +37,10 @@ class Census:
         if not end and self.records != stored_number:
             raise Corruption("it has a wrong number of records")
 
-    def split(self, batch: WriteBatch) -> tuple[WriteBatch, WriteBatch]:
+    def split(self, puts: Puts) -> tuple[Puts, Puts]:
         """Return the changes of the counted keys, and those of the others."""
-        counted, others = WriteBatch(batch.applied), WriteBatch(batch.applied)
-        bound = self.bound
-        for key, value in batch.puts.items():
-            (counted if key < bound else others).puts[key] = value
-        for start, end in batch.ranges:
-            if start < bound:
-                counted.ranges.append((start, min(end or bound, bound)))
-            if not end or end > bound:
-                others.ranges.append((max(start, bound), end))
+        counted: Puts = {}
+        others: Puts = {}
+        for key, value in puts.items():
+            (counted if key < self.bound else others)[key] = value
         return counted, others

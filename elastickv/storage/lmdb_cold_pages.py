@@ -14,6 +14,7 @@ from struct import Struct
 from struct import error as StructError
 from typing import Final
 
+from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.lmdb_pages import BRANCH, LEAF, PAGE_HEADER_BYTES, Database
 from elastickv.storage.page_cache import MAX_EXTENT_BYTES, CachedFile, Extent
 from elastickv.thresholds import THRESHOLDS
@@ -92,13 +93,16 @@ class _Walk:
 class ColdPages:
     """The tree of one transaction. Must be used on the event loop's thread."""
 
-    def __init__(self, file: CachedFile, database: bytes, page_bytes: int) -> None:
-        """`database` is the record that describes the database in the transaction."""
+    def __init__(
+        self, file: CachedFile, database: bytes, page_bytes: int, deleted: DeletedRanges = NONE_DELETED
+    ) -> None:
+        """`database` is the record that describes the database in the transaction. Reads skip the `deleted` keys."""
         try:
             tree = Database.of(database)
         except StructError:
             tree = Database()
         self._file = file
+        self._deleted = deleted
         self._page_bytes = page_bytes
         self._depth: int = tree.depth if tree.depth <= _MAX_DEPTH else 0
         self._root: int = tree.root
@@ -106,6 +110,8 @@ class ColdPages:
 
     def of_key(self, key: bytes) -> list[Extent]:
         """Return the next parts of the file that must be loaded to look up this key; nothing if all are cached."""
+        if self._deleted.count and self._deleted.has(key):
+            return []
         walk = self._walk(_Walk(1, 1, b""), key)
         if walk.last_key == key or (walk.extents and not walk.records):
             return walk.extents
@@ -114,6 +120,16 @@ class ColdPages:
     def of_range(self, start: bytes, end: bytes, reverse: bool, records: int) -> tuple[list[Extent], int]:
         """Like `of_key`, for the first `records` of a scan. Also return how many records that covers, which is fewer
         if they are large, and WHOLE_SCAN if the scan has no others."""
+        if not self._deleted.count:
+            return self._of_part(start, end, reverse, records)
+        parts = self._deleted.outside(start, end)
+        for low, high in (parts[::-1] if reverse else parts)[:records]:
+            extents, covered = self._of_part(low, high, reverse, records)
+            if covered != WHOLE_SCAN or extents:
+                return extents, min(covered, records)
+        return [], WHOLE_SCAN if len(parts) <= records else records
+
+    def _of_part(self, start: bytes, end: bytes, reverse: bool, records: int) -> tuple[list[Extent], int]:
         first = end if reverse else start
         walk = self._walk(_Walk(-1, records, start) if reverse else _Walk(1, records, end), first)
         if first and (walk.records or not walk.extents):

@@ -16,6 +16,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from functools import partial
 from itertools import islice
 from pathlib import Path
 
@@ -25,6 +26,7 @@ from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark, with_checksum
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
+from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges, Range, join_deleted, split_deleted
 from elastickv.storage.engine import Applied, WriteBatch, check_keys
 from elastickv.storage.lmdb_census import Census
 from elastickv.storage.lmdb_cold_pages import ColdPages
@@ -36,6 +38,7 @@ from elastickv.storage.lmdb_env import (
     ReadTransaction,
     WriteTransaction,
 )
+from elastickv.storage.lmdb_erasing import Erasure
 from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
 from elastickv.storage.lmdb_records import Records, seek
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
@@ -71,12 +74,14 @@ class LmdbEngine:
         )
         self._cold_pages: ColdPages | None = None
         self._census: Census | None = None
+        self._erased_in = b""
+        """`Erasure.stopped_in` of the last commit."""
         try:
             self._applied = self._read_applied()
             self._generation = self._environment.generation
             self._records = self._begin()
             self._records.remember_gaps()
-            self._is_new = not self._mark(self._records.transaction)[1]
+            self._is_new = not self._mark(self._records.transaction)[2]
             """Nothing was written yet, so the first write decides whether records get checksums."""
         except BaseException:
             self._environment.close()
@@ -116,7 +121,7 @@ class LmdbEngine:
 
     def cold_pages(self) -> ColdPages | None:
         if self._cold_pages is None:
-            self._cold_pages = self._environment.cold_pages(self._records.transaction, DATA)
+            self._cold_pages = self._environment.cold_pages(self._records.transaction, DATA, self._records.deleted)
         return self._cold_pages
 
     def page_cache_warning(self) -> str:
@@ -139,18 +144,29 @@ class LmdbEngine:
     def lacks_checksums(self) -> bool:
         return self._records.bound != ALL_KEYS and not self._is_new
 
+    @property
+    def deleted(self) -> DeletedRanges:
+        """The deleted ranges whose records are still in the file, as of the last `refresh`."""
+        return self._records.deleted
+
+    @property
+    def must_erase(self) -> bool:
+        """Whether there are too many `deleted` ranges for further changes. Each commit writes the whole list."""
+        return self._records.deleted.count > THRESHOLDS.deleted_ranges
+
     def _begin(self) -> Records:
         while True:
             generation = self._environment.generation
             transaction = self._environment.begin(DATA)
             try:
-                return Records(transaction, self._mark(transaction)[0])
+                bound, deleted, _ = self._mark(transaction)
+                return Records(transaction, bound, None, deleted)
             except (lmdb.Error, Corruption) as error:
                 if generation == self._environment.generation:
                     raise self._environment.translated(error, "a read") from error
 
-    def _mark(self, transaction: ReadTransaction) -> tuple[bytes, bytes]:
-        """Return the checksum bound and the JSON of `Applied` (see `checksums`). Raises Corruption."""
+    def _mark(self, transaction: ReadTransaction) -> tuple[bytes, DeletedRanges, bytes]:
+        """Return the checksum bound, the deleted ranges and the JSON of `Applied` (`checksums`). Raises Corruption."""
         # If the name of a database is damaged, opening it has created an empty one. A running node tests this, too, or
         # it would send snapshots that no node can open.
         if transaction.stat(self._environment.handle(b""))["entries"] != 2:
@@ -158,7 +174,9 @@ class LmdbEngine:
         mark = transaction.get(APPLIED_KEY, db=self._environment.handle(MARK))
         if mark is None and transaction.stat(self._environment.handle(DATA))["entries"]:
             raise Corruption("the applied mark is missing")
-        return (NO_KEYS, b"") if mark is None else split_mark(mark)
+        bound, rest = (NO_KEYS, b"") if mark is None else split_mark(mark)
+        ranges, applied = split_deleted(rest)
+        return bound, DeletedRanges(ranges) if ranges else NONE_DELETED, applied
 
     def snapshot(self) -> LmdbSnapshot:
         """Return a snapshot of the latest state. Raises KvError(OVERLOAD) unless some of LMDB's reader slots remain
@@ -178,36 +196,46 @@ class LmdbEngine:
     def applied(self) -> Applied:
         return self._applied
 
-    def write(self, batch: WriteBatch) -> None:
-        mark = encode_applied(batch.applied)
+    def write(self, batch: WriteBatch) -> list[Range]:
+        applied = encode_applied(batch.applied)
         check_keys(batch.puts)
         version = max(batch.format_version, batch.applied.conf_state.format_version)
 
         census, self._census = self._census, None  # it is unknown what a write that fails has changed
-        counted, others = (WriteBatch(batch.applied), batch) if census is None else census.split(batch)
+        counted, others = ({}, batch.puts) if census is None else census.split(batch.puts)
 
-        def body(transaction: WriteTransaction) -> int:
-            """Return how many records the keys of `counted` have gained."""
+        def body(transaction: WriteTransaction) -> tuple[int, list[Range]]:
+            """Return how many records the counted keys have gained, and the result of `write`."""
             data = self._environment.handle(DATA)
-            bound = self._mark(transaction)[0]
-            for start, end in others.ranges:
-                delete_range(transaction, data, start, end, bound)
+            bound, deleted, _ = self._mark(transaction)
+            read_ahead = partial(self._environment.read_ahead, transaction, DATA)
+            erasure = Erasure(transaction, data, bound, read_ahead, batch.erasing, census.bound if census else b"")
+            may_note = deleted.count > 0 or (version >= Since.DELETED_RANGES and bound != NO_KEYS)
+            unnoted: list[Range] = []
+            if batch.erasing is None:
+                erasure.erase(batch.ranges)
+            else:
+                left = erasure.erase(DeletedRanges([*deleted.ranges(), *batch.ranges]).ranges(), self._erased_in)
+                self._erased_in = erasure.stopped_in
+                deleted, unnoted = (DeletedRanges(left), []) if may_note else (deleted, left)
             records_before = transaction.stat(data)["entries"]
-            for start, end in counted.ranges:
-                delete_range(transaction, data, start, end, bound)
-            if version >= Since.CHECKSUMS and (batch.adds_checksums or not transaction.stat(data)["entries"]):
+            if version >= Since.CHECKSUMS and (batch.adds_checksums or not records_before):
                 bound = _add_checksums(transaction, data, bound)
-            put_sorted(transaction, data, counted.puts, bound)
-            gained = transaction.stat(data)["entries"] - records_before
-            put_sorted(transaction, data, others.puts, bound)
-            transaction.put(APPLIED_KEY, join_mark(bound, mark), db=self._environment.handle(MARK))
-            return gained
+            put_sorted(transaction, data, counted, bound)
+            gained = transaction.stat(data)["entries"] - records_before - erasure.counted
+            put_sorted(transaction, data, others, bound)
+            if deleted.count:
+                deleted = deleted.without([key for key, value in batch.puts.items() if value is not None])
+            mark = join_mark(bound, join_deleted(deleted.ranges(), applied))
+            transaction.put(APPLIED_KEY, mark, db=self._environment.handle(MARK))
+            return gained, unnoted
 
-        gained = self._environment.transact(body)
+        gained, unnoted = self._environment.transact(body)
         self._applied = batch.applied
         if census is not None:
             census.records += gained
             self._census = census
+        return unnoted
 
     def count_records(self, start: bytes, end: bytes) -> None:
         """Count the records of a range (`lmdb_census`). Nothing may write meanwhile.
@@ -217,6 +245,8 @@ class LmdbEngine:
         census, self._census = self._census if start else Census(environment.generation), None
         if census is None or census.generation != environment.generation or start > census.bound:
             return
+        if self.deleted.overlaps(census.bound, end):
+            return  # counting these records would read them all, while flushes wait
         with environment.in_use:
             transaction = environment.begin(DATA)
             try:
@@ -278,7 +308,7 @@ class LmdbEngine:
     def _read_applied(self) -> Applied:
         transaction = self._environment.begin()
         try:
-            mark = self._mark(transaction)[1]
+            mark = self._mark(transaction)[2]
             return decode_applied(mark) if mark else Applied()
         except NewerFormat:
             raise
@@ -286,22 +316,6 @@ class LmdbEngine:
             raise self._environment.translated(error, "a read") from error
         finally:
             transaction.abort()
-
-
-def delete_range(
-    transaction: WriteTransaction, database: lmdb._Database, start: bytes, end: bytes, bound: bytes
-) -> None:
-    if not start and not end:
-        transaction.drop(database, delete=False)
-        return
-    records = Records(transaction, bound, database)
-    with records.cursor as cursor:
-        records.get(end)  # check both ends of the range, because a damaged key may be on the wrong side of an end
-        records.get(start)
-        found = seek(cursor, start)
-        while found and (not end or cursor.key() < end):
-            found = cursor.delete() and bool(cursor.key())
-        records.find(start)  # a damaged key within the range would have ended the loop too early
 
 
 def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, bound: bytes) -> bytes:

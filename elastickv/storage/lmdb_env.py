@@ -35,6 +35,7 @@ from elastickv.files import sync_path
 from elastickv.process import system_calls
 from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.codec import Corruption, DamagedState
+from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.durable import (
     DISK_ERRORS,
     disk_error,
@@ -180,7 +181,9 @@ class LmdbEnvironment:
         record = transaction.get(database, db=self.handle(b"")) if database else None
         return ReadAhead(self.directory / DATA_FILE, record or b"", transaction.stat(self.handle(database))["psize"])
 
-    def cold_pages(self, transaction: ReadTransaction, database: bytes) -> ColdPages | None:
+    def cold_pages(
+        self, transaction: ReadTransaction, database: bytes, deleted: DeletedRanges = NONE_DELETED
+    ) -> ColdPages | None:
         """Return what finds the uncached pages of this database; None if the transaction or the file is unusable."""
         try:
             record = transaction.get(database, db=self.handle(b"")) or b""
@@ -188,7 +191,7 @@ class LmdbEnvironment:
             with self._replacing:
                 if self._cached_file is None and not self._closed:
                     self._cached_file = CachedFile(self.directory / DATA_FILE, logger.warning)
-                return None if self._cached_file is None else ColdPages(self._cached_file, record, page_bytes)
+                return None if self._cached_file is None else ColdPages(self._cached_file, record, page_bytes, deleted)
         except (lmdb.Error, OSError):
             return None
 

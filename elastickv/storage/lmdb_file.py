@@ -13,6 +13,7 @@ from elastickv.long_work import Work
 from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.checksums import NO_KEYS, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
+from elastickv.storage.deleted_ranges import split_deleted
 from elastickv.storage.engine import Applied
 from elastickv.storage.lmdb_file_order import CheckedLeaves, FileOrder
 from elastickv.storage.lmdb_pages import (
@@ -70,7 +71,7 @@ def check(
         raise Corruption("the applied mark is missing")
     bound, mark = split_mark(records[APPLIED_KEY]) if records else (NO_KEYS, b"")
     deque(FileOrder(reader, page_bytes, data, bound, work).records(scratch_directory, known), maxlen=0)
-    return decode_applied(mark) if mark else Applied()
+    return decode_applied(split_deleted(mark)[1]) if mark else Applied()
 
 
 def check_compact_file(file: Path, stop: threading.Event, work: Work, known: CheckedLeaves | None = None) -> Applied:

@@ -14,7 +14,7 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, takewhile
 from pathlib import Path
 from struct import error as StructError
 from typing import Final
@@ -51,14 +51,21 @@ class ReadAhead:
         self._large_values = tree.overflow_pages * 10 > tree.leaf_pages
 
     def beside(
-        self, pairs: Iterator[tuple[bytes, bytes]], start: bytes = b"", window_bytes: int = WINDOW_BYTES
+        self,
+        pairs: Iterator[tuple[bytes, bytes]],
+        start: bytes = b"",
+        window_bytes: int = WINDOW_BYTES,
+        end: bytes = b"",
+        *,
+        whole_values: bool = True,
     ) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the pairs of a scan from the key `start` on, and request the pages `window_bytes` ahead of the scan.
-        Other reads of the disk may have to wait for a whole window."""
+        """Yield the pairs of a scan from the key `start` up to `end`, and request the pages `window_bytes` ahead of
+        the scan. Other reads of the disk may have to wait for a whole window. Without `whole_values`, only the first
+        page of a large value is requested, which is all that LMDB reads to delete it."""
         with self._file.open("rb", buffering=0) as file:
             descriptor = file.fileno()
             system_calls.advise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
-            requests = self._requests(descriptor, start, window_bytes // _BATCHES)
+            requests = self._requests(descriptor, start, end, window_bytes // _BATCHES, whole_values)
             ahead = deque(key for key, _ in islice(requests, _BATCHES))
             for pair in pairs:
                 while ahead and pair[0] >= ahead[0]:
@@ -66,12 +73,15 @@ class ReadAhead:
                     ahead.extend(key for key, _ in islice(requests, 1))
                 yield pair
 
-    def _requests(self, descriptor: int, start: bytes, batch_bytes: int) -> Iterator[tuple[bytes, int]]:
+    def _requests(
+        self, descriptor: int, start: bytes, stop: bytes, batch_bytes: int, whole_values: bool
+    ) -> Iterator[tuple[bytes, int]]:
         """Request a batch of pages in each step. Yield the key at which the scan needs its last page, and its size."""
         with suppress(OSError, OverflowError, RecursionError, StructError, ValueError):
-            needed = self._leaves(descriptor, self._root, self._depth, start)
+            needed = _before(stop, self._leaves(descriptor, self._root, self._depth, start))
             if self._large_values:
-                needed = self._with_values(descriptor, self._requested(descriptor, needed, batch_bytes // 16), start)
+                leaves = self._requested(descriptor, needed, batch_bytes // 16)
+                needed = _before(stop, self._with_values(descriptor, leaves, start, whole_values))
             for batch in self._requested(descriptor, needed, batch_bytes):
                 yield batch[-1][0], sum(end - first for _, (first, end) in batch) * self._page_bytes
 
@@ -86,7 +96,9 @@ class ReadAhead:
             for node in nodes[first + 1 :]:
                 yield from self._leaves(descriptor, node.child, depth - 1, node.key)
 
-    def _with_values(self, descriptor: int, leaves: Iterator[list[Needed]], start: bytes) -> Iterator[Needed]:
+    def _with_values(
+        self, descriptor: int, leaves: Iterator[list[Needed]], start: bytes, whole: bool
+    ) -> Iterator[Needed]:
         """Yield each leaf, and then the pages of its large values."""
         for batch in leaves:
             for key, run in batch:
@@ -95,7 +107,7 @@ class ReadAhead:
                 for node in nodes_of(page, run[0])[1]:
                     if node.key >= start and (first := node.overflow_page(page)) is not None:
                         last = first + (PAGE_HEADER_BYTES + node.value_bytes - 1) // self._page_bytes
-                        yield node.key, (first, last + 1)
+                        yield node.key, (first, (last if whole else first) + 1)
 
     def _requested(self, descriptor: int, needed: Iterator[Needed], batch_bytes: int) -> Iterator[list[Needed]]:
         """Yield batches of these pages, each after it has been requested."""
@@ -110,6 +122,10 @@ class ReadAhead:
 
     def _read(self, descriptor: int, number: int) -> bytes:
         return os.pread(descriptor, self._page_bytes, number * self._page_bytes)
+
+
+def _before(end: bytes, needed: Iterator[Needed]) -> Iterator[Needed]:
+    return takewhile(lambda one: one[0] < end, needed) if end else needed
 
 
 def _take(needed: Iterator[Needed], pages: int) -> list[Needed]:

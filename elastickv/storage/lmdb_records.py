@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from itertools import chain, starmap
 from typing import Final
 
 import lmdb
@@ -16,6 +17,7 @@ import lmdb
 from elastickv.marks import reached
 from elastickv.storage.checksums import ALL_KEYS, checked
 from elastickv.storage.codec import Corruption
+from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.engine import MAX_KEY_BYTES
 from elastickv.storage.lmdb_env import ReadTransaction
 from elastickv.thresholds import THRESHOLDS
@@ -27,8 +29,16 @@ _GAP_OVERHEAD: Final = 120
 class Records:
     """The records of one database in one transaction. The methods raise lmdb.Error and Corruption."""
 
-    def __init__(self, transaction: ReadTransaction, bound: bytes, database: lmdb._Database | None = None) -> None:
-        """The records before `bound` have checksums. Without `database`, the transaction's database is read."""
+    def __init__(
+        self,
+        transaction: ReadTransaction,
+        bound: bytes,
+        database: lmdb._Database | None = None,
+        deleted: DeletedRanges = NONE_DELETED,
+    ) -> None:
+        """The records before `bound` have checksums. Without `database`, the transaction's database is read. `get` and
+        the scans skip the `deleted` records."""
+        self.deleted = deleted
         self.transaction = transaction
         self.bound = bound
         self.cursor = transaction.cursor(database)
@@ -49,6 +59,9 @@ class Records:
         self._gap_bytes_left = THRESHOLDS.known_gap_bytes
 
     def get(self, key: bytes) -> bytes | None:
+        if self.deleted.count and self.deleted.has(key):
+            reached("a read skips a deleted range that is still in the file")
+            return None
         # `Transaction.get` is faster than the cursor for a hit, but after a miss the cursor must search again.
         stored = self._get(key) if self._last_found and key else None
         if stored is None:
@@ -88,6 +101,16 @@ class Records:
         return False
 
     def scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
+        if not self.deleted.count:
+            return self._scan_up(start, end)
+        return chain.from_iterable(starmap(self._scan_up, self.deleted.outside(start, end)))
+
+    def scan_down(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
+        if not self.deleted.count:
+            return self._scan_down(start, end)
+        return chain.from_iterable(starmap(self._scan_down, reversed(self.deleted.outside(start, end))))
+
+    def _scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         cursor = self.transaction.cursor()
         found = seek(cursor, start)
         if self.bound:
@@ -107,7 +130,7 @@ class Records:
             last = key
             yield key, value
 
-    def scan_down(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
+    def _scan_down(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         cursor = self.transaction.cursor()
         found = bool(end) and seek(cursor, end)
         if found:

@@ -10,6 +10,7 @@ from typing import Final
 
 from elastickv.storage.checksums import checked, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
+from elastickv.storage.deleted_ranges import DeletedRanges, split_deleted
 from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
 from elastickv.storage.lmdb_pages import LEAF, PAGE_HEADER_BYTES, Database, Node, newest_meta, nodes_of
@@ -24,6 +25,8 @@ class Rescue:
 
     def __init__(self, state_dir: Path) -> None:
         """Open the state. Raises OSError, and Corruption if the applied index of the state cannot be read."""
+        self.skipped = 0
+        """How many intact records of deleted ranges the last call of `records` has passed."""
         self._file = (state_dir / DATA_FILE).open("rb", buffering=0)
         try:
             self._size = os.fstat(self._file.fileno()).st_size
@@ -33,7 +36,8 @@ class Rescue:
             data = Database.of(databases[DATA])
             self.record_count, self._root = data.records, data.root
             self._bound, mark = split_mark(self._small_tree(Database.of(databases[MARK]).root)[APPLIED_KEY])
-            self.applied = decode_applied(mark)
+            deleted, applied = split_deleted(mark)
+            self.applied, self._deleted = decode_applied(applied), DeletedRanges(deleted)
         except (*_UNREADABLE, KeyError, Corruption) as error:
             self.close()
             raise Corruption("the header of the state cannot be read") from error
@@ -43,7 +47,7 @@ class Rescue:
 
     def records(self, start: bytes = b"") -> Iterator[Pair | None]:
         """Yield the intact records, beginning somewhere before `start`, and None wherever some may be missing."""
-        last = b""
+        last, self.skipped = b"", 0
         for pair in self._walk(self._root, start, set()) if self.record_count else ():
             if pair is None:
                 yield None
@@ -57,7 +61,10 @@ class Rescue:
             if key <= last:
                 yield None
             last = key
-            yield key, value
+            if self._deleted.has(key):
+                self.skipped += 1
+            else:
+                yield key, value
 
     def whole_range(self, start: bytes, end: bytes) -> dict[bytes, bytes | None]:
         """Return all records of a small range. Raises Corruption if one may be missing."""

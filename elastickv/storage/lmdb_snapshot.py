@@ -59,26 +59,29 @@ class LmdbSnapshot:
 
     def cold_pages(self) -> ColdPages | None:
         if self._cold_pages is None:
-            self._cold_pages = self._environment.cold_pages(self._transaction, self._database)
+            self._cold_pages = self._environment.cold_pages(self._transaction, self._database, self._records.deleted)
         return self._cold_pages
 
     def everything(
         self, *, look_up: bool = False, start: bytes = b"", ahead_bytes: int = WINDOW_BYTES
     ) -> Iterator[tuple[bytes, bytes]]:
         """Like a scan of all keys from `start` on, but faster when the file is not in the page cache, because it reads
-        `ahead_bytes` ahead. Without `start`, it also notices records that are missing. With `look_up`, it notices those
-        that `get` misses because of a damaged key in a branch page, which no scan reads."""
+        `ahead_bytes` ahead. Without `start`, it also notices records that are missing, unless it skips deleted ranges.
+        With `look_up`, it notices those that `get` misses because of a damaged key in a branch page, which no scan
+        reads."""
+        deleted = self._records.deleted
         try:
             left = self._transaction.stat(self._environment.handle(self._database))["entries"]
             ahead = self._environment.read_ahead(self._transaction, self._database)
         except (lmdb.Error, KeyError) as error:
             raise self._environment.damage(error) or _invalid() from error
         try:
-            for pair in ahead.beside(self.scan(start, b""), start, ahead_bytes):
-                if look_up and self._transaction.get(pair[0]) is None:
-                    raise self._environment.translated(Corruption("a record cannot be found by its key"), "a read")
-                left -= 1
-                yield pair
+            for low, high in deleted.outside(start, b""):
+                for pair in ahead.beside(self.scan(low, high), low, ahead_bytes, high):
+                    if look_up and self._transaction.get(pair[0]) is None:
+                        raise self._environment.translated(Corruption("a record cannot be found by its key"), "a read")
+                    left -= 1
+                    yield pair
         except (FileNotFoundError, lmdb.Error) as error:
             raise self._environment.damage(error) or _invalid() from error
         if left:
@@ -86,7 +89,7 @@ class LmdbSnapshot:
                 self._transaction.id()
             except lmdb.Error:  # a scan may also end because its transaction does
                 raise _invalid() from None
-            if not start:
+            if not start and not deleted.count:
                 raise self._environment.translated(Corruption("it has a wrong number of records"), "a read")
 
     def check(self, stop: threading.Event, work: Work | None = None) -> None:
@@ -130,7 +133,8 @@ class LmdbSnapshot:
         record, page_bytes = self._tree()
         file = environment.directory / DATA_FILE
         try:
-            yield TreeInFile(file, environment.inode, page_bytes, Database.of(record), self._records.bound)
+            deleted = tuple(self._records.deleted.ranges())
+            yield TreeInFile(file, environment.inode, page_bytes, Database.of(record), self._records.bound, deleted)
         except Corruption as error:
             self._require_valid()  # otherwise LMDB may have used the pages again
             raise environment.translated(error, "a read") from error

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Work
 from elastickv.storage.bulk_io import BulkReader, Pace
+from elastickv.storage.deleted_ranges import DeletedRanges, Range
 from elastickv.storage.lmdb_file_order import FileOrder, Pair
 from elastickv.storage.lmdb_pages import Database
 
@@ -21,6 +22,7 @@ class TreeInFile(NamedTuple):
     database: Database
     bound: bytes
     """The records before this key have checksums."""
+    deleted: tuple[Range, ...] = ()
 
     @property
     def used_bytes(self) -> int:
@@ -31,4 +33,7 @@ class TreeInFile(NamedTuple):
         with closing(BulkReader(self.file, pace)) as reader:
             if reader.inode() != self.inode:
                 raise KvError(Fault.OVERLOAD, "the database is being replaced; repeat the request")
-            yield from FileOrder(reader, self.page_bytes, self.database, self.bound, work).records(self.file.parent)
+            deleted = DeletedRanges(self.deleted)
+            order = FileOrder(reader, self.page_bytes, self.database, self.bound, work)
+            for pairs in order.records(self.file.parent):
+                yield [pair for pair in pairs if not deleted.has(pair[0])] if deleted.count else pairs

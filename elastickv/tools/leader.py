@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from elastickv.config import NODE_ID, UsageError, duration, flag, integer
+from elastickv.config.kinds import optional
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import ChangeSettings
 
@@ -13,16 +14,19 @@ from elastickv.tools.settings import ChangeSettings
 class LeaderSettings(ChangeSettings):
     """Flags of `elastickv leader`"""
 
-    to: str = flag("to", NODE_ID, "", "transfer the leadership to this node")
+    to: str = flag("to", NODE_ID, "", "transfer the leadership to this node, if it is fit to lead")
     away_from: str = flag(
         "from",
         NODE_ID,
         "",
-        "if this node is the leader, transfer the leadership to a voter that has caught up: a voter in the most "
-        "preferred zone, and within that zone the voter with the shortest round trip to a majority",
+        "if this node is the leader, transfer the leadership to a voter that is fit to lead: a voter in the "
+        "most preferred zone, and within that zone the voter with the shortest round trip to a majority",
     )
-    max_lag: int = flag(
-        "maxLag", integer(least=0, most=10**9), "1000", "how many log entries the new leader may lag behind"
+    max_lag: int | None = flag(
+        "maxLag",
+        optional(integer(least=0, most=10**9)),
+        "",
+        "how many log entries the new leader may lag behind. Without this flag, it only has to be fit to lead",
     )
     timeout: float = flag("timeout", duration(least=1), "15s", "how long the transfer may take")
 

@@ -17,12 +17,11 @@ options:
     description: ID of the node that should be the leader.
     type: str
   away_from:
-    description: ID of the node that must not be the leader. The leadership is transferred to the most up-to-date voter.
+    description: ID of the node that must not be the leader. The leadership is transferred to the fittest voter.
     type: str
   max_lag:
-    description: How many entries the log of the target may lag behind.
+    description: How many entries the log of the target may lag behind. Without it, being fit to lead is enough.
     type: int
-    default: 1000
   timeout:
     description: Timeout for the transfer in seconds.
     type: float
@@ -63,7 +62,7 @@ def main() -> None:
             "nodes": {"type": "dict", "required": True},
             "target": {"type": "str"},
             "away_from": {"type": "str"},
-            "max_lag": {"type": "int", "default": 1000},
+            "max_lag": {"type": "int"},
             "timeout": {"type": "float", "default": 15},
         },
         mutually_exclusive=[("target", "away_from")],
@@ -72,7 +71,7 @@ def main() -> None:
     )
     p = module.params
     which = ["--to", p["target"]] if p["target"] else ["--from", p["away_from"]]
-    limits = [f"--maxLag={p['max_lag']}", f"--timeout={p['timeout']:f}s"]
+    limits = [f"--timeout={p['timeout']:f}s", *([] if p["max_lag"] is None else [f"--maxLag={p['max_lag']}"])]
     module.exit_json(**change(module, ["leader", *which, *limits], p["nodes"]))
 
 

@@ -48,8 +48,8 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.relay import frames
 from elastickv.runtime.comparing import records as comparisons
 from elastickv.runtime.copies import digests
-from elastickv.runtime.leadership.standing import FollowerReport
-from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
+from elastickv.runtime.leadership.reports import FollowerReport, Trouble
+from elastickv.storage import backup_file, checksums, codec, data_dir, deleted_ranges, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
 from elastickv.thresholds import THRESHOLDS
@@ -203,10 +203,21 @@ def _zone_records() -> Iterator[tuple[str, Encoded]]:
     )
     yield "hello with zones", Encoded(wire.write_probe_answer(hello), wire.read_probe_answer, hello)
     standing = FollowerReport(fit=True, holds=False, majority_seconds=0.25)
-    yield "standing", Encoded(standing.encode(), FollowerReport.decode, standing)
-    reply = Message(Kind.HEARTBEAT_REPLY, "n2", "n1", 3, unix_ms=9, standing=standing.encode())
+    first_fields = standing.encode()[:6]  # all that releases before format version 7 send and read
+    yield "standing", Encoded(first_fields, FollowerReport.decode, standing)
+    reply = Message(Kind.HEARTBEAT_REPLY, "n2", "n1", 3, unix_ms=9, standing=first_fields)
     packet = wire.write_messages([reply])
     yield "reply with a standing", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [reply])
+
+
+def _slow_disk_records(version: int, applied: bytes) -> Iterator[tuple[str, Encoded]]:
+    if version < Since.DELETED_RANGES:
+        return
+    report = FollowerReport(False, True, 0.25, Trouble.LIMITED, 1024.0, 1.5)
+    yield "report of a follower", Encoded(report.encode(), FollowerReport.decode, report)
+    ranges = [(b"", b"a"), (b"b\0", b"")]
+    mark = deleted_ranges.join_deleted(ranges, applied)
+    yield "deleted ranges in the applied mark", Encoded(mark, deleted_ranges.split_deleted, (ranges, applied))
 
 
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:
@@ -243,6 +254,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     if version >= Since.CHECKSUMS:
         yield from _damage_records(codec.encode_applied(applied))
         yield from _zone_records()
+        yield from _slow_disk_records(version, codec.encode_applied(applied))
     yield from _range_records() if version >= Since.COMPARED_RANGES else ()
     part = snapshot_file.SnapshotPart("data.mdb", 4096, "c0ffee")
     snapshot = snapshot_file.Snapshot(Path("/s"), meta, 5, "cluster", (part,))

@@ -3,19 +3,18 @@
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack
-from math import inf
 from pathlib import Path
-from typing import Self
 
 import pytest
 
 from elastickv.raft.types import Entry, Kind
 from elastickv.runtime.disk.truncation import Amount
-from elastickv.runtime.repair import backpressure, catching_up, snapshots, stragglers
+from elastickv.runtime.repair import catching_up, snapshots, stragglers
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.compiled import needs_source
 from tests.kit.eventually import eventually
+from tests.kit.fakes.slow_flushes import SlowFlushes
 from tests.kit.small_disk import mounted
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -169,29 +168,10 @@ UNFLUSHED_BYTES = 128 * KIB
 LITTLE_MEMORY = {"memtable_bytes": UNFLUSHED_BYTES // 8, "max_append_bytes": 16 * KIB, "flush_chunk_keys": 1}
 
 
-class SlowFlushes:
-    """Lets the flusher of a node make only the commits that the test allows, until the end of a `with` block."""
-
-    def __init__(self, node: RunningNode) -> None:
-        self.commits = 0.0
-        node.group.flushing._fetch_pages = self._wait
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.commits = inf
-
-    async def _wait(self, _: object) -> None:
-        await eventually(lambda: self.commits > 0, timeout=120)
-        self.commits -= 1
-
-
 async def test_a_member_takes_entries_only_as_fast_as_it_flushes_and_shows_its_progress(
     three: GroupCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(catching_up, "FAR_BEHIND", Amount(20, 1 << 30))
-    monkeypatch.setattr(backpressure, "SIGN_OF_LIFE_SECONDS", 0.0)
     monkeypatch.setattr(stragglers, "STALL_SECONDS", 0.5)
     three.changes |= LITTLE_MEMORY | {"max_inflight_bytes": 32 * KIB}
     await without_n3(three)
@@ -200,32 +180,25 @@ async def test_a_member_takes_entries_only_as_fast_as_it_flushes_and_shows_its_p
     leader, n3 = await three.leader(), three.running["n3"]
     work = leader.group.replica.long_work
     with SlowFlushes(n3) as flushes:
-        await eventually(lambda: n3.group.replica.view.unflushed_bytes >= UNFLUSHED_BYTES)
-        await eventually(lambda: "acknowledged no entry" in leader.group.stragglers.reasons.get("n3", ""))
+        await eventually(lambda: n3.group.flushing.backlog.is_full)
+        await eventually(lambda: "because its disk is behind" in leader.group.stragglers.reasons.get("n3", ""))
         await eventually(work.progress)
-        assert n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES + 64 * KIB
+        assert n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES
         (before,) = work.progress()
         assert (before.kind, before.member) == ("sending_log", "n3")
         assert 600 * KIB < before.total_bytes < 900 * KIB
 
-        stopped_at = n3.group.replica.node.last_index
-        flushes.commits = 1
+        stopped_at, flushes_before = n3.group.replica.node.last_index, n3.group.flushing.flushes
+        while n3.group.replica.node.last_index == stopped_at:
+            await flushes.allow_one()
+            await asyncio.sleep(0.1)
+        assert n3.group.flushing.flushes - flushes_before <= 1
         await eventually(lambda: "n3" not in leader.group.stragglers.reasons)
         await eventually(lambda: work.progress()[0].done_bytes > before.done_bytes)
-        assert n3.group.replica.node.last_index == stopped_at + 1
+        assert n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES
     await three.converged()
     await eventually(lambda: not work.progress())
     assert n3.group.snapshots.installed == 0
-
-
-async def test_a_member_with_slow_flushes_takes_the_entries_that_need_it_for_their_commit(three: GroupCluster) -> None:
-    three.changes |= LITTLE_MEMORY
-    await without_n3(three, state_mebibytes=0)
-    n2 = three.running["n2"]
-    with SlowFlushes(n2):
-        for number in range(30):
-            await three.put(b"k%d" % number, bytes(8 * KIB))
-        assert n2.group.replica.view.unflushed_bytes > UNFLUSHED_BYTES
 
 
 @needs_source

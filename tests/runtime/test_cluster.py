@@ -13,6 +13,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.runtime.disk import faults as disk_faults
 from elastickv.runtime.identity.peers import REMOVED
 from elastickv.runtime.members.membership import Membership
+from elastickv.runtime.settings import GroupSettings
 from elastickv.storage.codec import decode_conf_change
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Refusal
@@ -358,7 +359,7 @@ async def test_nodes_of_two_clusters_refuse_each_other(tmp_path: Path) -> None:
 async def test_a_leader_that_cannot_write_its_state_transfers_its_leadership(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(disk_faults, "_STATE_FACTOR", 0.25)
+    monkeypatch.setattr(GroupSettings, "slow_disk_seconds", 0.75)
     async with cluster(tmp_path, flush_interval=0.05) as nodes:
         await nodes.start()
         await nodes.put(b"k", b"v")
@@ -490,9 +491,14 @@ async def test_a_leader_with_a_full_disk_transfers_its_leadership(
         assert await nodes.get(b"k") == b"w"
         other = await nodes.leader()
         assert other is not full
-        # When it becomes the leader again, it transfers the leadership again.
         name = full.group.replica.settings.node_id
-        await other.control.transfer_leadership(name)
+        await eventually(lambda: name in other.group.fitness.reports)
+        with pytest.raises(KvError, match=f"{name} is not ready to lead"):
+            await other.control.transfer_leadership(name, timeout=0.2)
+        # When it becomes the leader again, as after an election, it transfers the leadership again.
+        term = full.group.replica.node.term
+        other.group.transfers.begin(name, "the test says so")
+        await eventually(lambda: full.group.replica.node.term > term + 1)
         await eventually(lambda: full.group.replica.node.leader not in ("", name))
 
 
@@ -502,7 +508,7 @@ async def test_a_full_leader_stays_until_another_voter_has_space(tmp_path):
         await nodes.put(b"k", b"v")
         leader = await nodes.leader()
         followers = [node for node in nodes.running.values() if node is not leader]
-        standings = leader.group.succession._standings
+        standings = leader.group.fitness.reports
         for node in (*followers, leader):
             if node is leader:
                 await eventually(lambda: [standing.fit for standing in standings.values()] == [False, False])

@@ -25,15 +25,11 @@ def test_chunks_contain_all_keys_in_order(count: int, in_order: bool) -> None:
     assert len(chunks) <= count // CHUNK + 2
 
 
-@pytest.mark.parametrize(("unflushed_bytes", "waits"), [(400, True), (401, False)])
-async def test_a_commit_waits_for_a_long_write_but_not_for_long_and_not_again_at_once(unflushed_bytes, waits):
+@pytest.mark.parametrize(("is_behind", "waits"), [(False, True), (True, False)])
+async def test_a_commit_waits_for_a_long_write_but_not_for_long_and_not_again_at_once(is_behind, waits):
     loop, flusher = asyncio.get_running_loop(), Flusher.__new__(Flusher)
-    flusher._replica = SimpleNamespace(
-        clock=SimpleNamespace(monotonic=loop.time),
-        view=SimpleNamespace(unflushed_bytes=unflushed_bytes),
-        settings=SimpleNamespace(memtable_bytes=100),
-        stopping=False,
-    )
+    flusher._replica = SimpleNamespace(clock=SimpleNamespace(monotonic=loop.time), stopping=False)
+    flusher.backlog = SimpleNamespace(is_behind=is_behind)
     flusher._executor = SimpleNamespace(hooks=SimpleNamespace(has_long_write=[lambda: True]))
     flusher._reserve, flusher._callers, flusher._next_yield_at = SimpleNamespace(scarce=False), 0, 0.0
     for does_wait in (waits, False):

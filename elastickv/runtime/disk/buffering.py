@@ -19,7 +19,8 @@ from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.write_buffer import Block
 from elastickv.runtime.disk.space import DiskSpace
 from elastickv.runtime.replica import Replica
-from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.deleted_ranges import DeletedRanges
+from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
 from elastickv.thresholds import THRESHOLDS
 
 _STATE_SHARE: Final = 2
@@ -80,28 +81,28 @@ class Buffering:
         self._layers.append((self.end, began_at))
         return self.end.mark.index
 
-    def take_replayed(self, end: Point) -> None:
+    def take_replayed(self, end: Point, erasing: ErasingStep) -> bool:
         """Move the applied layer to the buffer at once, while the node starts and applies its log again. Otherwise the
-        layer would become huge, and writes would wait for its flush."""
+        layer would become huge, and writes would wait for its flush. Return False if only a flush can do it."""
         replica = self._replica
         view, engine = replica.view, replica.engine
         layer, buffer = view.applied, view.buffer
         if layer.ranges:
-            blocks = buffer.overlapping(layer.ranges)
-            batches = [WriteBatch(engine.applied(), block.puts) for block in blocks]
+            batch = WriteBatch(engine.applied(), {}, layer.ranges, view.format_version, erasing=erasing)
             try:
-                for batch in (*batches, WriteBatch(engine.applied(), ranges=layer.ranges)):
-                    engine.write(batch)
-                    engine.refresh()
+                unnoted = engine.write(batch)
             except KvError:
-                return  # the first flush tries again, and reports it
-            for block in blocks:
-                buffer.remove(block)
+                return False  # the first flush tries again, and reports it
+            engine.refresh()
+            if unnoted or engine.must_erase:
+                return False
+            deque(buffer.discard(DeletedRanges(layer.ranges)), maxlen=0)
         since = self.begin_layer(replica.clock.monotonic())
         for _ in buffer.add(layer.puts, since, replica.settings.flush_chunk_keys):
             pass
         view.applied = Layer()
         self.end = end
+        return True
 
     def due(self, newest: Point) -> tuple[list[Block], Applied]:
         """Return the blocks that are to be written, and the last entry that the state has completely after that."""

@@ -15,6 +15,7 @@ import logging
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import starmap
 from math import inf
 from typing import Final, TypeVar
 
@@ -30,6 +31,7 @@ from elastickv.runtime.disk.buffering import chunks_of, sorted_pieces
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
+from elastickv.storage.deleted_ranges import Range
 from elastickv.storage.durable import disk_faults, remove_tree
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_drafts import DRAFT, begin_draft, write_copy
@@ -41,8 +43,8 @@ _log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-_MEMTABLES: Final = 6
-"""The last round is given up when changes of this many times `memtable_bytes` wait for it. At 8, writes would wait."""
+_FULL_SHARE: Final = 7 / 8
+"""The last round is given up when the backlog is this full. Writes have almost stopped by then."""
 _LAST_LAYERS: Final = 2
 """The last round may begin when the draft lacks no more log than this many times the size of a layer."""
 _VAIN_ROUNDS: Final = 3
@@ -56,6 +58,8 @@ async def defragment(replica: Replica, flushing: Flusher, min_percent: int, *, d
     """See `ClusterControl.defragment`."""
     with suppress(KvError):  # a full disk fails the flush, but needs the defragmentation all the more
         await flushing.flush()
+    if not dry_run:
+        await _until_erased(replica)
     async with flushing.defragmenting:
         expected = _expected(replica, min_percent)
         before = expected.bytes_before
@@ -66,6 +70,25 @@ async def defragment(replica: Replica, flushing: Flusher, min_percent: int, *, d
         after = measure(replica).state_bytes
     _log.info("defragmented the state", extra={"bytes_before": before, "bytes_after": after})
     return Defragmented(before, after)
+
+
+async def _until_erased(replica: Replica) -> None:
+    """Wait until the ranges that are deleted now have left the file, so that the copy does not have their records."""
+    ranges = replica.engine.deleted.ranges()
+    if not ranges:
+        return
+    with replica.long_work.begin(Kind.DEFRAG) as work:
+        work.begin_step("removing deleted records")
+        left, advanced_at = ranges, replica.clock.monotonic()
+        while any(starmap(replica.engine.deleted.overlaps, ranges)):
+            await asyncio.sleep(_GUARD_SECONDS)
+            _refuse_if_busy(replica)
+            before, left, now = left, replica.engine.deleted.ranges(), replica.clock.monotonic()
+            if left != before:
+                advanced_at = now
+                work.advance(0)
+            elif now - advanced_at > replica.settings.slow_disk_seconds:
+                return  # the disk may be too full for a commit
 
 
 def _expected(replica: Replica, min_percent: int) -> Defragmented:
@@ -216,13 +239,23 @@ class _Defragmentation:
         return batches + [WriteBatch(mark, chunk) for chunk in chunks], index, size_bytes
 
     async def _write(self, batch: WriteBatch) -> None:
+        draft = self._draft
+        assert draft is not None
+        ranges = await self._commit(batch)
+        while ranges or draft.must_erase:
+            self._work.advance(0)
+            ranges = await self._commit(WriteBatch(draft.applied(), ranges=ranges))
+
+    async def _commit(self, batch: WriteBatch) -> list[Range]:
         draft, view = self._draft, self._replica.view
         assert draft is not None
         if view.cold.is_active and batch.puts:
             await view.cold.wait_for(draft, list(batch.puts), is_own=True)
         batch.format_version = view.format_version
-        await self._on_thread(lambda: draft.write(batch))
+        batch.erasing = self._flushing.erasing_step() if batch.ranges or not batch.puts else None
+        unnoted = await self._on_thread(lambda: draft.write(batch))
         draft.refresh()
+        return unnoted
 
     def _reach(self, index: int) -> None:
         self._index = self._replica.log.kept_for_draft = index
@@ -261,7 +294,8 @@ class _Defragmentation:
         if self._failure is not None:
             raise self._failure
         _refuse_if_busy(replica)
-        if self._holds_flushes and replica.view.unflushed_bytes > _MEMTABLES * replica.settings.memtable_bytes:
+        backlog = self._flushing.backlog
+        if self._holds_flushes and backlog.size_bytes > _FULL_SHARE * backlog.full_bytes:
             raise KvError(
                 Fault.OVERLOAD,
                 "too many changes wait in memory for the copy of the data; repeat this when clients write less, or "

@@ -23,8 +23,8 @@ _log = logging.getLogger(__name__)
 
 _FULL_SECONDS: Final = 30.0
 """A leader with a full disk transfers its leadership at most this often."""
-_STATE_FACTOR: Final = 6
-"""A commit of the state may take this many times as long as a write to the log, because it reads thousands of pages."""
+_SLOW_PAGES_PER_SECOND: Final = 50
+"""A disk that reads and writes this many scattered pages still makes progress. Each key of a commit may need one."""
 
 
 class DiskFaults:
@@ -35,14 +35,12 @@ class DiskFaults:
         flushing: Flusher,
         reserve: Reserve,
         hand_over: Callable[[str], bool],
-        has_fit_successor: Callable[[], bool],
     ) -> None:
         self._replica = replica
         self._writer = writer
         self._flushing = flushing
         self._reserve = reserve
         self._hand_over = hand_over
-        self._has_fit_successor = has_fit_successor
         self._limit = max(replica.settings.request_timeout, replica.settings.election_timeout)
         """A small write to the log that takes longer than this has stalled."""
         self.stalled = ""
@@ -58,6 +56,11 @@ class DiskFaults:
     def problem(self) -> Problem:
         return Problem(Code.DISK_STALLED, self.stalled) if self.stalled else self._reserve.problem
 
+    @property
+    def can_commit(self) -> bool:
+        """Whether the log and the state can be written, at least for deletes."""
+        return not self.stalled and self._reserve.accepts_deletes
+
     def tick(self, now: float, *, serving: bool) -> None:
         if now - self._ticked_at > self._replica.settings.election_timeout:
             self._running_since = now
@@ -71,7 +74,7 @@ class DiskFaults:
         log_limit = self._limit + writer.writing_bytes // SLOW_BYTES_PER_SECOND
         stalled = self._overdue(data_dir.log_dir, writer.writing_since, log_limit, now)
         self._log_stalled = bool(stalled)
-        state_limit = _STATE_FACTOR * self._limit
+        state_limit = self._replica.settings.slow_disk_seconds + self._flushing.writing_keys // _SLOW_PAGES_PER_SECOND
         stalled = stalled or self._overdue(data_dir.state_dir, self._flushing.writing_since, state_limit, now)
         if stalled and not self.stalled:
             _log.error("%s", stalled)
@@ -87,20 +90,19 @@ class DiskFaults:
         return f"disk stalled: a write to {directory} has not ended within {limit:g} s"
 
     def _yield_leadership(self, now: float) -> None:
-        """Transfer the leadership to another voter.
+        """Transfer the leadership to a voter that is better off.
 
-        If all disks are broken, the new leader transfers the leadership again. So each node waits for a while before it
-        does this once more. If all disks are only full, a transfer would gain nothing, and would interrupt the deletes.
+        A follower may notice the same fault only when it leads, so each node waits for a while before it does this
+        once more. If all disks are full, a transfer would gain nothing, and would interrupt the deletes.
         """
         node = self._replica.node
         # Without its log this node cannot vote. If the other voters commit nothing without this node, they cannot elect
         # a leader either, and the transfer would only end the reads.
         if self._log_stalled and node.commit <= node.durable_index:
             return
-        if not self.stalled and self._reserve.accepts_deletes and not self._has_fit_successor():
-            reached("a full leader stays, because no other voter has space")
-            return
         fault = "has stalled" if self.stalled else "is broken" if self._reserve.broken else "is full"
         if self._hand_over(f"the disk {fault}"):
             reached("a leader hands over because of its disk")
             self._may_yield_at = now + (self._limit if self.stalled else _FULL_SECONDS)
+        elif self.can_commit:
+            reached("a full leader stays, because no other voter has space")

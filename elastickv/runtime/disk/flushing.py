@@ -10,6 +10,9 @@ commit over random keys would copy every page of the tree.
 When the state is large, a flush adds the frozen layer to the write buffer instead, and writes only the blocks that
 `buffering` chooses. The applied index of the state is then the one before the oldest change that stays in the buffer.
 
+The deleted ranges of a layer go first. The state notes them, and their records leave the file with the following
+commits (`storage.deleted_ranges`, `erasing`).
+
 A change is written to the state only after the local log has it on disk, and the log is truncated only up to the
 applied index of the state. So after a crash at any time, the node applies the rest of the log again.
 For the same reason, a node that stops may leave its last flush unfinished.
@@ -32,6 +35,7 @@ from elastickv.kv.write_buffer import Block
 from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
+from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.disk.buffering import Buffering, Point, chunks_of, commits_of, sorted_pieces
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.space import measure
@@ -39,7 +43,8 @@ from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
 from elastickv.storage.codec import DamagedState
-from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.deleted_ranges import DeletedRanges, Range
+from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
 from elastickv.storage.threads import Threads, Worker
 from elastickv.thresholds import THRESHOLDS
 
@@ -57,8 +62,10 @@ _RETRY_SECONDS = 1.0
 _LONGEST_PAUSE_SECONDS = 0.02
 _YIELD_POLL_SECONDS = 0.01
 _YIELD_SHARE = 4
-_YIELDING_MEMTABLES = 4
-"""Flushes wait for long writes for at most 1/4 of the time, and not when half of the allowed changes are unflushed."""
+"""Flushes wait for long writes for at most 1/4 of the time, and not while the node is behind."""
+_ERASING_SHARE = 4
+"""A commit of changes removes records of deleted ranges for 1/4 of the time that the last one has taken."""
+_LONGEST_ERASING_SECONDS = 0.5
 _MAX_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
@@ -82,12 +89,15 @@ class Flusher:
         """The state on disk may contain changes up to this index. After a crash, the end of the log is the
         only known bound."""
         self.buffering = Buffering(replica)
+        self.backlog = Backlog(replica)
         self.durations = Durations()
         """How long the flushes took."""
         self.commits = 0
         self.busy = False
         self.writing_since: float | None = None
         """When the commit in progress began, in monotonic time; None between commits."""
+        self.writing_keys = 0
+        self._commit_seconds = 0.0
         self._began_at = 0.0
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
@@ -133,12 +143,8 @@ class Flusher:
             self.check_space()
             self._truncate_log_if_idle()
         replica.view.buffer.free_some()
+        self.backlog.tick(now)
         self._begin_if_due(now)
-
-    def hurry(self) -> None:
-        """Begin a flush without waiting for its interval, because entries wait for it."""
-        if self._replica.clock.monotonic() >= self._retry_at:
-            self._begin()
 
     def _begin_if_due(self, now: float) -> None:
         replica = self._replica
@@ -156,6 +162,7 @@ class Flusher:
         since, allowance = self._unflushed_since, self._reserve.allowance
         if (
             applied.size_bytes >= self.buffering.layer_bytes
+            or self.backlog.is_behind
             or (allowance is not None and (2 * applied.size_bytes >= allowance or replica.view.overloaded))
             or now - since >= interval
             or self.buffering.expired(now, since)
@@ -187,6 +194,8 @@ class Flusher:
             merged = Layer()
             merged.copy_from(view.frozen)
             merged.merge(view.applied)
+            merged.size_bytes += view.applied.size_bytes
+            merged.held_bytes = view.frozen.held_bytes + view.applied.held_bytes
             view.frozen = merged
         view.applied = Layer()
         view.applied.gaps = view.frozen.gaps.copy()
@@ -219,9 +228,7 @@ class Flusher:
         engine, buffer, frozen = replica.engine, replica.view.buffer, replica.view.frozen
         assert frozen is not None
         before = engine.applied()
-        if frozen.ranges:
-            await self._write_blocks(buffer.overlapping(frozen.ranges))
-            await self.commit(WriteBatch(before, ranges=frozen.ranges))
+        await self._delete(frozen.ranges)
         since = self.buffering.begin_layer(began_at)
         steps = 0
         for _ in buffer.add(frozen.puts, since, replica.settings.flush_chunk_keys):
@@ -232,9 +239,24 @@ class Flusher:
                 await asyncio.sleep(0)
         buffer.join_empty()
         due, mark = self.buffering.due(end)
+        self.backlog.expect(sum(block.size_bytes for block in due), sum(len(block.puts) for block in due))
         await self._write_blocks(due)
         if mark.index > before.index:
             await self.commit(WriteBatch(mark), pause=False)
+
+    async def _delete(self, ranges: list[Range]) -> None:
+        """Delete the ranges of the frozen layer from the state and from the buffer, which both have older changes."""
+        await self._note_deleted(ranges)
+        for _ in self._replica.view.buffer.discard(DeletedRanges(ranges)):
+            await asyncio.sleep(0)
+
+    async def _note_deleted(self, ranges: list[Range]) -> None:
+        """Remove records until the state can list all deleted ranges that are left."""
+        engine = self._replica.engine
+        while ranges or engine.must_erase:
+            ranges = await self.commit(WriteBatch(engine.applied(), ranges=ranges))
+            if ranges or engine.must_erase:
+                reached("a flush waits until the records of deleted ranges are removed")
 
     async def _write_blocks(self, blocks: list[Block]) -> None:
         """Move blocks from the buffer to the state. The list is emptied, so that they are freed one by one."""
@@ -245,16 +267,21 @@ class Flusher:
             batch = WriteBatch(replica.engine.applied())
             for block in commits[0]:
                 batch.puts.update(block.puts)
+            await self._note_deleted([])
             await self.commit(batch, pause=not self._callers)
             for block in commits.popleft():
                 replica.view.buffer.remove(block)
 
-    async def commit(self, batch: WriteBatch, *, pause: bool = True) -> None:
-        """Write one batch to the state. Callers in other classes need exclusive access (`held`)."""
+    async def commit(self, batch: WriteBatch, *, pause: bool = True) -> list[Range]:
+        """Write one batch to the state, and remove some records of deleted ranges. For the result, see `Engine.write`.
+
+        Callers in other classes need exclusive access (`held`)."""
         replica = self._replica
         engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
-        await self._fetch_pages(batch)
         await self._yield_to_long_write()
+        fetching_since = replica.clock.monotonic()
+        self.backlog.begin_commit()
+        await self._fetch_pages(batch)
         began = replica.clock.monotonic()
         if replica.stopping:
             if began > self._stop_at:
@@ -263,17 +290,30 @@ class Flusher:
         if replica.damage:
             raise DamagedState(replica.damage)
         batch.format_version = replica.view.format_version
-        self.writing_since = began
+        batch.erasing = self.erasing_step(self._commit_seconds / _ERASING_SHARE if batch.puts else None)
+        self.writing_since, self.writing_keys = began, len(batch.puts)
         try:
-            await self._thread.run(lambda: engine.write(batch))
+            unnoted = await self._thread.run(lambda: engine.write(batch))
         finally:
             self.writing_since = None
+            self.backlog.end_commit(len(batch.puts))
+        if batch.puts:
+            self._commit_seconds = replica.clock.monotonic() - fetching_since
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
         self.commits += 1
         self._reserve.after_commit(batch)
         if pause:
             await self._pause(began)
+        return unnoted
+
+    def erasing_step(self, seconds: float | None = None) -> ErasingStep:
+        """Return the limits for a commit that begins now."""
+        monotonic = self._replica.clock.monotonic
+        until = monotonic() + (
+            THRESHOLDS.erasing_ns / 1e9 if seconds is None else min(seconds, _LONGEST_ERASING_SECONDS)
+        )
+        return ErasingStep(THRESHOLDS.erased_records, lambda: monotonic() > until)
 
     async def _fetch_pages(self, batch: WriteBatch) -> None:
         """Load the pages that the batch changes many at a time. The flusher's thread would read them one by one."""
@@ -286,8 +326,7 @@ class Flusher:
         replica, monotonic = self._replica, self._replica.clock.monotonic
 
         def should_yield() -> bool:
-            is_behind = replica.view.unflushed_bytes > _YIELDING_MEMTABLES * replica.settings.memtable_bytes
-            is_urgent = is_behind or self._callers or replica.stopping or self._reserve.scarce
+            is_urgent = self.backlog.is_behind or self._callers or replica.stopping or self._reserve.scarce
             return not is_urgent and any(has_long_write() for has_long_write in self._executor.hooks.has_long_write)
 
         began = monotonic()
@@ -308,16 +347,15 @@ class Flusher:
     async def _write(self, mark: Applied) -> None:
         """Write the whole buffer and the frozen layer."""
         replica = self._replica
-        buffer = replica.view.buffer
+        buffer, frozen = replica.view.buffer, replica.view.frozen
+        assert frozen is not None
+        await self._delete(frozen.ranges)
+        self.backlog.expect(buffer.size_bytes + frozen.held_bytes, buffer.key_count + len(frozen.puts))
         # The oldest blocks first, so that the next start reads less of the log if a stop interrupts the flush.
         await self._write_blocks(sorted(buffer.overlapping([(b"", b"")]), key=attrgetter("since")))
         buffer.join_empty()
         chunks = await self._write_frozen(mark)
-        if self._reserve.scarce:
-            # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
-            # readers switch to a newer one.
-            await self.commit(WriteBatch(mark), pause=False)
-            await self._compact()
+        await self.give_back_space()
         # The chunks keep the keys and values, because freeing all of them at once would take long.
         replica.view.frozen = None
         while chunks:
@@ -332,6 +370,8 @@ class Flusher:
         replica = self._replica
         frozen, before, size = replica.view.frozen, replica.engine.applied(), self._reserve.commit_keys
         assert frozen is not None
+        if frozen.held_bytes > THRESHOLDS.commit_bytes:
+            size = min(size, len(frozen.puts) * THRESHOLDS.commit_bytes // frozen.held_bytes + 1)
         pieces: list[list[bytes]] = []
         began = replica.clock.monotonic()
         for piece in sorted_pieces(frozen.puts, replica.settings.flush_chunk_keys):
@@ -342,10 +382,18 @@ class Flusher:
         left = len(frozen.puts)
         for chunk in chunks_of(frozen.puts, pieces, size) if left else [{}]:
             left -= len(chunk)
-            batch = WriteBatch(before if left else mark, chunk, [] if chunks else frozen.ranges)
-            await self.commit(batch, pause=left > 0)
+            await self._note_deleted([])
+            await self.commit(WriteBatch(before if left else mark, chunk), pause=left > 0)
             chunks.append(chunk)
         return chunks
+
+    async def give_back_space(self) -> None:
+        """If space is scarce, make the pages usable that the last commits have freed. Needs exclusive access."""
+        if self._reserve.scarce:
+            # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
+            # readers switch to a newer one.
+            await self.commit(WriteBatch(self._replica.engine.applied()), pause=False)
+            await self._compact()
 
     async def _compact(self) -> None:
         """Return the space of deleted data to the file system, if the state cannot use it or the log needs it."""
@@ -360,6 +408,7 @@ class Flusher:
 
     def _done(self, end: Point, error: Exception | None) -> None:
         self.busy = False
+        self.backlog.expect(0, 0)
         try:
             self._handle_result(end, error)
             self._executor.check_load()
@@ -458,7 +507,8 @@ class Flusher:
         self.check_space()
         if self.buffering.limit and replica.view.frozen is None and replica.machine.index <= replica.node.durable_index:
             self.written_index = max(self.written_index, replica.machine.index)
-            self.buffering.take_replayed(Point(replica.applied_mark(), self._truncation.logged_bytes))
+            end = Point(replica.applied_mark(), self._truncation.logged_bytes)
+            self._starting = self.buffering.take_replayed(end, self.erasing_step())
 
     def _truncate_log_if_idle(self) -> None:
         """Truncate the log of an idle node. Without writes no flush follows, but since the last flush a snapshot

@@ -1,48 +1,29 @@
-"""What a follower tells the leader about itself in each reply to a heartbeat, so that `succession` can choose."""
+"""Keeps the report (`reports`) that this node sends to its leader up to date."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from math import inf
-from struct import Struct
 from typing import Final
 
+from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.disk.faults import DiskFaults
+from elastickv.runtime.leadership.reports import FollowerReport, Trouble
 from elastickv.runtime.replica import Replica
 from elastickv.transport.base import PeerTransport
 
-_ENCODED: Final = Struct("<??f")
 _HOLD: Final = 6
 """A transfer on request is not undone for this many times `GroupSettings.stable_seconds`."""
 
 
-@dataclass(frozen=True, slots=True)
-class FollowerReport:
-    fit: bool
-    """Whether the follower could lead now."""
-    holds: bool
-    """Whether the follower has transferred the leadership to the current leader on request, so that this leader should
-    keep it for now."""
-    majority_seconds: float
-    """The follower's round trip to the nearest majority of the voters, which each write would take;
-    infinite if unknown."""
-
-    def encode(self) -> bytes:
-        return _ENCODED.pack(self.fit, self.holds, self.majority_seconds)
-
-    @staticmethod
-    def decode(data: bytes) -> FollowerReport:
-        return FollowerReport(*_ENCODED.unpack_from(data))
-
-
 class FollowerReporter:
-    def __init__(self, replica: Replica, transport: PeerTransport, disk_faults: DiskFaults) -> None:
+    def __init__(self, replica: Replica, transport: PeerTransport, disk_faults: DiskFaults, backlog: Backlog) -> None:
         self._replica = replica
         self._transport = transport
         self._disk_faults = disk_faults
-        self.encoded = FollowerReport(False, False, inf).encode()
+        self._backlog = backlog
+        self.encoded = FollowerReport(False, False, inf, Trouble.LIMITED).encode()
         self.tasks = 0
         """How many `occupied` blocks are running."""
         self._ready = True
@@ -73,11 +54,24 @@ class FollowerReporter:
             self.tasks -= 1
 
     def update(self) -> None:
+        self.encoded = self.report().encode()
+
+    def report(self) -> FollowerReport:
         replica, transport = self._replica, self._transport
         voters = replica.peers.voters
         others, needed = voters - {replica.settings.node_id}, len(voters) // 2
-        broken = replica.awaits_snapshot or replica.paused or replica.peers.problem or self._disk_faults.problem
-        fit = self._ready and not (broken or self.tasks) and sum(map(transport.connected, others)) >= needed
+        if replica.awaits_snapshot or replica.paused or replica.peers.problem or not self._disk_faults.can_commit:
+            trouble = Trouble.CANNOT_COMMIT
+        elif self._disk_faults.problem or not self._ready or sum(map(transport.connected, others)) < needed:
+            trouble = Trouble.LIMITED
+        else:
+            trouble = Trouble.NONE
         term, until = self._hold
-        holds = replica.node.term == term and replica.clock.monotonic() < until
-        self.encoded = FollowerReport(fit, holds, sorted([0.0, *map(transport.round_trip, others)])[needed]).encode()
+        return FollowerReport(
+            fit=not (trouble or self.tasks),
+            holds=replica.node.term == term and replica.clock.monotonic() < until,
+            majority_seconds=sorted([0.0, *map(transport.round_trip, others)])[needed],
+            trouble=trouble,
+            bytes_per_second=self._backlog.bytes_per_second,
+            backlog_seconds=self._backlog.seconds,
+        )

@@ -1,22 +1,24 @@
-"""Chooses the next leader, and returns the leadership to the preferred zones (docs/decisions/0120-zones.md#zones).
+"""Chooses the next leader among the fit voters (`fitness`), and returns the leadership to the preferred zones.
 
 Elections know nothing of zones. Afterwards, the leader transfers the leadership to a voter in a better zone, when that
 voter has been fit for a while. The leader does so only if both nodes have the same `--leaderZones`. So each such
 transfer leads further up in one list, and nodes that disagree cannot pass the leadership around.
+
+Decision: docs/decisions/0120-zones.md#zones
 """
 
 from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from math import inf
 from typing import Final
 
 from elastickv.marks import reached
 from elastickv.raft.types import NodeId, Role
-from elastickv.runtime.leadership.lags import Lags
-from elastickv.runtime.leadership.standing import FollowerReport
+from elastickv.runtime.leadership.fitness import Fitness
+from elastickv.runtime.leadership.reports import FollowerReport
 from elastickv.runtime.leadership.transfers import Transfers
 from elastickv.runtime.replica import Replica
 
@@ -35,15 +37,20 @@ def rank(zone: str, leader_zones: Sequence[str]) -> int:
     return leader_zones.index(zone) if zone in leader_zones else len(leader_zones)
 
 
+def _least(voters: list[NodeId], measure: Callable[[NodeId], int]) -> list[NodeId]:
+    least = min(map(measure, voters))
+    return [voter for voter in voters if measure(voter) == least]
+
+
 class Succession:
-    def __init__(self, replica: Replica, lags: Lags, transfers: Transfers) -> None:
+    def __init__(self, replica: Replica, fitness: Fitness, transfers: Transfers) -> None:
         self._replica = replica
-        self._lags = lags
+        self._fitness = fitness
         self._transfers = transfers
         self.obstacle = ""
         """Why this leader does not transfer the leadership to a voter in a better zone; empty if there is none."""
-        self._standings: dict[NodeId, FollowerReport] = {}
-        """The standings that members have sent in this term. Earlier releases send none."""
+        self._reports = fitness.reports
+        self._may_give_way_at = 0.0
         self._fit_since: dict[NodeId, float] = {}
         self._configuration = 0
         self._setbacks: Counter[NodeId] = Counter()
@@ -55,7 +62,7 @@ class Succession:
     # what the members say
 
     def heard(self, member: NodeId, encoded: bytes) -> None:
-        standing = self._standings[member] = FollowerReport.decode(encoded)
+        standing = self._reports[member] = FollowerReport.decode(encoded)
         if not standing.fit:
             self._fit_since.pop(member, None)
         if standing.holds:
@@ -63,11 +70,11 @@ class Succession:
 
     def lost(self, member: NodeId) -> None:
         """Note that a connection with the member has broken. The member may have been restarted."""
-        self._standings.pop(member, None)
+        self._reports.pop(member, None)
         self._fit_since.pop(member, None)
 
     def role_changed(self) -> None:
-        self._standings.clear()
+        self._reports.clear()
         self._fit_since.clear()
         self.obstacle = ""
         settings, leader, now = self._replica.settings, self._replica.node.leader, self._replica.clock.monotonic()
@@ -84,47 +91,58 @@ class Succession:
 
     def successor(self) -> NodeId:
         """On the leader, return the best of the other voters that answer; empty when there is none."""
-        replica = self._replica
-        voters = replica.peers.voters - {replica.settings.node_id, *replica.node.lost_peers}
-        return self.best([voter for voter in voters if replica.answers(voter)])
+        return self.best(self._fitness.answering())
 
     def hand_over(self, fault: str) -> bool:
-        """Begin a transfer to the successor, because of a fault of this leader. Return False if there is none."""
-        target = self.successor()
+        """Begin a transfer because of a fault of this leader. Return False if no voter that answers is better off."""
+        target = self.best([voter for voter in self._fitness.answering() if self._fitness.has_less_trouble(voter)])
         if target:
             self._transfers.begin(target, fault, because_of_fault=True)
         return bool(target)
 
-    def has_fit_successor(self) -> bool:
-        """Return False if even the best successor has reported that it cannot lead."""
-        standing = self._standings.get(self.successor())
-        return standing is None or standing.fit
-
     def best(self, voters: Collection[NodeId]) -> NodeId:
         """Return the best leader among `voters`; empty if there is none. In this order, prefer voters that have caught
-        up, are fit, are in the best zone, are nearest to a majority, and have the longest log."""
-        progress, standings = self._replica.node.status().progress, self._standings
+        up, are fit, have the least trouble and no task, have no slow disk, are in the best zone, are nearest to a
+        majority, and have the longest log."""
+        progress, fitness = self._replica.node.status().progress, self._fitness
         candidates = [voter for voter in voters if voter in progress]
-        if recent := [voter for voter in candidates if self._lags.is_recent(progress[voter].match)]:
-            candidates = [voter for voter in recent if voter not in standings or standings[voter].fit] or recent
-            best = min(map(self._rank, candidates))
-            candidates = [voter for voter in candidates if self._rank(voter) == best]
-            seconds = {voter: standings[voter].majority_seconds for voter in candidates if voter in standings}
-            near = min(seconds.values(), default=inf) * _NEAR_FACTOR + _NEAR_SECONDS
-            candidates = [voter for voter in candidates if seconds.get(voter, 0.0) <= near]
+        if recent := [voter for voter in fitness.caught_up() if voter in candidates]:
+            reports = {voter: fitness.report_of(voter) for voter in recent}
+            candidates = _least(recent, lambda voter: bool(fitness.obstacle(voter)))
+            candidates = _least(candidates, lambda voter: 2 * reports[voter].trouble + (not reports[voter].fit))
+            fastest = min(reports[voter].backlog_seconds for voter in candidates)
+            candidates = _least([voter for voter in candidates if not fitness.is_slower(voter, fastest)], self._rank)
+            seconds = [reports[voter].majority_seconds for voter in candidates if voter in self._reports]
+            near = min(seconds, default=inf) * _NEAR_FACTOR + _NEAR_SECONDS
+            candidates = [voter for voter in candidates if reports[voter].majority_seconds <= near]
         return max(candidates, key=lambda voter: (progress[voter].match, voter), default="")
 
     def _rank(self, member: NodeId) -> int:
         hello = self._replica.peers.identities.get(member)
         return rank(hello.zone if hello is not None else "", self._replica.settings.leader_zones)
 
-    # returning to the preferred zones
+    @property
+    def _is_held(self) -> bool:
+        return any(report.holds and self._replica.answers(member) for member, report in self._reports.items())
+
+    # transfers that nobody has asked for
+
+    def _give_way_if_slow(self, now: float) -> None:
+        if now < self._may_give_way_at or self._is_held or not self._fitness.is_too_slow():
+            return
+        target = self.successor()
+        if target and not self._fitness.obstacle(target):
+            reached("a leader with a slow disk hands over")
+            self._may_give_way_at = now + _SHORT * self._replica.settings.stable_seconds
+            self._transfers.begin(target, "the disk is behind, and those of a majority are not", because_of_fault=True)
 
     def check(self, now: float, *, may_transfer: bool) -> None:
-        """Begin a transfer to a voter in a better zone, if one is ready. Called about twice a second."""
+        """Begin a transfer to a voter with a faster disk or in a better zone. Called about twice a second."""
         replica, node, settings = self._replica, self._replica.node, self._replica.settings
         if self._target and node.leader not in ("", self._target) and not node.transferring:
             self._note_failure()
+        if may_transfer and not node.transferring:
+            self._give_way_if_slow(now)
         own = rank(settings.zone, settings.leader_zones)
         if not own or node.role is not Role.LEADER:
             return
@@ -134,10 +152,10 @@ class Succession:
             self._configuration = replica.conf_index
             self._fit_since.clear()
         better = sorted(voter for voter in replica.peers.voters - {settings.node_id} if self._rank(voter) < own)
-        obstacles = {voter: self._obstacle(voter, status.progress[voter].match, now) for voter in better}
+        obstacles = {voter: self._obstacle(voter, now) for voter in better}
         self.obstacle = "; ".join(f"{voter} {obstacle}" for voter, obstacle in obstacles.items() if obstacle)
         target = self.best([voter for voter in better if not obstacles[voter]])
-        if better and any(standing.holds and replica.answers(member) for member, standing in self._standings.items()):
+        if better and self._is_held:
             reached("the leadership stays where an operator has put it")
             self.obstacle = "the leadership was transferred on request, and stays for a while"
             return
@@ -154,17 +172,19 @@ class Succession:
         self._setbacks[target] += 1
         self._fit_since.pop(target, None)
 
-    def _obstacle(self, voter: NodeId, match: int, now: float) -> str:
+    def _obstacle(self, voter: NodeId, now: float) -> str:
         """Return why the leadership does not go to this voter now, and note since when it is fit."""
-        replica, standing = self._replica, self._standings.get(voter)
+        replica, standing, obstacle = self._replica, self._reports.get(voter), self._fitness.obstacle(voter)
         since = self._fit_since.pop(voter, now)
-        if not replica.answers(voter) or voter in replica.node.lost_peers:
-            return "does not answer"
+        if voter not in self._fitness.answering():
+            return obstacle
         if replica.peers.identities[voter].leader_zones != replica.settings.leader_zones:
             reached("the leadership stays because nodes prefer different zones")
             return "has other --leaderZones"
         if standing is None or not standing.fit:
             return "is not ready to lead"
+        if standing.is_behind and obstacle:
+            return obstacle
         self._fit_since[voter] = since
         doublings = min(max(self._setbacks[voter] - 1, 0), _MAX_DOUBLINGS)
         wait = replica.settings.stable_seconds * (1 << doublings)
@@ -172,4 +192,4 @@ class Succession:
             if doublings:
                 reached("a node that has often lost the leadership waits longer for it")
             return f"has been fit for {now - since:.0f} s, and gets the leadership after {wait:g} s"
-        return "" if self._lags.is_recent(match) else "has not caught up"
+        return obstacle

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from math import inf
 
 from elastickv.errors import Fault, KvError
 from elastickv.raft.types import Role
@@ -35,8 +36,8 @@ class Leadership(Operations):
             target = self._find(node_id, address)
             if target is None:
                 raise KvError(Fault.NOT_FOUND, f"{node_id or address} is not a member")
-            reason = self._unsuitable(target, max_lag)
-            if reason:
+            await self._wait_until_fit(target, timeout)
+            if reason := self._unsuitable(target, max_lag):
                 raise KvError(Fault.CONFLICT, reason)
         else:
             target = self._choose(candidates, max_lag)
@@ -50,6 +51,15 @@ class Leadership(Operations):
                 return member.id
         return None
 
+    async def _wait_until_fit(self, target: str, timeout: float | None) -> None:
+        """Give a voter that answers a moment. It may just have started, or this node may just have been elected."""
+        replica, fitness = self._replica, self._group.fitness
+        seconds = min(replica.settings.election_timeout, inf if timeout is None else timeout / 2)
+        deadline = replica.clock.monotonic() + seconds
+        while target in fitness.answering() and fitness.obstacle(target) and replica.clock.monotonic() < deadline:
+            await asyncio.sleep(replica.settings.tick_interval)
+            self._require_leader()
+
     def _unsuitable(self, target: str, max_lag: int | None) -> str:
         """Return why the member cannot become the leader; empty when it can."""
         replica = self._replica
@@ -57,16 +67,21 @@ class Leadership(Operations):
             return ""
         if target not in replica.peers.voters:
             return f"{target} is a learner and cannot be the leader"
-        status = replica.node.status()
-        progress = status.progress.get(target)
-        if progress is None or not replica.answers(target):
-            return f"{target} does not answer"
-        if reason := self._group.stragglers.reasons.get(target):
+        if replica.answers(target) and (reason := self._group.stragglers.reasons.get(target)):
             return f"{target} cannot catch up: {reason}"
+        if lags := self._exceeds(target, max_lag):
+            return lags
+        obstacle = self._group.fitness.obstacle(target)
+        return obstacle and f"{target} {obstacle}"
+
+    def _exceeds(self, target: str, max_lag: int | None) -> str:
+        """Return by how much a voter that answers exceeds the caller's limit; empty if it does not."""
+        status = self._replica.node.status()
+        progress = status.progress.get(target)
+        if max_lag is None or progress is None or not self._replica.answers(target):
+            return ""
         lag = status.last_index - progress.match
-        if max_lag is not None and lag > max_lag:
-            return f"{target} lags {lag} entries behind, more than {max_lag}"
-        return ""
+        return f"{target} lags {lag} entries behind, more than {max_lag}" if lag > max_lag else ""
 
     def _choose(self, candidates: Sequence[tuple[str, str]], max_lag: int | None) -> str:
         replica = self._replica
@@ -84,7 +99,9 @@ class Leadership(Operations):
                 else:
                     return target
             raise KvError(Fault.CONFLICT, "no candidate can become the leader: " + "; ".join(reasons))
-        suitable = [voter for voter in replica.peers.voters if voter != own and not self._unsuitable(voter, max_lag)]
+        # This node is about to stop. So the best voter is better than an election, even if it is not fit.
+        stuck, answering = self._group.stragglers.reasons, self._group.fitness.answering()
+        suitable = [voter for voter in answering if voter not in stuck and not self._exceeds(voter, max_lag)]
         if not suitable:
             raise KvError(Fault.CONFLICT, "no other voter can become the leader")
         return self._group.succession.best(suitable)

@@ -1,52 +1,58 @@
-"""Lets a follower that catches up take entries only as fast as it can flush their changes.
+"""Lets a follower take entries only as fast as it can flush their changes.
 
-It receives and applies a long log much faster than it writes a state that is not cached, and would run out of memory.
-So while too much is unflushed, it drops the appends whose entries are all committed. For Raft they are lost messages,
-and the leader sends them again after each heartbeat. Entries that wait for their commit are always taken.
+A follower writes and applies its log much faster than it writes a state that is not cached, and would run out of
+memory. So while its backlog is full (`disk.backlog`), it drops the appends that have new entries, and falls behind. For
+Raft they are lost messages, and the leader sends them again after each heartbeat.
+
+Entries that wait for their commit are taken for longer, until the memory for unflushed changes is almost used up. If
+the commit needs this follower, the leader has slowed down by then (`runtime.throttle`), and no write has to time out.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-from math import inf
-from typing import Final
+from collections import deque
 
 from elastickv.marks import reached
 from elastickv.raft.types import Message
-from elastickv.runtime.disk.flushing import Flusher
+from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.replica import Replica
-from elastickv.thresholds import THRESHOLDS
-
-SIGN_OF_LIFE_SECONDS: Final = 2.0
-"""A flush may take minutes. While it advances, one entry is taken this often, so that the leader sees progress."""
 
 
 class Backpressure:
-    def __init__(self, replica: Replica, flushing: Flusher, most_unflushed_bytes: int) -> None:
+    def __init__(self, replica: Replica, backlog: Backlog) -> None:
         self._replica = replica
-        self._flushing = flushing
-        self._most_unflushed_bytes = most_unflushed_bytes
-        self._taken_at = -inf
-        self._commits = 0
-        """`Flusher.commits` when the last single entry was taken."""
+        self._backlog = backlog
+        self._unapplied: deque[tuple[int, int]] = deque()
+        """The last index and the size of each append that was taken, and is not applied yet."""
+        self._unapplied_bytes = 0
 
-    def admit(self, append: Message, now: float) -> Message | None:
-        """Return what the Raft core gets of an append with committed entries."""
-        replica = self._replica
-        known = replica.node.last_index - append.index
-        unflushed_bytes = replica.view.unflushed_bytes
-        most_bytes = min(self._most_unflushed_bytes, THRESHOLDS.unflushed_backlog_bytes)
-        if unflushed_bytes < most_bytes or not 0 <= known < len(append.entries):
-            return append
-        if replica.awaits_snapshot or replica.node.cramped:
-            return append  # no flush will come, and the core answers with a request for the snapshot
-        self._flushing.hurry()
-        if (
-            now - self._taken_at >= SIGN_OF_LIFE_SECONDS
-            and self._flushing.commits > self._commits
-            and unflushed_bytes < 2 * most_bytes
-        ):
-            self._taken_at, self._commits = now, self._flushing.commits
-            return replace(append, entries=append.entries[: known + 1])
-        reached("a follower drops committed entries until it has flushed")
-        return None
+    def admits(self, append: Message) -> bool:
+        """Return whether the Raft core may get this append."""
+        replica, entries = self._replica, append.entries
+        node, applied_index = replica.node, replica.machine.index
+        if not 0 <= node.last_index - append.index < len(entries) or replica.awaits_snapshot or node.cramped:
+            return True  # the core takes no new entry from it
+        while self._unapplied and self._unapplied[0][0] <= applied_index:
+            self._unapplied_bytes -= self._unapplied.popleft()[1]
+        last_index = append.index + len(entries)
+        # Uncommitted entries alone never cause a drop, because their commit may need this append.
+        gets_room = node.commit > applied_index or self._backlog.is_behind
+        if gets_room and self._is_full(last_index <= append.commit):
+            reached("a follower drops entries until it has flushed")
+            return False
+        if not self._unapplied or self._unapplied[-1][0] < last_index:
+            size_bytes = sum([len(entry.data) for entry in entries])
+            self._unapplied.append((last_index, size_bytes))
+            self._unapplied_bytes += size_bytes
+        return True
+
+    def _is_full(self, for_committed: bool) -> bool:
+        view, backlog = self._replica.view, self._backlog
+        # Small changes take several times as much memory as log.
+        layer = view.applied if view.applied.logged_bytes or view.frozen is None else view.frozen
+        expected = self._unapplied_bytes
+        if layer.logged_bytes:
+            expected = expected * layer.size_bytes // layer.logged_bytes
+        if backlog.size_bytes + expected < backlog.full_bytes:
+            return False
+        return for_committed or view.unflushed_bytes + expected >= 2 * backlog.full_bytes

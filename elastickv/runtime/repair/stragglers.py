@@ -6,6 +6,7 @@ Such a member runs and may look healthy, but it does not help to commit entries.
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 
 from elastickv.problems import Code, Problem
 from elastickv.raft.types import NodeId, Role
@@ -19,7 +20,9 @@ STALL_SECONDS = 10.0
 
 
 class Stragglers:
-    def __init__(self, replica: Replica, snapshots: Snapshots) -> None:
+    def __init__(self, replica: Replica, snapshots: Snapshots, is_behind: Callable[[NodeId], bool]) -> None:
+        """`is_behind` tells whether a member has reported that its disk is behind."""
+        self._is_behind = is_behind
         self._replica = replica
         self._snapshots = snapshots
         self.reasons: dict[NodeId, Problem] = {}
@@ -55,7 +58,8 @@ class Stragglers:
             elif now - since >= STALL_SECONDS:
                 what = "acknowledged no entry" if answers else "not answered the leader"
                 code = Code.NOT_ACKNOWLEDGING if answers else Code.NOT_ANSWERING
-                reasons[peer] = Problem(code, f"it has {what} for {now - since:.0f} s")
+                cause = ", because its disk is behind" if answers and self._is_behind(peer) else ""
+                reasons[peer] = Problem(code, f"it has {what} for {now - since:.0f} s{cause}")
             if peer in reasons and peer not in self.reasons:
                 _log.warning("%s cannot catch up: %s", peer, reasons[peer])
         self._seen, self.reasons = seen, reasons

@@ -13,7 +13,7 @@ import re
 import secrets
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -40,7 +40,7 @@ from elastickv.storage.codec import Corruption, decode_conf_change
 from elastickv.storage.data_dir import IDENTITY, DataDirectory, DataDirectoryError, has_data
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.durable import make_directory, remove_tree, rename
-from elastickv.storage.engine import Applied, Engine, WriteBatch
+from elastickv.storage.engine import Applied, Engine, ErasingStep, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.lmdb_long_scans import long_scans
@@ -132,7 +132,8 @@ def _write_backup(reader: BackupReader, engine: LmdbEngine, work: Work) -> None:
     on the same disk may have to wait for one of them."""
     work.begin_step("restoring", reader.size_bytes)
     with ThreadPoolExecutor(1, "restore") as writer:
-        written = writer.submit(engine.write, WriteBatch(Applied(), format_version=reader.header.format_version))
+        first = WriteBatch(Applied(), format_version=reader.header.format_version)
+        written: Future[object] = writer.submit(engine.write, first)
         pairs: list[tuple[bytes, bytes]] = []
         done_bytes = 0
         for block in reader.blocks():
@@ -378,7 +379,7 @@ def discard_damaged(path: Path) -> int:
         rename(draft / DATA_FILE, place / DATA_FILE)
         remove_tree(draft)
         damage.record(place, "")
-        return max(0, int(state.record_count) - kept)
+        return max(0, int(state.record_count) - state.skipped - kept)
 
 
 def recover(path: Path, address: str) -> Contents:
@@ -422,13 +423,17 @@ def _configuration(state: ConfState, entries: Iterable[Entry]) -> ConfState:
     return state
 
 
-def apply(engine: Engine, mark: Applied, entries: Sequence[Entry]) -> Applied:
+def apply(engine: LmdbEngine, mark: Applied, entries: Sequence[Entry]) -> Applied:
     """Write the changes of log entries to the state."""
     changes = Layer()
     merge_entries(changes, entries)
     last = entries[-1]
     mark = replace(mark, index=last.index, term=last.term, conf_state=_configuration(mark.conf_state, entries))
-    engine.write(WriteBatch(mark, changes.puts, changes.ranges))
+    ranges, step = changes.ranges, ErasingStep(THRESHOLDS.erased_records)
+    while ranges or engine.must_erase:
+        ranges = engine.write(WriteBatch(engine.applied(), ranges=ranges, erasing=step))
+        engine.refresh()
+    engine.write(WriteBatch(mark, changes.puts))
     return mark
 
 

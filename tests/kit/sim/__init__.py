@@ -34,6 +34,7 @@ cluster must become healthy within a limited time, and the history of the reques
     links       runs with lasting faults of the network, in which ready nodes must serve every kind of request
     founding    runs in which several nodes want to create the cluster
     cold        runs whose data are not cached, in which the leader must stay and no event loop may pause for long
+    majority    runs with large deletions and unequal disks, in which memory is bounded and a majority stays ready
     short_run   what these runs have in common
     thresholds  draws the sizes and durations that select other paths through the code
     coverage    the marks and commands that seeds should reach

@@ -49,6 +49,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--search", dest="kind", action="store_const", const="search", help="test search indexes")
     kinds.add_argument("--pressure", dest="kind", action="store_const", const="pressure", help="test lasting loads")
     kinds.add_argument("--cold", dest="kind", action="store_const", const="cold", help="test a slow disk")
+    kinds.add_argument("--majority", dest="kind", action="store_const", const="majority", help="test unequal disks")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if IS_COMPILED and options.kind in ("failing", "search"):

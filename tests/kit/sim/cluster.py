@@ -184,6 +184,9 @@ class Cluster:
             self.upgrades.added(self.nodes[id])
         return self.nodes[id]
 
+    def disk_of(self, node: SimNode) -> SlowDisk:
+        return self.slow_disk.of_node(self.seed, node.id)
+
     def leader(self) -> SimNode | None:
         """Return the leader with the highest term, as an operator would determine it."""
         leading = [node for node in self.nodes.values() if node.up and node.leading]

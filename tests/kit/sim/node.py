@@ -39,6 +39,7 @@ from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.durable import disk_error
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment, WriteTransaction
+from elastickv.storage.lmdb_file import DATA
 from elastickv.storage.log_segment import Record
 from tests.kit.sim.front_end import port_of
 from tests.kit.sim.loop import NodeClock, NodeLoop
@@ -256,7 +257,7 @@ class SimNode:
         cluster.note(self.id, "start", self.life)
         self.threads = SimThreads(cluster.world, rng, profile.disk_seconds)
         self.loop = NodeLoop(self.id, cluster.world, self.clock, rng, self.threads, cluster.streams)
-        self.page_cache = cluster.slow_disk and PageCache(self, cluster.slow_disk)
+        self.page_cache = cluster.slow_disk and PageCache(self, cluster.disk_of(self))
         cluster.processes.append(self.loop)
         cluster.threads.append(self.threads)
         with self.loop.inside():
@@ -386,15 +387,24 @@ class SimNode:
         return self.cluster.tight_disks and message.snapshot.conf_state.format_version >= 2
 
     def limit_disk(self, environment: LmdbEnvironment) -> None:
-        """Let writes of this environment fail while the disk is full."""
+        """Let writes of this environment fail while the disk is full, and take the time of a slow disk."""
         transact = environment.transact
+
+        def charged(body: Callable[[WriteTransaction], T]) -> T:
+            def counted(transaction: WriteTransaction) -> tuple[T, int]:
+                before = transaction.stat(environment.handle(DATA))["entries"]
+                return body(transaction), max(before - transaction.stat(environment.handle(DATA))["entries"], 0)
+
+            result, removed_records = transact(counted)
+            self.page_cache.charge_commit(removed_records, self.group.flushing.writing_keys)
+            return result
 
         def limited(body: Callable[[WriteTransaction], T]) -> T:
             if self.disk_full and self.running:
                 self.refused_at = self.cluster.world.now
                 raise disk_error("a write", errno.ENOSPC)
             self.threads.wait_while_hung()
-            return transact(body)
+            return charged(body) if self.page_cache and isinstance(getcurrent(), SimThread) else transact(body)
 
         environment.transact = limited
 

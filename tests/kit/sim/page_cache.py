@@ -1,17 +1,19 @@
 """A page cache before the engine of a simulated node, and a slow disk beneath it.
 
 Each record is a page of its own, and the lookup of a missing key needs the page of the next record. The seed chooses
-the pages that are always cached. Any other page is cached from its load until it has not been used for a while.
+the pages that are always cached. Any other page is cached from its load until it has not been used for a while, or
+the cache is full. Each node has a disk and a cache of its own (`SlowDisk.of_node`).
 
 A page loader that reads a page waits for the disk. If the event loop reads a page that is not cached, the whole loop
-waits (`NodeClock.block`). The reads of the simulation's own checks cost nothing, and change nothing.
+waits (`NodeClock.block`). The reads of the simulation's own checks cost nothing, and change nothing. A
+commit waits for the disk once for each record that it has removed, and for each key if writes are limited.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from random import Random
 from typing import TYPE_CHECKING
@@ -37,7 +39,18 @@ class SlowDisk:
     kept_seconds: float
     """Any other page is evicted when it has not been used for this long."""
     latency_seconds: float
-    reads_per_second: int
+    reads_per_second: float
+    writes_per_second: float = inf
+    cache_pages: float = inf
+
+    def of_node(self, seed: int, id: str) -> SlowDisk:
+        rng = Random(f"slow disk/{seed}/{id}")
+        return replace(
+            self,
+            reads_per_second=self.reads_per_second / rng.choice([1, 1, 3, 10]),
+            writes_per_second=rng.choice([inf, inf, 3000, 300]),
+            cache_pages=rng.choice([inf, inf, 200, 20]),
+        )
 
 
 def draw_slow_disk(seed: int) -> SlowDisk | None:
@@ -89,7 +102,7 @@ class PageCache:
         if not self.has(page):
             self.loads += 1
             self._threads.sleep(self._end_of_read(self._world.now) - self._world.now)
-        self._used_at[page] = self._world.now
+        self._use(page, self._world.now)
 
     def touch(self, page: bytes) -> None:
         if not self._loop.is_in_turn:
@@ -97,7 +110,20 @@ class PageCache:
         if not self.has(page):
             self.faults += 1
             self._clock.block(self._end_of_read(self._clock.unblocked_at))
-        self._used_at[page] = self._clock.unblocked_at
+        self._use(page, self._clock.unblocked_at)
+
+    def _use(self, page: bytes, now: float) -> None:
+        self._used_at.pop(page, None)
+        self._used_at[page] = now
+        if len(self._used_at) > self._disk.cache_pages:
+            del self._used_at[next(iter(self._used_at))]
+
+    def charge_commit(self, removed_records: int, written_keys: int) -> None:
+        """Let the thread wait that has made a commit."""
+        disk = self._disk
+        reads = removed_records * (1 - disk.cached_share)
+        if seconds := reads / disk.reads_per_second + written_keys / disk.writes_per_second:
+            self._threads.sleep(seconds)
 
     def _end_of_read(self, begin: float) -> float:
         """Queue a read behind the earlier ones."""

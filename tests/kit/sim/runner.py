@@ -23,6 +23,7 @@ from tests.kit.sim.failing.cluster import FailingCluster
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
 from tests.kit.sim.links.cluster import LinksCluster
+from tests.kit.sim.majority import MajorityCluster
 from tests.kit.sim.page_cache import draw_slow_disk
 from tests.kit.sim.pressure.cluster import PressureCluster
 from tests.kit.sim.search.clusters import search_cluster
@@ -41,6 +42,7 @@ KINDS = {
     "search": search_cluster,
     "pressure": PressureCluster,
     "cold": ColdCluster,
+    "majority": MajorityCluster,
 }
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""
@@ -69,7 +71,7 @@ def build(seed: int, kind: str = "") -> Cluster:
         cluster = Cluster(seed, voters=voters, seconds=SECONDS, upgrades=seed % 3 == 0, zones=zones)
     else:
         cluster = KINDS[kind](seed)
-        if kind not in ("links", "cold"):  # their checks need a leader that stays
+        if kind not in ("links", "cold", "majority"):  # their checks need a leader that stays
             cluster.zones = replace(zones, learners=0)
     cluster.slow_disk = cluster.slow_disk or draw_slow_disk(seed)
     return cluster

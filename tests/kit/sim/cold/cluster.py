@@ -70,6 +70,11 @@ class ColdCluster(ShortRun):
     def settings(self):
         return f"{super().settings()}\n{type(self.load).__name__}"
 
+    def disk_of(self, node):
+        """Each disk has a speed of its own, within the bounds that a pause allows."""
+        factor = Random(f"cold/{self.seed}/{node.id}").choice([1, 1, 3])
+        return replace(self.slow_disk, reads_per_second=factor * self.slow_disk.reads_per_second)
+
     def started(self, node):
         node.loop.call_soon(node.process.grpc.scheduler.start)  # the simulation does not start the gRPC server
 

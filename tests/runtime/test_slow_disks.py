@@ -1,0 +1,201 @@
+"""Every node bounds its unflushed changes, writes follow the majority, and only a fit node gets the leadership."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from itertools import count
+from math import inf
+from types import SimpleNamespace
+
+import pytest
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.layers import Layer
+from elastickv.problems import Code
+from elastickv.runtime.disk.backlog import Backlog
+from elastickv.runtime.settings import GroupSettings
+from tests.kit.clusters.group_cluster import cluster
+from tests.kit.eventually import eventually
+from tests.kit.fakes.slow_flushes import SlowFlushes
+
+KIB = 1 << 10
+LIMIT = 256 * KIB
+NUMBERS = count()
+
+
+@asynccontextmanager
+async def three(path):
+    """n1 leads."""
+    async with cluster(path, memtable_bytes=LIMIT // 8, max_append_bytes=8 * KIB, flush_chunk_keys=4) as nodes:
+        await nodes.start_steady()
+        await nodes.converged()
+        yield nodes, *nodes.running.values()
+
+
+async def write(node):
+    await node.store.execute(lambda view: view.put(b"%d" % next(NUMBERS), bytes(2 * KIB)))
+
+
+async def write_until_slowed(leader):
+    """Write as a client does, which waits while the view is overloaded."""
+    for _ in range(1000):
+        if leader.store.view.overloaded:
+            return
+        await write(leader)
+        await asyncio.sleep(0.005)
+    pytest.fail("the writes never wait")
+
+
+def with_backlog_of(seconds, node):
+    backlog = node.group.flushing.backlog
+    backlog._measured_bytes, backlog._measured_seconds = backlog.size_bytes, seconds
+
+
+async def test_a_follower_that_cannot_flush_falls_behind_says_so_and_slows_nobody(tmp_path):
+    async with three(tmp_path) as (nodes, n1, _, n3):
+        with SlowFlushes(n3):
+            for _ in range(300):
+                await write(n1)
+                await asyncio.sleep(0.002)
+            assert LIMIT // 4 <= n3.store.view.unflushed_bytes <= LIMIT
+            assert n3.group.replica.node.last_index < n1.group.replica.node.last_index - 100
+            await eventually(lambda: n1.group.executor.credit_bytes == inf)
+            assert n1.group.fitness.is_behind("n3")
+            n3.group.flushing.backlog._behind_since -= 10
+            await eventually(lambda: n3.control.status().facts["warning_codes"] == [Code.DISK_BEHIND])
+            assert str(tmp_path / "n3" / "state") in n3.control.status().facts["warnings"][0]
+        await nodes.converged()
+        await eventually(lambda: not n3.group.flushing.backlog.is_behind)
+        n3.group.flushing.backlog._behind_at -= 10
+        await eventually(lambda: not n3.control.status().facts["warnings"])
+
+
+@pytest.mark.parametrize("slow_ones", [("n1",), ("n2", "n3")])
+async def test_writes_wait_for_the_leader_and_for_a_majority_and_go_on_with_each_commit(tmp_path, slow_ones):
+    async with three(tmp_path) as (nodes, n1, *_):
+        slow = [nodes.running[name] for name in slow_ones]
+        with SlowFlushes(slow[0]) as flushes, SlowFlushes(slow[-1]) if slow[1:] else flushes:
+            await write_until_slowed(n1)
+            assert all(LIMIT // 4 < node.store.view.unflushed_bytes < LIMIT for node in slow)
+            before = slow[0].group.flushing.backlog.size_bytes, slow[0].group.flushing.flushes
+            await flushes.allow_one()
+            assert slow[0].group.flushing.backlog.size_bytes < before[0]
+            assert slow[0].group.flushing.flushes == before[1]
+        await eventually(lambda: not n1.store.view.overloaded and n1.group.executor.credit_bytes == inf)
+
+
+async def test_a_leader_that_cannot_take_writes_says_why(tmp_path, monkeypatch, caplog):
+    async with three(tmp_path) as (nodes, n1, n2, _):
+        await nodes.stop("n3")
+        with SlowFlushes(n2):
+            await nodes.put(b"large", bytes(LIMIT // 2))
+            await eventually(lambda: n1.store.view.overloaded)
+            monkeypatch.setattr(GroupSettings, "slow_disk_seconds", 0.1)
+            await eventually(lambda: not n1.store.accepts_writes)
+            assert not n1.store.view.overloaded
+            with pytest.raises(KvError, match="the disk of n2 has made no room for further writes") as raised:
+                await write(n1)
+            assert (raised.value.fault, raised.value.code) == (Fault.OVERLOAD, Code.DISK_BEHIND)
+            assert "writes are refused: disk behind: the disk of n2" in caplog.text
+            monkeypatch.undo()
+        await eventually(lambda: n1.store.accepts_writes)
+        await write(n1)
+
+
+@pytest.mark.parametrize("slow_one", ["n2", "n3"])
+async def test_no_transfer_goes_to_a_follower_that_has_the_whole_log_but_is_far_behind_with_its_state(
+    tmp_path, slow_one
+):
+    async with three(tmp_path) as (nodes, n1, *_):
+        slow = nodes.running[slow_one]
+        with SlowFlushes(slow):
+            while not slow.group.flushing.backlog.is_behind:
+                await write(n1)
+            await nodes.converged()
+            with_backlog_of(360, slow)
+            await eventually(lambda: n1.group.fitness.report_of(slow_one).backlog_seconds > 300)
+            with pytest.raises(KvError, match=f"{slow_one} has a disk that is behind, and needs 3.. s"):
+                await n1.control.transfer_leadership(slow_one, timeout=0.2)
+            assert n1.control.status().facts["successor"] not in ("", slow_one)
+            await n1.control.transfer_leadership()
+            assert await nodes.leader() not in (n1, slow)
+
+
+async def test_a_follower_whose_disk_all_writes_wait_for_anyway_is_fit(tmp_path):
+    async with three(tmp_path) as (nodes, n1, n2, n3):
+        with SlowFlushes(n2), SlowFlushes(n3):
+            await write_until_slowed(n1)
+            await nodes.converged()
+            with_backlog_of(100, n2)
+            with_backlog_of(150, n3)
+            await eventually(lambda: all(report.backlog_seconds > 90 for report in n1.group.fitness.reports.values()))
+            await n1.control.transfer_leadership("n3")
+
+
+@pytest.mark.parametrize(("others", "hands_over"), [((), True), (("n3",), False)], ids=["alone", "with a follower"])
+async def test_a_leader_with_a_slow_disk_hands_over_only_to_a_faster_majority(tmp_path, others, hands_over):
+    async with three(tmp_path) as (nodes, n1, *_):
+        slow = [n1, *map(nodes.running.get, others)]
+        with SlowFlushes(n1) as flushes, SlowFlushes(slow[-1]) if others else flushes:
+            await write_until_slowed(n1)
+            await nodes.converged()
+            for node in reversed(slow):
+                with_backlog_of(360, node)
+                await asyncio.sleep(0.2 * len(others))
+            n1.group.succession.check(n1.group.replica.clock.monotonic(), may_transfer=True)
+            assert bool(n1.group.replica.node.transferring) is hands_over
+
+
+async def test_a_leader_whose_disk_is_broken_stays_if_the_others_are_no_better_off(tmp_path):
+    async with three(tmp_path) as (_, n1, n2, n3):
+        for node in (n2, n3, n1):
+            if node is n1:
+                await eventually(lambda: [report.trouble for report in n1.group.fitness.reports.values()] == [2, 2])
+            node.group.flushing.check_space = lambda: None
+            node.group.reserve._refuse_data("as the test says", broken=True)
+        n1.group.disk_faults.tick(n1.group.replica.clock.monotonic(), serving=True)
+        assert not n1.group.replica.node.transferring
+
+
+@pytest.mark.parametrize(("keys", "is_stalled"), [(0, True), (4096, False)])
+async def test_a_long_commit_of_many_keys_is_no_stall(tmp_path, keys, is_stalled):
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start()
+        group = (await nodes.leader()).group
+        now = group.replica.clock.monotonic()
+        group.flushing.writing_since, group.flushing.writing_keys = now, keys
+        group.disk_faults._check_writes(now + 41)  # 4,096 pages on a disk with 100 writes a second
+        assert bool(group.disk_faults.stalled) is is_stalled
+        group.flushing.writing_since = None
+
+
+async def test_the_changes_of_a_flush_that_has_failed_still_count(tmp_path):
+    async with cluster(tmp_path, 1, flush_interval=1000) as nodes:
+        await nodes.start()
+        node = await nodes.leader()
+
+        async def refuse(_):
+            raise KvError(Fault.DISK_FULL, "as the test says")
+
+        node.group.flushing._fetch_pages = refuse
+        for writes in range(1, 4):
+            await write(node)
+            with pytest.raises(KvError):
+                await node.group.flushing.flush()
+            assert node.store.view.unflushed_bytes > writes * 2 * KIB
+        del node.group.flushing._fetch_pages
+
+
+def test_writers_get_room_during_a_commit_of_any_length_and_never_reach_the_limit():
+    view = SimpleNamespace(applied=Layer(), frozen=None)
+    backlog = Backlog(
+        SimpleNamespace(
+            clock=SimpleNamespace(monotonic=int), view=view, settings=SimpleNamespace(memtable_bytes=8 << 20)
+        )
+    )
+    view.applied.size_bytes = backlog.behind_bytes
+    assert backlog.bytes_per_second == inf
+    view.applied.size_bytes += 1
+    for _ in range(30 * 50):
+        view.applied.size_bytes += int(backlog.bytes_per_second / 50)
+    assert not backlog.is_full
+    assert backlog.bytes_per_second > 10 * KIB
