@@ -1,4 +1,4 @@
-"""Clients that overwrite random keys at a fixed rate."""
+"""Clients that overwrite random keys at a fixed rate, or as fast as they may."""
 
 from __future__ import annotations
 
@@ -24,17 +24,23 @@ class Writes:
     waits: list[float] = field(default_factory=list)
     """The seconds of each acknowledged write."""
     errors: list[str] = field(default_factory=list)
+    open_since: dict[int, float] = field(default_factory=dict)
+    """When the writes began that have no reply yet, by their threads."""
+
+    def longest_open_wait(self) -> float:
+        now = time.monotonic()
+        return now - min(self.open_since.copy().values(), default=now)
 
 
-def _client(address: str, write: Write, interval: float, writes: Writes, done: threading.Event) -> None:
+def _client(address: str, write: Write, interval: float, pause: float, writes: Writes, done: threading.Event) -> None:
     rng, (host, port) = Random(), address.split(":")
     due = time.monotonic() + rng.random() * interval
     try:
         with socket.create_connection((host, int(port)), timeout=120) as connection, connection.makefile("rb") as file:
-            while not done.wait(max(0.0, due - time.monotonic())):
-                began = time.monotonic()
+            while not done.wait(max(pause, due - time.monotonic())):
+                began = writes.open_since[threading.get_ident()] = time.monotonic()
                 due = max(due, began - _CATCH_UP_SECONDS)
-                count = 1 + int(max(0.0, began - due) / interval)
+                count = 1 + int(max(0.0, began - due) / interval) if interval else 1
                 connection.sendall(b"".join([hiredis.pack_command((b"SET", *write(rng))) for _ in range(count)]))
                 for _ in range(count):
                     if (reply := file.readline()) == b"+OK\r\n":
@@ -44,16 +50,20 @@ def _client(address: str, write: Write, interval: float, writes: Writes, done: t
                     else:
                         raise ConnectionResetError("the node has closed the connection")
                 due += count * interval
+                del writes.open_since[threading.get_ident()]
     except OSError as error:
         writes.errors.append(str(error))
 
 
 @contextmanager
-def writing(address: str, write: Write, per_second: float) -> Iterator[Writes]:
+def writing(
+    address: str, write: Write, per_second: float, connections: int = _CONNECTIONS, pause: float = 0.0
+) -> Iterator[Writes]:
+    """With an infinite rate, each client sends its next write a `pause` after the last reply."""
     writes, done = Writes(), threading.Event()
     threads = [
-        threading.Thread(target=_client, args=(address, write, _CONNECTIONS / per_second, writes, done))
-        for _ in range(_CONNECTIONS if per_second else 0)
+        threading.Thread(target=_client, args=(address, write, connections / per_second, pause, writes, done))
+        for _ in range(connections if per_second else 0)
     ]
     for thread in threads:
         thread.start()

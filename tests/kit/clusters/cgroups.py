@@ -48,9 +48,11 @@ def memory_cgroup(size: int) -> AbstractContextManager[Path]:
     return _cgroup(Path(f"/sys/fs/cgroup{Path(own['']).parent}"), {"memory.max": str(size)})
 
 
-def disk_cgroup(directory: Path, reads_per_second: int, bytes_per_second: int) -> AbstractContextManager[Path]:
-    """Limit the disk of this directory. Written bytes have a limit of their own, which applies to what the processes
-    sync, and not to what the kernel writes in the background."""
+def disk_cgroup(
+    directory: Path, reads_per_second: int, bytes_per_second: int, writes_per_second: int = 0
+) -> AbstractContextManager[Path]:
+    """Limit the disk of this directory. Writes have limits of their own, which apply to what the processes sync,
+    and not to what the kernel writes in the background."""
     own, number = _own_cgroups(), directory.stat().st_dev
     if "blkio" not in own:
         raise NoCgroup("a disk is limited with version 1 of cgroups, which this machine does not use")
@@ -59,6 +61,7 @@ def disk_cgroup(directory: Path, reads_per_second: int, bytes_per_second: int) -
         raise NoCgroup(f"{directory} is not on a block device")
     disk = ((device.parent if (device / "partition").exists() else device) / "dev").read_text().strip()
     limits = {"read_iops": reads_per_second, "read_bps": bytes_per_second, "write_bps": bytes_per_second}
+    limits["write_iops"] = writes_per_second  # 0 is no limit
     files = {f"blkio.throttle.{name}_device": f"{disk} {limit}" for name, limit in limits.items()}
     return _cgroup(Path(f"/sys/fs/cgroup/blkio{own['blkio']}"), files)
 

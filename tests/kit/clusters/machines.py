@@ -24,7 +24,8 @@ class DiskSpeed:
     """How long each read takes, however many are in progress (`delayed_disk`)."""
     reads_per_second: int = 0
     bytes_per_second: int = 0
-    """These two limits need version 1 of cgroups (`cgroups.disk_cgroup`)."""
+    writes_per_second: int = 0
+    """These three limits need version 1 of cgroups (`cgroups.disk_cgroup`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +72,9 @@ def machine(directory: Path, memory_bytes: int, speed: DiskSpeed) -> Iterator[Ma
             disk_use = partial(_use_of_device, device)
         groups = [stack.enter_context(cgroups.memory_cgroup(memory_bytes))]
         if speed.reads_per_second:
-            throttle = cgroups.disk_cgroup(directory, speed.reads_per_second, speed.bytes_per_second)
+            throttle = cgroups.disk_cgroup(
+                directory, speed.reads_per_second, speed.bytes_per_second, speed.writes_per_second
+            )
             groups.append(stack.enter_context(throttle))
             disk_use = partial(_use_by_cgroup, groups[-1])
         yield Machine(directory, cgroups.launcher(*groups), disk_use)

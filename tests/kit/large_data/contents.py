@@ -27,6 +27,7 @@ MEMBERS = 300
 ITEMS_IN_PARTITION = 10
 WORDS = 200
 JOB_BYTES = 16_000
+LONG_BYTES = 1280
 _PIPELINE_BYTES = 2 << 20
 
 
@@ -51,6 +52,10 @@ class Counts:
     """With values of 64 KB."""
     jobs: int = 0
     """In a queue of BullMQ, with JOB_BYTES each."""
+    long_entries: int = 0
+    """In each of two streams, with LONG_BYTES each."""
+    other_keys: int = 0
+    """Strings of LONG_BYTES in database 1."""
 
     def times(self, factor: float) -> Counts:
         scaled = {name: count and max(1, round(count * factor)) for name, count in asdict(self).items()}
@@ -139,6 +144,13 @@ def _commands(counts: Counts) -> Iterator[list[bytes | str]]:
         yield ["ZADD", f"zset:{number}", *(word for rank, one in enumerate(elements) for word in (str(rank), one))]
         for position, element in enumerate(elements, 1):
             yield ["XADD", f"stream:{number}", f"{position}-0", "element", element]
+    long_value = noise("long", LONG_BYTES)
+    for position in range(1, counts.long_entries + 1):
+        for number in range(2):
+            yield ["XADD", f"long-stream:{number}", f"{position}-0", "v", long_value]
+    yield ["SELECT", "1"]
+    for number in range(counts.other_keys):
+        yield ["SET", f"other:{number}", long_value]
 
 
 def _write_redis(node: Node, counts: Counts) -> None:
