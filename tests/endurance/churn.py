@@ -28,6 +28,7 @@ class Churn:
     def __init__(self, scene: Scene, clients: Clients, scans: Scans) -> None:
         self._scene, self._clients, self._scans = scene, clients, scans
         self._rng, self._rounds = scene.rng("churn"), count()
+        self._entries_left = scene.mixture.counts.long_entries
 
     @property
     def _client(self) -> Client:
@@ -56,6 +57,18 @@ class Churn:
             expect(f"{length} after {removal}", await self._client.redis(length, key, db=_DELETED_DB), 0)
             await self._client.redis("DEL", key, db=_DELETED_DB)
         self._scene.done["large deletions"] += 1
+
+    async def delete_cold_streams(self) -> None:
+        """Trim one long stream to a tenth, delete the other one, and then trim the rest."""
+        if not self._entries_left:
+            return
+        left = self._entries_left // 10 if self._entries_left > 10_000 else 0
+        await insist("XTRIM", lambda: self._client.redis("XTRIM", "long-stream:0", "MAXLEN", left))
+        await insist("DEL", lambda: self._client.redis("DEL", "long-stream:1"))
+        self._entries_left, first = left, self._scene.mixture.counts.long_entries - left + 1
+        entries = await insist("XRANGE", lambda: self._client.redis("XRANGE", "long-stream:0", "-", "+", "COUNT", 1))
+        expect("XRANGE after XTRIM", [name for name, _ in entries], [b"%d-0" % first] if left else [])
+        self._scene.done["deletions of cold streams"] += 1
 
     async def expire_keys(self) -> None:
         sets = [("SET", f"expiring:{number}", _FILLER, "PX", 500 + number) for number in range(1000)]

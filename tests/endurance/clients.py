@@ -62,7 +62,7 @@ def redis_failure(what: object, error: Exception) -> Exception:
     reply = text.rpartition("caused error: ")[2].lstrip("('\"")  # of a pipeline
     if "outcome unknown" in text:
         return OutcomeUnknown(text)
-    if "disk full" not in text and (certainly_had_no_effect(text) or certainly_had_no_effect(reply)):
+    if certainly_had_no_effect(text) or certainly_had_no_effect(reply):  # `Watch` judges whether a disk may be full
         return NotExecuted(text)
     return Finding(f"{what!r:.100} has the error {text}")
 

@@ -1,15 +1,33 @@
-"""Kills, stops and pauses one node after the other."""
+"""Kills, stops and pauses one node after the other, or fills its disk."""
 
 from __future__ import annotations
 
 import asyncio
+import os
+import shutil
 import time
 from contextlib import suppress
+from pathlib import Path
 
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.pb.raftadmin_pb2 import SnapshotRequest
+from tests.endurance.mixture import MB
 from tests.endurance.scene import PATIENCE_SECONDS, Finding, Harm, Scene
 from tests.kit.clusters.local_cluster import Node
+
+_KINDS = ("pause", "pause", "kill", "stop", "absence", "full disk")
+
+
+def _fill_disk(ballast: Path, left_bytes: int) -> None:
+    with ballast.open("wb") as file:
+        size, step = 0, 1 << 40
+        while step >= 4096:
+            with suppress(OSError):
+                if step <= shutil.disk_usage(ballast).free - left_bytes:
+                    os.posix_fallocate(file.fileno(), size, step)
+                    size += step
+                    continue
+            step //= 2
 
 
 class Faults:
@@ -24,8 +42,11 @@ class Faults:
             await asyncio.sleep(0.2)
             if scene.is_ending:
                 return
-        self._kinds = self._kinds or rng.sample(["pause", "pause", "pause", "kill", "stop", "absence"], 6)
+        self._kinds = self._kinds or rng.sample(_KINDS, len(_KINDS))
         kind, node, seconds = self._kinds.pop(), rng.choice(scene.cluster.nodes), rng.uniform(2, 7)
+        if kind == "full disk":
+            disks = zip(scene.cluster.nodes, scene.mixture.disks, strict=True)
+            node, seconds = next(node for node, disk in disks if disk.read_milliseconds), 3 * seconds
         harm = Harm(kind, node, node.id == scene.leader_id, time.monotonic())
         scene.harms.append(harm)
         scene.note(f"{kind} of the {'leader' if harm.hit_leader else 'follower'} {node.id} for {seconds:.1f} s")
@@ -38,8 +59,10 @@ class Faults:
         scene.done[f"{kind}s"] += 1
 
     async def _harm(self, harm: Harm, seconds: float) -> None:
-        node = harm.node
-        if harm.kind == "pause":
+        node, ballast = harm.node, harm.node.data_dir.with_name("ballast")
+        if harm.kind == "full disk":
+            await asyncio.to_thread(_fill_disk, ballast, self._rng.choice([0, 0, 20 * MB]))
+        elif harm.kind == "pause":
             node.pause()
         elif harm.kind in ("kill", "absence"):
             await asyncio.to_thread(node.kill)
@@ -49,7 +72,9 @@ class Faults:
         if harm.kind == "absence":
             await self._truncate_logs()
         harm.ended = time.monotonic()
-        if harm.kind == "pause":
+        if harm.kind == "full disk":
+            ballast.unlink()
+        elif harm.kind == "pause":
             node.resume()
         else:
             node.start(**self._scene.mixture.faults_of_machine())

@@ -13,8 +13,10 @@ _DISKS = (
     DiskSpeed(),
     DiskSpeed(reads_per_second=3000, bytes_per_second=125_000_000),
     DiskSpeed(reads_per_second=6000, bytes_per_second=250_000_000),
-    DiskSpeed(read_milliseconds=1),
+    DiskSpeed(reads_per_second=1000, bytes_per_second=42_000_000, writes_per_second=1000),
 )
+_OWN_FILE_SYSTEMS = (DiskSpeed(read_milliseconds=1), DiskSpeed(read_milliseconds=1), DiskSpeed(read_milliseconds=4))
+"""One node has such a disk, which the trial can fill."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +40,7 @@ class Mixture:
         return cls(
             seed,
             memory_mb=(576, 384, 768, 512)[seed % 4],
-            disks=tuple(rng.sample(_DISKS, 3)),
+            disks=tuple(rng.sample([*rng.sample(_DISKS, 2), rng.choice(_OWN_FILE_SYSTEMS)], 3)),
             has_tls=seed % 5 != 4,
             switch_seconds=rng.choice([5e-6, 2e-5, 1e-4]),
             compared_ranges=rng.choice([1024, 8192]),
@@ -49,9 +51,13 @@ class Mixture:
 
     @property
     def counts(self) -> Counts:
-        """The database file is about 1.4 times the memory, and three times the page cache."""
+        """The database file is about 1.4 times the memory, and three times the page cache.
+
+        Each long stream has a fifth of the size of the memory, and `Churn` deletes them and the other keys."""
         return Counts(
-            lasting_values=370 * self.memory_mb,
+            lasting_values=250 * self.memory_mb,
+            long_entries=150 * self.memory_mb,
+            other_keys=50 * self.memory_mb,
             expiring_values=2000,
             small_keys=20_000,
             large_hashes=20,

@@ -33,6 +33,7 @@ REQUIRED = (
     *("scans", "overwritten values", "writes without a reply", "writes that were given up"),
     *("large deletions", "expiry", "filled search indexes", "filled table indexes", "deleted raw batches"),
     *("compared MB", "backups", "archived backups", "defrags", "snapshots", "kills", "pauses"),
+    *("deletions of cold streams", "full disks"),
 )
 """A trial goes on until each of these has succeeded, so that it cannot pass by doing nothing."""
 
@@ -94,6 +95,7 @@ async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
             *[(partial(leavers.step, HASTY_SECONDS), 0.05)] * 6,
             (overwrites.step, 0.1),
             (churn.delete_large_key, 5),
+            (churn.delete_cold_streams, 60),
             (churn.expire_keys, 4),
             (churn.fill_search_index, 5),
             (churn.fill_table_index, 5),

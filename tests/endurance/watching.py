@@ -19,6 +19,7 @@ _ELECTION_SECONDS = 10
 _DROPPED_LOG_SECONDS = 10
 """A node says only once in this time that it drops writes."""
 _BAD_WARNING = re.compile("damaged|the signal|cannot see the page cache")
+_ABOUT_SPACE = re.compile("disk full|little disk space|[Nn]o space")
 
 
 def documented_memory_mb(ram_mb: int) -> int:
@@ -113,10 +114,13 @@ class Watch:
             return
         entry = json.loads(line)
         message = entry["message"]
+        at = datetime.fromisoformat(entry["time"]).timestamp() - time.time() + time.monotonic()
+        was_full = any(harm.kind == "full disk" and harm.began <= at <= harm.healed for harm in scene.harms)
+        if was_full and _ABOUT_SPACE.search(line) and "Traceback" not in line:
+            return
         if entry["level"] in ("error", "critical") or "Traceback" in line or _BAD_WARNING.search(message):
             scene.found(f"{self._node.id} has logged: {line[:3000]}")
         elif "writes are dropped" in message:
-            at = datetime.fromisoformat(entry["time"]).timestamp() - time.time() + time.monotonic()
             scene.outages.append((at, at + _DROPPED_LOG_SECONDS))
         elif message == "installed a snapshot":
             scene.done["snapshots"] += 1
