@@ -76,7 +76,7 @@ FORMATS: Final = {
         "0.7.0",
         "The reply to a forwarded write of a caching client waits for its invalidations. "
         "The state lists the deleted ranges whose records are still in its file. "
-        "Followers tell the leader how far their disks are behind.",
+        "Followers tell the leader how far their disks are behind, and whether they are full.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""

@@ -47,6 +47,7 @@ from elastickv.runtime.disk.backlog import most_unflushed_bytes
 from elastickv.runtime.disk.erasing import Eraser
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.disk.flushing import Flusher
+from elastickv.runtime.disk.full_majority import check_majority
 from elastickv.runtime.disk.old_records import OldRecords
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
@@ -305,6 +306,7 @@ class Group:
         self._eraser.tick(now)
         self._old_records.tick(now)
         self._throttle.tick(now)
+        check_majority(replica, self.fitness, self.reserve)
         self.standing.update()
         self.snapshots.tick(now)
         self._acknowledged.tick(now)

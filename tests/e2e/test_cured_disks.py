@@ -121,3 +121,29 @@ def test_a_follower_without_any_space_recovers_when_the_data_fit(
         assert n3.status()["instance"] == instance
         assert "n1, n3 have the same" in elastickv("status", "--digest", "--address", n1.address).stdout
         cluster.kill()
+
+
+def test_a_leader_with_space_keeps_the_reserve_of_the_followers_that_it_needs(make_cluster: ClusterFactory) -> None:
+    cluster = make_cluster(3, started=False, extra_flags=[*FLAGS, "--storageReserveBytes=32mb"])
+    n1, n2, n3 = cluster.nodes
+    with mounted(n2.data_dir, 192) as one, mounted(n3.data_dir, 192) as other, n1.redis(retry=None) as client:
+        cluster.start_steady()
+        cluster.wait_until_ready()
+        elastickv("leader", "--to=n1", "--address", n1.address, check=True)
+        client.set("large", LARGE * 130)
+        cluster.wait_until(lambda: n3.status()["state_bytes"] > 24 * MIB, "n3 has flushed")
+        cluster.wait_until(lambda: one.fill(leave_bytes=24 * MIB) or n2.status()["problem"], "n2 notices")
+        assert accepts(client)
+
+        def is_refused() -> bool:
+            for disk in (one, other):
+                disk.fill(leave_bytes=24 * MIB)  # again, because the logs give space back
+            return not accepts(client)
+
+        cluster.wait_until(is_refused, "the leader refuses data", timeout=20)
+        with pytest.raises(redis.ResponseError, match="no majority is left without n2, n3"):
+            client.set("new", "1")
+        assert (n1.leads(), n1.status()["problem"]) == (True, "")
+        assert client.delete("large") == 1
+        cluster.wait_until(lambda: accepts(client), "data are accepted again")
+        cluster.kill()

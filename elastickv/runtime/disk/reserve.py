@@ -79,6 +79,7 @@ class Reserve:
         """The size of the free pages in the state, measured together with `state_bytes`."""
         self.is_locked_in_state = False
         """`DiskSpace.is_locked_in_state`."""
+        self._lack_of_others = ""
         self._free_pages = FreePages(replica)
         self._log_problem = ""
         """Why the log writer waits; empty while it can write."""
@@ -168,6 +169,13 @@ class Reserve:
             view.reserve_is_low = is_low
             for hook in self._executor.hooks.on_full:
                 hook()
+
+    def refuse_for_others(self, reason: str) -> None:
+        """Refuse requests that add data, because other members lack space. An empty reason ends this."""
+        if reason != self._lack_of_others:
+            _log.warning("%s", f"this node refuses data: {reason}" if reason else "a majority has space again")
+            self._lack_of_others = reason
+            self._set_problem(self.problem)
 
     # readers of an old state
 
@@ -278,7 +286,8 @@ class Reserve:
         self._set_problem(Problem(Code.DISK_BROKEN, f"disk broken: {reason}") if broken else Problem(code, reason))
 
     def _set_problem(self, problem: Problem) -> None:
-        if problem != self.problem:
-            self.problem, self._replica.view.full = problem, str(problem)
+        full = str(problem) or self._lack_of_others
+        if (problem, full) != (self.problem, self._replica.view.full):
+            self.problem, self._replica.view.full = problem, full
             for hook in self._executor.hooks.on_full:
                 hook()

@@ -12,7 +12,7 @@ from struct import Struct
 from typing import Final
 
 _FIRST_FIELDS: Final = Struct("<??f")
-_ALL_FIELDS: Final = Struct("<??fBff")
+_ALL_FIELDS: Final = Struct("<??fBff?")
 
 
 class Trouble(IntEnum):
@@ -36,6 +36,8 @@ class FollowerReport:
     bytes_per_second: float = inf
     backlog_seconds: float = 0.0
     """`Backlog.bytes_per_second` and `Backlog.seconds`."""
+    lacks_space: bool = False
+    """Whether the follower has less free space than its reserve."""
 
     @property
     def is_behind(self) -> bool:
@@ -43,7 +45,13 @@ class FollowerReport:
 
     def encode(self) -> bytes:
         return _ALL_FIELDS.pack(
-            self.fit, self.holds, self.majority_seconds, self.trouble, self.bytes_per_second, self.backlog_seconds
+            self.fit,
+            self.holds,
+            self.majority_seconds,
+            self.trouble,
+            self.bytes_per_second,
+            self.backlog_seconds,
+            self.lacks_space,
         )
 
     @staticmethod
@@ -51,8 +59,8 @@ class FollowerReport:
         if len(data) < _ALL_FIELDS.size:
             fit, holds, majority_seconds = _FIRST_FIELDS.unpack_from(data)
             return FollowerReport(fit, holds, majority_seconds, Trouble.NONE if fit else Trouble.LIMITED)
-        fit, holds, majority_seconds, trouble, rate, seconds = _ALL_FIELDS.unpack_from(data)
-        return FollowerReport(fit, holds, majority_seconds, Trouble(trouble), rate, seconds)
+        fit, holds, majority_seconds, trouble, rate, seconds, lacks_space = _ALL_FIELDS.unpack_from(data)
+        return FollowerReport(fit, holds, majority_seconds, Trouble(trouble), rate, seconds, lacks_space)
 
 
 NOTHING_KNOWN: Final = FollowerReport(True, False, 0.0)

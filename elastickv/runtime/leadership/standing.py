@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from math import inf
 from typing import Final
 
+from elastickv.problems import Code
 from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.leadership.reports import FollowerReport, Trouble
@@ -74,4 +75,5 @@ class FollowerReporter:
             trouble=trouble,
             bytes_per_second=self._backlog.bytes_per_second,
             backlog_seconds=self._backlog.seconds,
+            lacks_space=self._disk_faults.problem.code is Code.DISK_FULL,
         )
