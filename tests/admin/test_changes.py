@@ -97,7 +97,7 @@ def test_a_leader_that_does_not_hand_over_is_demoted_with_a_warning(monkeypatch)
     monkeypatch.setattr(changes, "AdminClient", lambda *_: nullcontext(client))
     assert "warning" not in change_member(["a:1"], "n2", "learner", timeout=5)
     assert change_member(["a:1"], "n1", "learner", timeout=5)["warning"] == (
-        "clients may have waited for an election, because n1 did not transfer the leadership to n3: n3 lags behind"
+        "clients may have waited for an election, because n1 did not transfer the leadership: n3 lags behind"
     )
     assert [call.args[0].id for call in client.change.call_args_list] == ["n2", "n1"]
 
