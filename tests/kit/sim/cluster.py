@@ -378,11 +378,13 @@ class Cluster:
                 lines.append(f"  {node.id}: down")
                 continue
             raw, state = node.group.replica.node, node.group.replica.conf_state
+            with node.loop.inside():
+                problem = node.control.status().problem
             lines.append(
                 f"  {node.id}: {raw.role.value} of term {raw.term}, leader {raw.leader or '-'},"
                 f" last {raw.last_index}, commit {raw.commit}, applied {node.group.replica.machine.index},"
                 f" voters {','.join(state.voters)}, outgoing {','.join(state.voters_outgoing)},"
-                f" learners {','.join(state.learners)}; {node.control.status().problem}"
+                f" learners {','.join(state.learners)}; {problem}"
             )
         return "\n".join(lines)
 

@@ -47,7 +47,7 @@ class SlowDisk:
         rng = Random(f"slow disk/{seed}/{id}")
         return replace(
             self,
-            reads_per_second=self.reads_per_second / rng.choice([1, 1, 3, 10]),
+            reads_per_second=self.reads_per_second * rng.choice([1, 1, 3, 10]),
             writes_per_second=rng.choice([inf, inf, 3000, 300]),
             cache_pages=rng.choice([inf, inf, 200, 20]),
         )
