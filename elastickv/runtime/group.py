@@ -47,10 +47,10 @@ from elastickv.runtime.disk.backlog import most_unflushed_bytes
 from elastickv.runtime.disk.erasing import Eraser
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.disk.flushing import Flusher
-from elastickv.runtime.disk.full_majority import check_majority
 from elastickv.runtime.disk.old_records import OldRecords
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
+from elastickv.runtime.full_majority import check_majority
 from elastickv.runtime.leadership.elections import ElectionLog
 from elastickv.runtime.leadership.fitness import Fitness
 from elastickv.runtime.leadership.lags import Lags
