@@ -21,6 +21,13 @@ def label(name: str) -> bytes:
 NO_REQUEST: Final = label("")
 
 
+def _file_in_memory() -> int:
+    """A Python for old C libraries, such as conda's, lacks `memfd_create`. A file on a disk could block `note`."""
+    if hasattr(os, "memfd_create"):
+        return os.memfd_create("activity")
+    return os.open("/dev/shm", os.O_TMPFILE | os.O_RDWR, 0o600)
+
+
 class Activity:
     def __init__(self) -> None:
         self._memory = mmap.mmap(-1, LABEL_BYTES, mmap.MAP_PRIVATE)
@@ -36,7 +43,10 @@ class Activity:
 
     def share(self) -> int:
         """Return a file descriptor from which another process can read the label. The caller must close it."""
-        descriptor = os.memfd_create("activity")
+        try:
+            descriptor = _file_in_memory()
+        except OSError:
+            return os.open(os.devnull, os.O_RDONLY)  # the other process then names no request
         os.write(descriptor, NO_REQUEST)
         self._memory = mmap.mmap(descriptor, LABEL_BYTES)
         return descriptor

@@ -112,8 +112,6 @@ def scene(
 
 def _print_warnings(cluster: LocalCluster) -> None:
     for node in cluster.nodes:
-        lines = [
-            line for line in node.log_text().splitlines() if any(word in line for word in ("WARN", "ERROR", "CRIT"))
-        ]
+        lines = [line for line in node.log_text().splitlines() if '"info"' not in line]
         for line in lines[:10]:
             print(f"  {node.id}: {line[:220]}")
