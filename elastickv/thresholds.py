@@ -408,6 +408,8 @@ class Thresholds:
     """How many large neighbours a transaction remembers."""
     known_gap_bytes: int = _threshold(4 << 20, least=0)
     """The memory for pairs of neighbours whose checksums were right, so that further misses there test nothing."""
+    least_commit_keys: int = _threshold(64, least=1)
+    """The commits of a slow disk get fewer keys, but not fewer than these."""
     erased_records: int = _threshold(16384, least=1)
     erasing_ns: int = _threshold(50_000_000, least=0)
     """One commit removes this many records of deleted ranges, or as many as it can in this time."""

@@ -383,7 +383,7 @@ _NODE: Final = {
         "`disk full: …`, `the disk refused …`",
         "The node has too little disk space. Clients can still use the node ([what "
         "happens](#what-happens-after-a-failure)).",
-        (Way("Delete data, or enlarge the disk. The node accepts data again without a restart."),),
+        (Way("Delete data or other files on the disk, or enlarge it. The node accepts data again without a restart."),),
         {"If no majority of the voters can write, not even deletes": NO_DELETES},
         more="If the message says that free pages are too scattered, delete large values, or whole ranges of keys "
         f"([why](sizing.md#a-full-disk)). {_HIDDEN_SPACE}",
@@ -486,7 +486,8 @@ _CANNOT_CATCH_UP: Final = {
         (
             Way(
                 "The disk of the member is too small for the data, or the member may not delete its old database "
-                "file yet. Enlarge the disk, or do what the message says. The member then catches up by itself."
+                "file yet. Remove other files from the disk, enlarge it, or do what the message says. The member then "
+                "catches up by itself."
             ),
         ),
     ),
@@ -781,7 +782,7 @@ _WARNINGS: Final = {
         "error of writes that have waited for six times `--requestTimeout`.",
         (
             Way("During a bulk load, nothing needs to be done."),
-            Way("Otherwise give the node a disk with more IOPS, or more memory, so that it reads fewer pages."),
+            Way("Otherwise give the node what it lacks: IOPS, CPU time, or memory, so that it reads fewer pages."),
         ),
     ),
     Code.WORK_LACKS_ROOM: Entry(

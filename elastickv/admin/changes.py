@@ -37,7 +37,6 @@ ELECTION_SECONDS = 15.0
 """How long to wait for a leader before a change fails."""
 MAX_LAG = 1000
 """For programs that pass a `max_lag`. Without one, the leader judges who is fit to lead."""
-"""How many entries a node may lag behind to become the leader."""
 CHANGE_SECONDS = 300.0
 """The default timeout of a change for which no data is copied."""
 _MAX_LEADERS = 10

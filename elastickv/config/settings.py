@@ -511,8 +511,8 @@ class StorageSettings:
         "size of the write buffer: applied changes are written to the database file before --storageFlushInterval "
         "when they reach this size in memory, or their log entries reach twice this size. Without this flag, the "
         "base size is 32mb or 1/64 of the memory, whichever is less, and the buffer grows to half the size of the "
-        "database file, but to at most 256mb and 1/16 of the memory. When the disk is so slow that eight times the "
-        "base size is waiting to be written, further writes of Redis clients wait, but reads do not",
+        "database file, but to at most 256mb and 1/16 of the memory. When the disk is so slow that twice the base "
+        "size is waiting to be written, writes slow down, so that a node holds at most eight times the base size",
     )
     compare_interval: float = flag(
         "storageCompareInterval",

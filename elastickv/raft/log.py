@@ -45,6 +45,10 @@ class RaftLog:
         # The commit index on disk may be older than the applied index, because it is written without a sync.
         self.committed = max(commit, applied, truncated)
         self.applied = self.applying = max(applied, truncated)
+        self.is_paused = False
+        """Committed entries are not given to the state machine, and wait in the storage."""
+        self._searched = self._found_config = 0
+        """The last committed entry that `search_for_config` has looked at, and the last CONFIG entry among them."""
         self._max_committed_bytes = max_committed_bytes
         if self.committed > last:
             raise InvariantViolated(f"the log ends at {last}, yet {self.committed} was known to be committed")
@@ -193,7 +197,7 @@ class RaftLog:
     @property
     def has_next_committed(self) -> bool:
         # A pending snapshot must be installed before the entries that follow it are applied.
-        return self.applying < self.committed and self.unstable.snapshot is None
+        return self.applying < self.committed and self.unstable.snapshot is None and not self.is_paused
 
     def take_committed(self) -> tuple[Entry, ...]:
         """Return the next entries for the state machine. Each entry is returned once."""
@@ -211,16 +215,23 @@ class RaftLog:
 
     def has_unapplied_config(self, page_bytes: int = 1 << 20) -> bool:
         """Report whether a committed entry that is not applied yet changes the configuration."""
-        low = self.applied + 1
-        while low <= self.committed:
-            try:
-                page = self.slice(low, self.committed + 1, page_bytes)
-            except Compacted:  # a pending snapshot replaces them
+        while self._found_config <= self.applied and max(self.applied, self._searched) < self.committed:
+            if not self.search_for_config(page_bytes):
                 return True
-            if any(entry.kind is EntryKind.CONFIG for entry in page):
-                return True
-            low += len(page)
-        return False
+        return self._found_config > self.applied
+
+    def search_for_config(self, page_bytes: int = 1 << 20) -> bool:
+        """Do one step of `has_unapplied_config`. Return False if a pending snapshot replaces the entries."""
+        low = max(self.applied, self._searched) + 1
+        try:
+            page = self.slice(low, self.committed + 1, page_bytes) if low <= self.committed else []
+        except Compacted:
+            return False
+        for entry in page:
+            self._searched = entry.index
+            if entry.kind is EntryKind.CONFIG:
+                self._found_config = entry.index
+        return True
 
     # -- durability -----------------------------------------------------------------------------------------------
 
@@ -237,4 +248,4 @@ class RaftLog:
             # The snapshot contains the applied state.
             self.applied = max(self.applied, snapshot.index)
             self.applying = max(self.applying, snapshot.index)
-        self.unstable.trim(self.applying)
+        self.unstable.trim(self.committed if self.is_paused else self.applying)

@@ -341,6 +341,18 @@ class RawNode:
         elif core.role is Role.CANDIDATE:
             candidate.own_vote_is_durable(core)
 
+    def pause_applying(self, is_paused: bool) -> None:
+        """While paused, a Ready has no committed entries."""
+        self._core.log.is_paused = is_paused
+
+    @property
+    def is_applying_paused(self) -> bool:
+        return self._core.log.is_paused
+
+    def search_for_config(self) -> None:
+        """Look at some committed entries that are not applied. Otherwise an election would read them all at once."""
+        self._core.log.search_for_config()
+
     def applied_to(self, index: int) -> None:
         """Note that the state machine has applied all entries up to `index`, including membership changes."""
         core = self._core

@@ -166,7 +166,7 @@ class Group:
         self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
         self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
         replica.node.pace_reads(self._old_entries.may_read)
-        self._backpressure = Backpressure(replica, self.flushing.backlog)
+        self._backpressure = Backpressure(replica, self.flushing.backlog, self.truncation, self.schedule_processing)
         self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.leaderless = Leaderless(replica, transport)
@@ -305,7 +305,9 @@ class Group:
         self.flushing.tick(now)
         self._eraser.tick(now)
         self._old_records.tick(now)
+        self._backpressure.tick()
         self._throttle.tick(now)
+        self.succession.give_way_if_behind()
         check_majority(replica, self.fitness, self.reserve)
         self.standing.update()
         self.snapshots.tick(now)
@@ -584,6 +586,8 @@ class Group:
         self.waiting.applied(machine.index, entries)
         self.rounds.applied()
         self._serve_if_leader()
+        if not executor.serving:
+            self._backpressure.after_applying()
         for batch in done:
             executor.committed(batch)
 

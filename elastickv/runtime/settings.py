@@ -122,4 +122,5 @@ class GroupSettings:
             lease_seconds=self.lease_window * (1 - self.clock_drift) if self.lease_reads else -math.inf,
             max_append_bytes=self.max_append_bytes,
             max_inflight_bytes=self.max_inflight_bytes,
+            max_committed_bytes_per_ready=self.memtable_bytes // 16,  # their changes take several times as much
         )

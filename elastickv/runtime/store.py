@@ -205,8 +205,8 @@ class GroupStore:
                 executor.read_locally(lambda: read(True))
 
         ticket.add_done_callback(finish)
-        # A follower whose disk is behind would probably wait for its log in vain.
-        if not self._may_read() or self._group.flushing.backlog.warning or not rounds.start(ticket):
+        # A follower whose entries wait for its disk would not be in time.
+        if not self._may_read() or self._group.flushing.backlog.unapplied_bytes or not rounds.start(ticket):
             ticket.cancel()
 
     def _may_read(self) -> bool:

@@ -21,6 +21,7 @@ from elastickv.runtime.replica import Replica
 
 _log = logging.getLogger(__name__)
 
+_DEBT_SHARE: Final = 1 / 16
 _SAVED_SECONDS: Final = 0.1
 """Unused credit is kept for this long."""
 
@@ -43,9 +44,9 @@ class Throttle:
         if rate == executor.credit_bytes == inf:
             self._had_credit_at = now
             return
-        executor.credit_bytes = (
-            inf if rate == inf else min(executor.credit_bytes + rate * seconds, rate * _SAVED_SECONDS)
-        )
+        # The backlog itself soon shows a large write, so its debt would count twice.
+        credit = max(executor.credit_bytes, -_DEBT_SHARE * self._backlog.full_bytes)
+        executor.credit_bytes = inf if rate == inf else min(credit + rate * seconds, rate * _SAVED_SECONDS)
         if executor.credit_bytes > 0:
             self._had_credit_at = now
             self._accept()

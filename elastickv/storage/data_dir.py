@@ -41,6 +41,7 @@ logger = logging.getLogger(__name__)
 
 IDENTITY: Final = "identity.json"
 SECRET_FILE: Final = "cluster-secret"
+SPARE_FILE: Final = "spare.draft"
 MIGRATING: Final = "migrating_from_format_0"
 """The identity has this key while the migration is unfinished."""
 
@@ -263,7 +264,7 @@ class DataDirectory:
         # Earlier releases kept the snapshots that they sent on disk.
         yield from sorted(self._copies.glob("snapshots/*snapshot-*"))
         for place in (self.path, self.state_dir, self.log_dir):
-            yield from sorted(place.glob("*.draft"))
+            yield from sorted(it for it in place.glob("*.draft") if it.name != SPARE_FILE)
 
 
 def require_unlocked(path: Path) -> None:

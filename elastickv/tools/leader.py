@@ -19,7 +19,7 @@ class LeaderSettings(ChangeSettings):
         "from",
         NODE_ID,
         "",
-        "if this node is the leader, transfer the leadership to a voter that is fit to lead: a voter in the "
+        "if this node is the leader, transfer the leadership to the fittest voter: among equals, a voter in the "
         "most preferred zone, and within that zone the voter with the shortest round trip to a majority",
     )
     max_lag: int | None = flag(

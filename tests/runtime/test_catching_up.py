@@ -9,7 +9,7 @@ import pytest
 
 from elastickv.raft.types import Entry, Kind
 from elastickv.runtime.disk.truncation import Amount
-from elastickv.runtime.repair import catching_up, snapshots, stragglers
+from elastickv.runtime.repair import catching_up, snapshots
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.compiled import needs_source
@@ -168,32 +168,27 @@ UNFLUSHED_BYTES = 128 * KIB
 LITTLE_MEMORY = {"memtable_bytes": UNFLUSHED_BYTES // 8, "max_append_bytes": 16 * KIB, "flush_chunk_keys": 1}
 
 
-async def test_a_member_takes_entries_only_as_fast_as_it_flushes_and_shows_its_progress(
-    three: GroupCluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(catching_up, "FAR_BEHIND", Amount(20, 1 << 30))
-    monkeypatch.setattr(stragglers, "STALL_SECONDS", 0.5)
+async def test_a_member_applies_entries_only_as_fast_as_it_flushes_and_shows_its_progress(three: GroupCluster) -> None:
     three.changes |= LITTLE_MEMORY | {"max_inflight_bytes": 32 * KIB}
     await without_n3(three)
     await write(three, 100)
     await three.start("n3")
     leader, n3 = await three.leader(), three.running["n3"]
-    work = leader.group.replica.long_work
+    work = n3.group.replica.long_work
     with SlowFlushes(n3) as flushes:
         await eventually(lambda: n3.group.flushing.backlog.is_full)
-        await eventually(lambda: "because its disk is behind" in leader.group.stragglers.reasons.get("n3", ""))
-        await eventually(work.progress)
+        await eventually(lambda: n3.group.replica.node.commit == leader.group.replica.node.commit)
+        await eventually(lambda: work.progress() and work.progress()[0].total_bytes > 600 * KIB)
         assert n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES
         (before,) = work.progress()
         assert (before.kind, before.member) == ("sending_log", "n3")
-        assert 600 * KIB < before.total_bytes < 900 * KIB
+        assert before.total_bytes < 900 * KIB
 
-        stopped_at, flushes_before = n3.group.replica.node.last_index, n3.group.flushing.flushes
-        while n3.group.replica.node.last_index == stopped_at:
+        stopped_at, flushes_before = n3.group.replica.machine.index, n3.group.flushing.flushes
+        while n3.group.replica.machine.index == stopped_at:
             await flushes.allow_one()
             await asyncio.sleep(0.1)
         assert n3.group.flushing.flushes - flushes_before <= 1
-        await eventually(lambda: "n3" not in leader.group.stragglers.reasons)
         await eventually(lambda: work.progress()[0].done_bytes > before.done_bytes)
         assert n3.group.replica.view.unflushed_bytes < UNFLUSHED_BYTES
     await three.converged()

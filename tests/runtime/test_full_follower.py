@@ -3,16 +3,18 @@
 import asyncio
 import errno
 from collections.abc import AsyncIterator, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.runtime.repair import snapshots
+from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.durable import disk_error
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.spare_space import SpareSpace
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
@@ -175,3 +177,11 @@ async def test_a_follower_that_can_write_helps_again_when_another_one_fails(
     await eventually(lambda: node.is_left_behind)
     await three.stop("n2")
     await eventually(lambda: not node.cramped)
+
+
+@pytest.mark.parametrize(("free_kib", "is_taken"), [(1000, False), (4000, True)])
+def test_the_spare_space_is_not_taken_from_the_last_that_deletes_need(tmp_path, monkeypatch, free_kib, is_taken):
+    with closing(DataDirectory.open(tmp_path, "n1")) as directory:
+        monkeypatch.setattr(directory, "space_of", lambda _: (free_kib << 10, 1 << 30))
+        SpareSpace(directory, 512 << 10).take()
+    assert (tmp_path / "spare.draft").stat().st_size == is_taken * (512 << 10)

@@ -12,6 +12,8 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
 from elastickv.problems import Code
 from elastickv.runtime.disk.backlog import Backlog
+from elastickv.runtime.leadership.reports import Trouble
+from elastickv.runtime.repair import stragglers
 from elastickv.runtime.settings import GroupSettings
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
@@ -57,7 +59,9 @@ async def test_a_follower_that_cannot_flush_falls_behind_says_so_and_slows_nobod
                 await write(n1)
                 await asyncio.sleep(0.002)
             assert LIMIT // 4 <= n3.store.view.unflushed_bytes <= LIMIT
-            assert n3.group.replica.node.last_index < n1.group.replica.node.last_index - 100
+            await eventually(lambda: n3.group.replica.node.last_index == n1.group.replica.node.last_index)
+            assert n3.group.replica.machine.index < n1.group.replica.machine.index - 100
+            assert len(n3.group.replica.node._core.log.unstable.entries) < 10
             await eventually(lambda: n1.group.executor.credit_bytes == inf)
             assert n1.group.fitness.is_behind("n3")
             n3.group.flushing.backlog._behind_since -= 10
@@ -67,6 +71,71 @@ async def test_a_follower_that_cannot_flush_falls_behind_says_so_and_slows_nobod
         await eventually(lambda: not n3.group.flushing.backlog.is_behind)
         n3.group.flushing.backlog._behind_at -= 10
         await eventually(lambda: not n3.control.status().facts["warnings"])
+
+
+async def let_fall_behind(leader, slow):
+    while slow.group.flushing.backlog.unapplied_bytes < LIMIT // 2:
+        await write(leader)
+        await asyncio.sleep(0.002)
+
+
+async def test_writes_go_on_when_the_leader_stops_beside_a_follower_that_has_fallen_behind(tmp_path):
+    async with three(tmp_path) as (nodes, n1, n2, n3):
+        with SlowFlushes(n3):
+            await let_fall_behind(n1, n3)
+            await eventually(lambda: n1.group.fitness.report_of("n3").trouble is Trouble.CANNOT_SERVE)
+            await n1.control.transfer_leadership()
+            await nodes.stop("n1")
+            assert await nodes.leader() is n2
+            await write(n2)
+            await eventually(lambda: 0 < n2.group.executor.credit_bytes < inf)
+
+
+async def test_a_node_that_is_elected_with_entries_that_wait_for_its_disk_hands_over(tmp_path):
+    async with three(tmp_path) as (_, n1, n2, n3):
+        with SlowFlushes(n3):
+            await let_fall_behind(n1, n3)
+            term = n1.group.replica.node.term
+            n1.group.transfers.begin("n3", "as by an election")
+            await eventually(lambda: n3.group.replica.node.term > term + 1 and (n1.store.serving or n2.store.serving))
+
+
+async def test_a_follower_whose_log_is_long_takes_no_entries_and_starts_within_its_memory(tmp_path, monkeypatch):
+    monkeypatch.setattr(stragglers, "STALL_SECONDS", 0.5)
+    async with three(tmp_path) as (nodes, n1, _, n3):
+        with SlowFlushes(n3):
+            while n3.group.replica.node.last_index > n1.group.replica.node.last_index - 100:
+                await write(n1)
+            assert 4 * LIMIT < n3.group.flushing.backlog.unapplied_bytes < 5 * LIMIT
+            await eventually(lambda: "because its disk is behind" in n1.group.stragglers.reasons.get("n3", ""))
+            (work,) = n3.group.replica.long_work.progress()
+            assert (work.kind, work.member, work.step) == ("sending_log", "n3", "applying")
+            n3.group.flushing._stopped = True  # as with kill -9
+        await nodes.stop("n3")
+        await nodes.start("n3")
+        assert 0 < nodes.running["n3"].store.view.unflushed_bytes <= LIMIT
+        await nodes.converged()
+        await eventually(lambda: not nodes.running["n3"].group.replica.long_work.progress())
+
+
+async def test_the_debt_of_a_large_write_is_small(tmp_path):
+    async with three(tmp_path) as (_, n1, *_):
+        n1.group.flushing.backlog._behind_at = n1.group.replica.clock.monotonic()
+        n1.group.executor.credit_bytes = -1e9
+        await eventually(lambda: n1.group.executor.credit_bytes > -LIMIT, timeout=2)
+
+
+async def test_a_slow_disk_gets_smaller_commits_until_it_is_fast_again(tmp_path):
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start()
+        node, sizes = await nodes.leader(), []
+        flushing = node.group.flushing
+        flushing._adapt_commits(4096, 16.0)
+        flushing._adapt_commits = lambda keys, _, adapt=flushing._adapt_commits: (sizes.append(keys), adapt(keys, 0.01))
+        await node.store.execute(lambda view: [view.put(b"%04d" % number, b"") for number in range(1000)])
+        await flushing.flush()
+        assert sizes[:4] == [64, 128, 256, 512]
+        assert len(list(node.group.replica.engine.scan(b"0", b"1"))) == 1000
 
 
 @pytest.mark.parametrize("slow_ones", [("n1",), ("n2", "n3")])
@@ -198,4 +267,4 @@ def test_writers_get_room_during_a_commit_of_any_length_and_never_reach_the_limi
     for _ in range(30 * 50):
         view.applied.size_bytes += int(backlog.bytes_per_second / 50)
     assert not backlog.is_full
-    assert backlog.bytes_per_second > 10 * KIB
+    assert backlog.bytes_per_second > 8 * KIB

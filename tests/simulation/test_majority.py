@@ -18,7 +18,7 @@ MARKS = {
     "XTRIM": {"writes slow down for the disk of a follower"},
     "DEL": {"records of a deleted range are removed between flushes"},
     "FLUSHDB": {"writes slow down for the disk of a follower"},
-    "slow follower": {"a follower drops entries until it has flushed"},
+    "slow follower": {"committed entries wait in the log until the node has flushed"},
     "slow leader": {"a leader with a slow disk hands over"},
 }
 
@@ -42,7 +42,7 @@ class OnlyTheLog(MajorityCluster):
     def started(self, node):
         group = node.group
         group.flushing.backlog.full_bytes = group.flushing.backlog.behind_bytes = 1 << 40
-        group.standing._backlog = SimpleNamespace(bytes_per_second=inf, seconds=0.0)
+        group.standing._backlog = SimpleNamespace(bytes_per_second=inf, seconds=0.0, unapplied_bytes=0)
 
 
 class Neither(WholeRanges, OnlyTheLog):

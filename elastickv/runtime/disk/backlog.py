@@ -8,7 +8,7 @@ commit, and new changes need not wait for a whole flush. With the default base s
 |---|---|
 | up to 64 MB | Nothing. |
 | up to 112 MB | The node is *behind*. If it leads, or a majority needs it, writes slow down (`runtime.throttle`). |
-| more | The node is *full*. As a follower, it drops entries (`repair.backpressure`). |
+| more | The node is *full*. Unless it serves, entries then wait in its log (`repair.backpressure`). |
 
 See docs/decisions/0108-write-buffer.md#the-backlog.
 """
@@ -31,11 +31,14 @@ _FULL_SHARE: Final = 7 / 16
 """The shares of `most_unflushed_bytes` at which a node is behind, and full. The rest is for the entries in flight."""
 _LEAST_COMMIT_SHARE: Final = 1 / 256
 """A smaller commit counts as this large, because its time is that of the syncs, and says little about throughput."""
+_LEAST_SECONDS: Final = 1e-6
 _KEPT_SHARE: Final = 0.75
 """The weight of the earlier commits in the measured throughput."""
 _BUFFER_SHARE: Final = 4
 """A flush that writes much more than its frozen layer counts as a quarter of a full backlog. The writes meanwhile then
 get their room evenly."""
+_HIGHEST_FACTOR: Final = 4
+"""A node that is just behind takes this many times its measured throughput, and at least its room in a second."""
 _DOUBLING_SECONDS: Final = 0.5
 _DOUBLINGS: Final = 5
 """The rate of a node that is no longer behind doubles this often before it is unlimited. The leader hears the rate only
@@ -56,6 +59,8 @@ class Backlog:
         self.most_bytes = most_unflushed_bytes(replica.settings.memtable_bytes)
         self.behind_bytes = int(_BEHIND_SHARE * self.most_bytes)
         self.full_bytes = int(_FULL_SHARE * self.most_bytes)
+        self.unapplied_bytes = 0
+        """The size of the committed entries that wait in the log for room in the backlog."""
         self.warning = NO_PROBLEM
         self._work_bytes = self._work_keys = self._written_keys = 0
         """What the running flush has to write, and how far it is."""
@@ -97,7 +102,7 @@ class Backlog:
 
     @property
     def is_behind(self) -> bool:
-        return self.size_bytes > self.behind_bytes
+        return self.size_bytes > self.behind_bytes or self.unapplied_bytes > 0
 
     @property
     def is_full(self) -> bool:
@@ -110,16 +115,23 @@ class Backlog:
         The rate falls with the square of the room that is left. So the room lasts through a commit of any length, and
         the writers wait often and briefly, instead of once and for long."""
         whole_room, room = self.full_bytes - self.behind_bytes, max(self.full_bytes - self.size_bytes, 0)
+        if self.unapplied_bytes:
+            return self._throughput / 2  # so that the node catches up
+        highest = max(whole_room, _HIGHEST_FACTOR * self._throughput)
         if room < whole_room:
-            return room * room / whole_room
+            return highest * (room / whole_room) ** 2
         seconds = self._replica.clock.monotonic() - self._behind_at
-        return inf if seconds > _DOUBLINGS * _DOUBLING_SECONDS else whole_room * exp2(seconds / _DOUBLING_SECONDS)
+        return inf if seconds > _DOUBLINGS * _DOUBLING_SECONDS else highest * exp2(seconds / _DOUBLING_SECONDS)
 
     @property
     def seconds(self) -> float:
         """How long the disk needs for the backlog, at the speed of its last commits."""
         running = 0.0 if self._commit_since is None else self._replica.clock.monotonic() - self._commit_since
-        return max(self.size_bytes * self._measured_seconds / self._measured_bytes, running)
+        return max((self.size_bytes + self.unapplied_bytes) / self._throughput, running)
+
+    @property
+    def _throughput(self) -> float:
+        return self._measured_bytes / max(self._measured_seconds, _LEAST_SECONDS)
 
     def tick(self, now: float) -> None:
         """Update the warning."""

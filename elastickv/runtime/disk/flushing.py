@@ -65,7 +65,11 @@ _YIELD_SHARE = 4
 """Flushes wait for long writes for at most 1/4 of the time, and not while the node is behind."""
 _ERASING_SHARE = 4
 """A commit of changes removes records of deleted ranges for 1/4 of the time that the last one has taken."""
-_LONGEST_ERASING_SECONDS = 0.5
+_LONGEST_ERASING_SECONDS = 0.25
+_REPLAYED_BUFFERS = 2
+"""At the start, the write buffer takes the changes of the log up to this many times its limit."""
+_COMMIT_SECONDS = 0.25
+"""On a slow disk, commits get fewer keys, because a write to the log may have to wait for all pages of a commit."""
 _MAX_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
@@ -98,6 +102,7 @@ class Flusher:
         """When the commit in progress began, in monotonic time; None between commits."""
         self.writing_keys = 0
         self._commit_seconds = 0.0
+        self._most_keys = inf
         self._began_at = 0.0
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
@@ -267,10 +272,27 @@ class Flusher:
             batch = WriteBatch(replica.engine.applied())
             for block in commits[0]:
                 batch.puts.update(block.puts)
-            await self._note_deleted([])
-            await self.commit(batch, pause=not self._callers)
+            await self._write_puts(batch, pause=not self._callers)
             for block in commits.popleft():
                 replica.view.buffer.remove(block)
+
+    async def _write_puts(self, batch: WriteBatch, *, pause: bool) -> None:
+        """Like `commit`, but in several parts if the disk is slow."""
+        await self._note_deleted([])
+        if len(batch.puts) > self._most_keys:
+            reached("a slow disk gets smaller commits")
+            puts, keys = batch.puts, sorted(batch.puts)
+            while len(keys) > self._most_keys:
+                part, keys = keys[: int(self._most_keys)], keys[int(self._most_keys) :]
+                await self.commit(WriteBatch(self._replica.engine.applied(), {key: puts[key] for key in part}))
+            batch = WriteBatch(batch.applied, {key: puts[key] for key in keys})
+        await self.commit(batch, pause=pause)
+
+    def _adapt_commits(self, keys: int, seconds: float) -> None:
+        if seconds > 2 * _COMMIT_SECONDS:
+            self._most_keys = max(keys * _COMMIT_SECONDS / seconds, THRESHOLDS.least_commit_keys)
+        elif seconds < _COMMIT_SECONDS:
+            self._most_keys = max(self._most_keys, 2 * keys)
 
     async def commit(self, batch: WriteBatch, *, pause: bool = True) -> list[Range]:
         """Write one batch to the state, and remove some records of deleted ranges. For the result, see `Engine.write`.
@@ -299,6 +321,7 @@ class Flusher:
             self.backlog.end_commit(len(batch.puts))
         if batch.puts:
             self._commit_seconds = replica.clock.monotonic() - fetching_since
+            self._adapt_commits(len(batch.puts), replica.clock.monotonic() - began)
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
         self.commits += 1
@@ -341,7 +364,7 @@ class Flusher:
         """Leave the clients as much time as a step has taken, unless the next flush is due already."""
         replica = self._replica
         hurry = replica.stopping or replica.view.applied.size_bytes >= self.buffering.layer_bytes
-        hurry = hurry or self._reserve.scarce  # writers wait for this flush
+        hurry = hurry or self._reserve.scarce or self.backlog.is_behind  # writers wait for this flush
         await asyncio.sleep(0 if hurry else min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
 
     async def _write(self, mark: Applied) -> None:
@@ -382,8 +405,7 @@ class Flusher:
         left = len(frozen.puts)
         for chunk in chunks_of(frozen.puts, pieces, size) if left else [{}]:
             left -= len(chunk)
-            await self._note_deleted([])
-            await self.commit(WriteBatch(before if left else mark, chunk), pause=left > 0)
+            await self._write_puts(WriteBatch(before if left else mark, chunk), pause=left > 0)
             chunks.append(chunk)
         return chunks
 
@@ -505,7 +527,8 @@ class Flusher:
         if replica.view.applied.size_bytes < self.buffering.layer_bytes or self.busy:
             return
         self.check_space()
-        if self.buffering.limit and replica.view.frozen is None and replica.machine.index <= replica.node.durable_index:
+        has_room = replica.view.buffer.size_bytes < _REPLAYED_BUFFERS * self.buffering.limit
+        if has_room and replica.view.frozen is None and replica.machine.index <= replica.node.durable_index:
             self.written_index = max(self.written_index, replica.machine.index)
             end = Point(replica.applied_mark(), self._truncation.logged_bytes)
             self._starting = self.buffering.take_replayed(end, self.erasing_step())

@@ -3,7 +3,7 @@
 A voter is fit if it could serve at once, and about as well as the cluster does now:
 
 - It answers, and can get the entries that it lacks within half an election timeout (`lags`).
-- It has no trouble that the leader does not have, such as a full disk.
+- It has no trouble that the leader does not have, such as a full disk, or entries that it cannot apply yet.
 - Its disk is not behind (`disk.backlog`), or needs at most twice as long for its backlog as the slowest disk that
   the writes wait for already.
 
@@ -18,7 +18,7 @@ from typing import Final
 
 from elastickv.raft.types import NodeId
 from elastickv.runtime.leadership.lags import Lags
-from elastickv.runtime.leadership.reports import NOTHING_KNOWN, FollowerReport
+from elastickv.runtime.leadership.reports import NOTHING_KNOWN, FollowerReport, Trouble
 from elastickv.runtime.replica import Replica
 
 _SLOWER: Final = 2
@@ -63,11 +63,12 @@ class Fitness:
         if not self._lags.is_recent(progress.match):
             return "has not caught up"
         report, own = self.report_of(voter), self._own_report()
-        if report.trouble > own.trouble:
-            return "is not ready to lead"
-        if report.is_behind and self.is_slower(voter, max(own.backlog_seconds, self._needed_seconds(0))):
+        has_trouble = report.trouble > own.trouble
+        if report.is_behind and (
+            has_trouble or self.is_slower(voter, max(own.backlog_seconds, self._needed_seconds(0)))
+        ):
             return f"has a disk that is behind, and needs {report.backlog_seconds:.0f} s for its unflushed changes"
-        return ""
+        return "is not ready to lead" if has_trouble else ""
 
     def is_slower(self, voter: NodeId, backlog_seconds: float) -> bool:
         """Whether the disk of a voter needs clearly longer for its backlog than these seconds."""
@@ -75,7 +76,9 @@ class Fitness:
         return self.report_of(voter).backlog_seconds > bearable
 
     def has_less_trouble(self, voter: NodeId) -> bool:
-        return self.report_of(voter).trouble < self._own_report().trouble
+        """A leader that can still serve is only worse off than a voter that is also fit."""
+        own = self._own_report().trouble
+        return self.report_of(voter).trouble < own and (own is Trouble.CANNOT_SERVE or not self.obstacle(voter))
 
     def is_too_slow(self) -> bool:
         """Whether writes wait for the disk of this leader, and a majority without it would be much faster."""

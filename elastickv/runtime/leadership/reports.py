@@ -19,7 +19,7 @@ class Trouble(IntEnum):
     NONE = 0
     LIMITED = 1
     """The node could commit entries, but its disk is full, or clients cannot use it yet."""
-    CANNOT_COMMIT = 2
+    CANNOT_SERVE = 2
 
 
 @dataclass(frozen=True, slots=True)

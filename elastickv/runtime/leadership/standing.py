@@ -61,8 +61,9 @@ class FollowerReporter:
         replica, transport = self._replica, self._transport
         voters = replica.peers.voters
         others, needed = voters - {replica.settings.node_id}, len(voters) // 2
-        if replica.awaits_snapshot or replica.paused or replica.peers.problem or not self._disk_faults.can_commit:
-            trouble = Trouble.CANNOT_COMMIT
+        lacks_state = replica.awaits_snapshot or replica.paused or self._backlog.unapplied_bytes > 0
+        if lacks_state or replica.peers.problem or not self._disk_faults.can_commit:
+            trouble = Trouble.CANNOT_SERVE
         elif self._disk_faults.problem or not self._ready or sum(map(transport.connected, others)) < needed:
             trouble = Trouble.LIMITED
         else:

@@ -127,6 +127,13 @@ class Succession:
 
     # transfers that nobody has asked for
 
+    def give_way_if_behind(self) -> None:
+        """An election looks only at the log, so it may choose a node that has minutes of it left to apply."""
+        node = self._replica.node
+        is_behind = node.is_applying_paused and node.commit > self._replica.machine.index and node.role is Role.LEADER
+        if is_behind and self._reports and not node.transferring and self.hand_over("its state is far behind its log"):
+            reached("a leader that cannot apply its log hands over")
+
     def _give_way_if_slow(self, now: float) -> None:
         if now < self._may_give_way_at or self._is_held or not self._fitness.is_too_slow():
             return

@@ -1,58 +1,86 @@
-"""Lets a follower take entries only as fast as it can flush their changes.
+"""Lets a node that does not serve apply entries only as fast as it can flush their changes.
 
-A follower writes and applies its log much faster than it writes a state that is not cached, and would run out of
-memory. So while its backlog is full (`disk.backlog`), it drops the appends that have new entries, and falls behind. For
+A node writes and applies its log much faster than it writes a state that is not cached, and would run out of memory. So
+when the memory for unflushed changes is used up, it *falls behind*: committed entries wait in its log, and are applied
+as the backlog (`disk.backlog`) makes room. The node still writes and acknowledges new entries, so the cluster survives
+the loss of another node without a pause.
+
+Only when those entries take as much disk space as the log keeps for an absent member does the node drop appends. For
 Raft they are lost messages, and the leader sends them again after each heartbeat.
-
-Entries that wait for their commit are taken for longer, until the memory for unflushed changes is almost used up. If
-the commit needs this follower, the leader has slowed down by then (`runtime.throttle`), and no write has to time out.
 """
 
 from __future__ import annotations
 
-from collections import deque
+from collections.abc import Callable
+from typing import Final
 
+from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.raft.types import Message
 from elastickv.runtime.disk.backlog import Backlog
+from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.replica import Replica
+
+_LEAST_LOG_FACTOR: Final = 4
+"""The waiting entries may always take this many times as much log as the unflushed changes may take memory."""
 
 
 class Backpressure:
-    def __init__(self, replica: Replica, backlog: Backlog) -> None:
+    def __init__(
+        self, replica: Replica, backlog: Backlog, truncation: Truncation, process_soon: Callable[[], None]
+    ) -> None:
         self._replica = replica
         self._backlog = backlog
-        self._unapplied: deque[tuple[int, int]] = deque()
-        """The last index and the size of each append that was taken, and is not applied yet."""
-        self._unapplied_bytes = 0
+        self._truncation = truncation
+        self._process_soon = process_soon
+        self._work: Work | None = None
+        self._applied_bytes = 0
+        """`Truncation.logged_bytes` when the progress was reported last."""
+
+    def after_applying(self) -> None:
+        """Call this unless the node serves. A leader slows its own writes down instead (`runtime.throttle`)."""
+        replica, backlog = self._replica, self._backlog
+        if backlog.is_full if backlog.unapplied_bytes else replica.view.unflushed_bytes >= 2 * backlog.full_bytes:
+            replica.node.pause_applying(True)
+
+    def tick(self) -> None:
+        replica, backlog = self._replica, self._backlog
+        node, applied_index = replica.node, replica.machine.index
+        if replica.paused or not (node.is_applying_paused or backlog.unapplied_bytes):
+            return
+        before = backlog.unapplied_bytes
+        backlog.unapplied_bytes = max(replica.log.bytes_after(applied_index), 1) if node.commit > applied_index else 0
+        if backlog.unapplied_bytes:
+            reached("committed entries wait in the log until the node has flushed")
+            node.search_for_config()
+        self._report(before)
+        if node.is_applying_paused and not backlog.is_full:
+            node.pause_applying(False)
+            self._process_soon()
+
+    def _report(self, left_before: int) -> None:
+        """Show the progress like that of a member that still lacks the entries."""
+        left, applied_bytes = self._backlog.unapplied_bytes, self._truncation.logged_bytes
+        done, self._applied_bytes = applied_bytes - self._applied_bytes, applied_bytes
+        if self._work is None:
+            if left > self._backlog.most_bytes:
+                self._work = self._replica.long_work.begin(Kind.SENDING_LOG, self._replica.settings.node_id)
+                self._work.begin_step("applying", left)
+        elif left:
+            self._work.extend(left - left_before + done)
+            if done:
+                self._work.advance(done)
+        else:
+            self._work.end()
+            self._work = None
 
     def admits(self, append: Message) -> bool:
         """Return whether the Raft core may get this append."""
-        replica, entries = self._replica, append.entries
-        node, applied_index = replica.node, replica.machine.index
-        if not 0 <= node.last_index - append.index < len(entries) or replica.awaits_snapshot or node.cramped:
+        replica, backlog = self._replica, self._backlog
+        if backlog.unapplied_bytes <= max(self._truncation.most.size_bytes, _LEAST_LOG_FACTOR * backlog.most_bytes):
+            return True
+        node = replica.node
+        if not 0 <= node.last_index - append.index < len(append.entries) or replica.awaits_snapshot or node.cramped:
             return True  # the core takes no new entry from it
-        while self._unapplied and self._unapplied[0][0] <= applied_index:
-            self._unapplied_bytes -= self._unapplied.popleft()[1]
-        last_index = append.index + len(entries)
-        # Uncommitted entries alone never cause a drop, because their commit may need this append.
-        gets_room = node.commit > applied_index or self._backlog.is_behind
-        if gets_room and self._is_full(last_index <= append.commit):
-            reached("a follower drops entries until it has flushed")
-            return False
-        if not self._unapplied or self._unapplied[-1][0] < last_index:
-            size_bytes = sum([len(entry.data) for entry in entries])
-            self._unapplied.append((last_index, size_bytes))
-            self._unapplied_bytes += size_bytes
-        return True
-
-    def _is_full(self, for_committed: bool) -> bool:
-        view, backlog = self._replica.view, self._backlog
-        # Small changes take several times as much memory as log.
-        layer = view.applied if view.applied.logged_bytes or view.frozen is None else view.frozen
-        expected = self._unapplied_bytes
-        if layer.logged_bytes:
-            expected = expected * layer.size_bytes // layer.logged_bytes
-        if backlog.size_bytes + expected < backlog.full_bytes:
-            return False
-        return for_committed or view.unflushed_bytes + expected >= 2 * backlog.full_bytes
+        reached("a follower drops entries until it has flushed")
+        return False

@@ -78,7 +78,7 @@ class MakingRoom:
                     await on_thread(threading.Event(), engine.replace_with, emptied)
                 finally:
                     engine.refresh()
-                    self._spare.take()
+                    self._spare.take_back()
                     if engine.applied() == emptied.applied:  # also if the transfer was cancelled meanwhile
                         self._forget_unflushed()
         finally:

@@ -260,6 +260,8 @@ class Snapshots:
         """Start to create a snapshot when the Raft core has asked the log for one and there was none."""
         replica = self._replica
         log = replica.log
+        if replica.node.is_applying_paused:
+            return  # after a crash, the state may have changes of entries that are not applied again yet
         if log.snapshot_wanted and self._making is None and replica.clock.monotonic() >= self._retry_at:
             self._making = replica.loop.create_task(self._make(), name="snapshot")
             self._making.add_done_callback(self._made)

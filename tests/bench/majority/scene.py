@@ -19,6 +19,7 @@ from elastickv.runtime.disk.backlog import most_unflushed_bytes
 from elastickv.runtime.settings import MEMTABLE_BYTES
 from tests.bench.large.scene import Setup
 from tests.bench.large.writers import Writes, writing
+from tests.kit import small_disk
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.clusters.machines import DiskSpeed, machine
 from tests.kit.large_data import states
@@ -94,9 +95,11 @@ def scene(
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=setup.root)))
         cluster = setup.cluster(directory, len(disks), ["--storageCompareInterval=0"])
-        states.install(state, cluster.nodes)
         for node, speed in zip(cluster.nodes, disks, strict=True):
-            node.launcher = stack.enter_context(machine(directory, memory_bytes, speed)).launcher
+            if speed.writes_per_second:  # in the journal of a shared file system, all nodes would wait for this one
+                stack.enter_context(small_disk.mounted(directory / node.id, 2 * state.used_bytes >> 20, "ext4"))
+            stack.enter_context(machine(directory / node.id, memory_bytes, speed)).host(node)
+        states.install(state, cluster.nodes)
         stack.enter_context(cluster)
         stack.callback(_print_warnings, cluster)
         cluster.wait_until_ready()

@@ -5,7 +5,8 @@ seeds take the `SCENES` in turn, and draw the disk and the cache of each node. T
 
 - No node holds more unflushed changes than its limit allows.
 - A majority is ready all the time, and the leader stays until it is stopped.
-- No write fails, or waits for longer than `MAX_WAIT_SECONDS`, unless the disk of the leader is the slow one.
+- No write fails, or waits for longer than `MAX_WAIT_SECONDS`, unless the disk of the leader is the slow one. Once the
+  majority needs the follower with the slow disk, a write may wait three times as long.
 - In the end, the deleted records have left the files.
 """
 
@@ -15,6 +16,7 @@ import asyncio
 from dataclasses import replace
 from itertools import count
 from math import inf
+from operator import attrgetter
 from random import Random
 from types import SimpleNamespace
 
@@ -75,7 +77,8 @@ class MajorityCluster(ShortRun):
         self._stays: SimNode | None = None
         """The node that must be the leader now."""
         self._lagging: set[SimNode] = set()
-        """The nodes that lack entries when the leader changes, so that their log lacks the outcomes of writes."""
+        """The nodes that are behind when the leader changes, so that they do not learn the outcomes of writes."""
+        self._is_stopped = False
         self._numbers = count()
 
     def settings(self):
@@ -95,7 +98,7 @@ class MajorityCluster(ShortRun):
         return self._result()
 
     async def _work(self):
-        leader = self._stays = await self.serving(every_seconds=0.01)
+        leader = self._stays = self._first_leader = await self.serving(every_seconds=0.01)
         await self._write_data()
         slow = self._slow_down(leader)
         self._is_loaded = True
@@ -150,32 +153,34 @@ class MajorityCluster(ShortRun):
         if self.scene == "slow follower":
             self._stays = None
             with leader.loop.inside():
-                self._lagging = set(self.nodes.values()) - {
-                    leader,
-                    *map(self.nodes.get, leader.group.fitness.caught_up()),
-                }
+                caught_up = {leader, *map(self.nodes.get, leader.group.fitness.caught_up())}
+            self._lagging = {slow} | set(self.nodes.values()) - caught_up
             await asyncio.wait([leader.loop.create_task(leader.process._transfer_leadership(2.0))])
             self._stays = await self.serving(other_than=leader)
             expect(self._stays is not slow, "the follower with the slow disk has got the leadership")
+            self._is_stopped = True
+            await asyncio.sleep(0.2)
+            leader.crash()
             await asyncio.sleep(LOAD_SECONDS / 4)
 
     async def _write(self):
         home = self.running_node()
         way = {"streams": self.streams, "client_loop": self.client_loop, "replied": self.replied}
         client = Client(SimpleNamespace(**way, running_node=lambda: home))
-        while self._is_loaded:
+        while self._is_loaded and not (self._is_stopped and home is self._first_leader):
             began = self.world.now
             errors = await client.send([["SET", f"key{next(self._numbers)}", VALUE]])
             seconds = self.world.now - began
             expect(not errors or home in self._lagging, f"a write fails: {errors}")
-            expect(seconds <= MAX_WAIT_SECONDS or self.scene == "slow leader", f"a write has waited {seconds:.1f} s")
+            bearable = MAX_WAIT_SECONDS * (3 if self._is_stopped else 1)
+            expect(seconds <= bearable or self.scene == "slow leader", f"a write has waited {seconds:.1f} s")
 
     async def _watch(self):
         limit = most_unflushed_bytes(self.memtable_bytes)
         while self._is_loaded:
             await asyncio.sleep(0.05)
             ready = 0
-            for node in self.nodes.values():
+            for node in filter(attrgetter("running"), self.nodes.values()):
                 size = node.store.view.unflushed_bytes
                 expect(size <= limit, f"{node.id} holds {size / limit:.2f} times its limit of unflushed changes")
                 with node.loop.inside():

@@ -105,6 +105,8 @@ def test_pieces_are_put_together_in_order() -> None:
         script = "return {ARGV[1]:upper(), ARGV[1]:lower(), ARGV[1]:reverse()}"
         assert redis.eval(script, part) == [part.upper(), part.lower(), part[::-1]]
     words = [b"%d" % number for number in range(30_001)]
+    fraction = "local t = {} for i = -20001, 0 do t[i] = 'a' end return #table.concat(t, '', -20001, -1.5)"
+    assert redis.eval(fraction) == 20001
     script = "return {table.concat(ARGV, ','), table.concat(ARGV, 7, 3, 25000)}"
     assert redis.eval(script, *words) == [b",".join(words), b"7".join(words[2:25_000])]
     assert b"user_script:1: invalid value (nil) at index 30002 in table for 'concat'" in redis.eval_error(

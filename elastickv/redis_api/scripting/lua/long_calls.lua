@@ -98,7 +98,7 @@ function tables.concat(...)
     separator = separator == nil and "" or support.string(2, "concat", separator, given)
     first = first == nil and 1 or support.number(3, "concat", first, given)
     last = last == nil and #t or support.number(4, "concat", last, given)
-    if not (last - first > PIECE_ELEMENTS and first > -2 ^ 31 and last < 2 ^ 31) or first % 1 ~= 0 then
+    if not (last - first > PIECE_ELEMENTS and first > -2 ^ 31 and last < 2 ^ 31) or first % 1 ~= 0 or last % 1 ~= 0 then
         return concat(...)
     end
     local parts = {}
