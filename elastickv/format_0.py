@@ -59,14 +59,14 @@ from elastickv.storage.data_dir import (
     take_lock,
     write_identity,
 )
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.durable import disk_faults, remove_tree
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_engine import put_sorted
-from elastickv.storage.lmdb_env import DATA_FILE, LOCK_FILE, LmdbEnvironment, ReadTransaction, WriteTransaction
-from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
-from elastickv.storage.log_segment import SUFFIX
+from elastickv.storage.io.durable import disk_faults, remove_tree
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.log.segment import SUFFIX
+from elastickv.storage.pages.checking import APPLIED_KEY, DATA, MARK
 from elastickv.storage.snapshot_file import repair_install
+from elastickv.storage.state.environment import DATA_FILE, LOCK_FILE, LmdbEnvironment, ReadTransaction, WriteTransaction
+from elastickv.storage.state.lmdb_engine import put_sorted
 
 _log = logging.getLogger(__name__)
 

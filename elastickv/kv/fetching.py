@@ -1,7 +1,7 @@
 """Brings the records that requests wait for into the page cache, many at a time.
 
 A *fetch* is a list of keys and spans. For each of them, the pages that are not cached are loaded level by level
-(`storage.lmdb_cold_pages`). That is only advice to the kernel's cache: the request then reads its records as usual.
+(`storage.pages.uncached`). That is only advice to the kernel's cache: the request then reads its records as usual.
 
 Three queues take turns, so that none of them can use up the disk:
 
@@ -18,8 +18,8 @@ from typing import Final, NamedTuple, Protocol
 
 from elastickv.marks import reached
 from elastickv.observability.durations import Durations
-from elastickv.storage.page_cache import Extent
-from elastickv.storage.page_loaders import PageLoaders
+from elastickv.storage.io.page_cache import Extent
+from elastickv.storage.io.page_loaders import PageLoaders
 from elastickv.thresholds import THRESHOLDS
 
 _MAX_ROUNDS: Final = 16
@@ -36,7 +36,7 @@ class Span(NamedTuple):
 
 
 class PageFinder(Protocol):
-    """Finds the parts of a state that are not cached. See `storage.lmdb_cold_pages.ColdPages`."""
+    """Finds the parts of a state that are not cached. See `storage.pages.uncached.ColdPages`."""
 
     def of_key(self, key: bytes) -> list[Extent]: ...
 

@@ -313,7 +313,7 @@ class ClusterControl(NodeControl, Protocol):
         ...
 
     async def entries(self, after: int) -> tuple[bytes, int]:
-        """Return some log entries (see `storage.log_archive`) that this node has applied after an index, and the index
+        """Return some log entries (see `storage.log.archive_format`) that this node has applied after an index, and the index
         from which to go on; nothing when there are no newer ones. When the wanted entries have been truncated, return a
         record without entries for a later one. Works on every node."""
         ...

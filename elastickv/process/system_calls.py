@@ -26,7 +26,7 @@ _CONSEQUENCES: Final = {
     "setpriority": "the clients of a drill have the same priority as the node",
 }
 OPTIONAL: Final = ("mincore", *_CONSEQUENCES)
-"""The calls, named as in a filter. `storage.page_cache` has the warning about `mincore`."""
+"""The calls, named as in a filter. `storage.io.page_cache` has the warning about `mincore`."""
 
 _SECONDS_TO_TRY: Final = 60
 # Prints the errno of each call. The arguments are invalid, so a call that is allowed changes nothing.

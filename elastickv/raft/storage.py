@@ -1,6 +1,6 @@
 """The interface through which the Raft core reads the log.
 
-The core never writes: it returns new entries in a `Ready`, and the caller writes them. `elastickv.storage.disk_log`
+The core never writes: it returns new entries in a `Ready`, and the caller writes them. `elastickv.storage.log.disk_log`
 implements it.
 """
 

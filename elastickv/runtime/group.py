@@ -80,10 +80,10 @@ from elastickv.runtime.states import Condition
 from elastickv.runtime.throttle import Throttle
 from elastickv.runtime.waiting import ApplyWaiters
 from elastickv.storage.codec import decode_conf_change, effects_in
-from elastickv.storage.log_writer import LogWriter
-from elastickv.storage.page_loaders import PageLoaders
+from elastickv.storage.io.page_loaders import PageLoaders
+from elastickv.storage.io.threads import SYSTEM_THREADS, Threads
+from elastickv.storage.log.writer import LogWriter
 from elastickv.storage.snapshot_file import RecordCheck
-from elastickv.storage.threads import SYSTEM_THREADS, Threads
 from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusal
 
 _log = logging.getLogger(__name__)

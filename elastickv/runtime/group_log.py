@@ -5,7 +5,7 @@ from __future__ import annotations
 from elastickv.raft.storage import Compacted, SnapshotPending
 from elastickv.raft.types import Entry, SnapshotMeta
 from elastickv.storage.codec import Corruption
-from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.log.disk_log import DiskLog
 
 
 class GroupLog(DiskLog):

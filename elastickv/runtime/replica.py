@@ -35,14 +35,14 @@ from elastickv.runtime.states import Condition, Phase
 from elastickv.storage import damage
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.durable import remove_tree
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.first_start import discard_unfinished_state
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, MIN_MAP_BYTES
-from elastickv.storage.lmdb_rescue import Rescue
+from elastickv.storage.io.durable import remove_tree
+from elastickv.storage.io.page_cache import page_faults
 from elastickv.storage.losses import has_entry, lost_part
-from elastickv.storage.page_cache import page_faults
+from elastickv.storage.state.environment import DATA_FILE, MIN_MAP_BYTES
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.rescue import Rescue
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.base import Hello
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.raft.config import RaftConfig
 from elastickv.raft.types import NodeId
-from elastickv.storage.disk_log import SEGMENT_BYTES
+from elastickv.storage.log.disk_log import SEGMENT_BYTES
 
 FLUSH_SECONDS = 5.0
 BUFFER_SECONDS = 300.0

@@ -26,9 +26,9 @@ from lmdb.verify import VerifyError, verify
 from elastickv.long_work import Kind, Work
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.durable import remove_tree, write_file
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, LmdbEnvironment
+from elastickv.storage.io.durable import remove_tree, write_file
+from elastickv.storage.state.environment import DATA_FILE, LmdbEnvironment
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 _log = logging.getLogger(__name__)
 

@@ -33,8 +33,8 @@ import orjson
 from elastickv import __version__
 from elastickv.formats import SUPPORTED, FormatRange, newer
 from elastickv.problems import Code, CodedError
-from elastickv.storage.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
-from elastickv.storage.file_systems import same_mount, space
+from elastickv.storage.io.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
+from elastickv.storage.io.file_systems import same_mount, space
 from elastickv.storage.snapshot_file import repair_install
 
 logger = logging.getLogger(__name__)

@@ -8,8 +8,8 @@ from typing import Final
 
 from elastickv.storage import damage
 from elastickv.storage.codec import DamagedState
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, MIN_MAP_BYTES
+from elastickv.storage.state.environment import DATA_FILE, MIN_MAP_BYTES
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 _log = logging.getLogger(__name__)
 

@@ -29,10 +29,10 @@ from elastickv.storage.codec import (
     snapshot_meta_from_dict,
     snapshot_meta_to_dict,
 )
-from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_arriving import ArrivingFile
-from elastickv.storage.lmdb_file import check_compact_file
+from elastickv.storage.io.durable import disk_faults, make_directory, remove_tree, rename
+from elastickv.storage.pages.arriving import ArrivingFile
+from elastickv.storage.pages.checking import check_compact_file
 
 MANIFEST = "manifest.json"
 _CHUNK = 1 << 20

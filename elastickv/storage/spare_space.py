@@ -13,7 +13,7 @@ from typing import Final
 
 from elastickv.process import system_calls
 from elastickv.storage.data_dir import SPARE_FILE, DataDirectory
-from elastickv.storage.file_systems import release_deleted
+from elastickv.storage.io.file_systems import release_deleted
 
 _LEAST_BYTES: Final = 256 << 10
 _LEFT_FACTOR: Final = 4

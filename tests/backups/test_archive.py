@@ -24,8 +24,8 @@ from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Ent
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header
 from elastickv.storage.codec import Corruption, encode_conf_change
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.log_archive import encode_entries
+from elastickv.storage.log.archive_format import encode_entries
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.archives import restore_points
 from elastickv.tools.archives.archive import BACKUP, ENTRIES, Status
 from elastickv.tools.archives.directory_store import DirectoryStore, DirectoryTimeline

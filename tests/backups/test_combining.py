@@ -14,9 +14,9 @@ from elastickv.kv.layers import Layer
 from elastickv.raft.types import ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage import damage
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.inspect import inspect
 from elastickv.tools.recover import recover
 from elastickv.tools.recovery import directories

@@ -20,8 +20,8 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import RecordType
 from elastickv.storage.backup_file import BackupReader, End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_records import Records
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.records import Records
 from elastickv.tools.backups.verify import verify
 from elastickv.tools.recovery.directories import restore, restored_view
 from tests.kit.compiled import needs_source

@@ -19,7 +19,7 @@ from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.metadata import archives
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.archive_locations import open_store
 from elastickv.tools.archives import restore_points
 from elastickv.tools.archives.archive import BACKUP, ENTRIES

@@ -15,7 +15,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
-from elastickv.storage.log_archive import encode_entries
+from elastickv.storage.log.archive_format import encode_entries
 from elastickv.tools.archives.archive import BACKUP, ENTRIES
 from elastickv.tools.archives.directory_store import DirectoryTimeline
 from elastickv.tools.recovery import restoring

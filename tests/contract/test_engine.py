@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from elastickv.raft.types import ConfState, Member
 from elastickv.storage.engine import Applied, Engine, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.soak import in_soak
 
 Open = Callable[[Path], Engine]

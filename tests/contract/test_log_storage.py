@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.storage import Compacted, LogStorage, SnapshotPending, Unavailable
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
-from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.log.disk_log import DiskLog
 from tests.kit.soak import in_soak
 
 Log: TypeAlias = MemoryStorage | DiskLog

@@ -25,7 +25,7 @@ import redis
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
 from tests.kit import prometheus

@@ -21,8 +21,8 @@ from elastickv.kv.layers import Layer
 from elastickv.metadata.archives import ARCHIVES_KEY
 from elastickv.raft.types import Entry
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.log_archive import encode_entries
+from elastickv.storage.log.archive_format import encode_entries
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.archive import archive
 from elastickv.tools.archives import restore_points
 from elastickv.tools.archives.archive import Status

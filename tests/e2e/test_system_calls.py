@@ -84,7 +84,7 @@ RARE_WORK = """
 import asyncio, pathlib, sys
 from elastickv.console.drills import Drills
 from elastickv.errors import KvError
-from elastickv.storage.file_systems import release_deleted
+from elastickv.storage.io.file_systems import release_deleted
 
 release_deleted(pathlib.Path(sys.argv[1]))
 drills = Drills(None, None, None)

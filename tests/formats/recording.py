@@ -49,9 +49,10 @@ from elastickv.relay import frames
 from elastickv.runtime.comparing import records as comparisons
 from elastickv.runtime.copies import digests
 from elastickv.runtime.leadership.reports import FollowerReport, Trouble
-from elastickv.storage import backup_file, checksums, codec, data_dir, deleted_ranges, log_segment, snapshot_file
+from elastickv.storage import backup_file, checksums, codec, data_dir, deleted_ranges, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
+from elastickv.storage.log import segment as log_segment
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal

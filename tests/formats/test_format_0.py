@@ -18,8 +18,8 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import merge_entries
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.recovery import directories
 from tests.formats import contents, released
 

@@ -22,8 +22,8 @@ from elastickv.redis_api.values.collections import elements
 from elastickv.redis_api.values.json.document import inline_text
 from elastickv.redis_api.values.records import RecordType, key_of, parse
 from elastickv.storage.backup_file import BackupReader
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.log_archive import records_in
+from elastickv.storage.log.archive_format import records_in
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.formats import released
 from tests.formats.filters_and_extensions import SEALED
 from tests.formats.json_and_search import INDEXES

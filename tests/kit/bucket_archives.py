@@ -11,7 +11,7 @@ from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.layers import Layer
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
-from elastickv.storage.log_archive import encode_entries
+from elastickv.storage.log.archive_format import encode_entries
 from elastickv.tools.archive_locations import open_store
 from elastickv.tools.object_storage import bucket_writer
 from elastickv.tools.recovery import restoring

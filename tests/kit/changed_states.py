@@ -3,7 +3,7 @@
 from random import Random
 
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 SMALL = {"bulk_request_bytes": 12288, "bulk_gap_bytes": 4096, "listed_pages": 7, "sort_memory_bytes": 60_000}
 

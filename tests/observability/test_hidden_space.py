@@ -20,8 +20,8 @@ from elastickv.observability.status import Hidden
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY
 from elastickv.redis_api.values import field_expiry
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_samples import TreeSamples
+from elastickv.storage.pages.samples import TreeSamples
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore

@@ -12,7 +12,7 @@ from elastickv.config import load
 from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
 from elastickv.problems import Code, Problem
-from elastickv.storage.durable import disk_error
+from elastickv.storage.io.durable import disk_error
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
 

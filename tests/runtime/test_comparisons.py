@@ -17,7 +17,7 @@ from elastickv.runtime.comparing import leading
 from elastickv.runtime.comparing.records import BEGIN_KEY, RESULTS_KEY, Range, Results
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually

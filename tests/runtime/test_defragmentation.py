@@ -15,8 +15,8 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from elastickv.kv.state_machine import merge_entries
 from elastickv.runtime.disk.defragmentation import _Defragmentation
-from elastickv.storage.lmdb_copy import LmdbCopy
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.copy import LmdbCopy
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode, cluster
 from tests.kit.eventually import eventually
 from tests.kit.small_disk import SmallDisk, mounted

@@ -11,7 +11,7 @@ from elastickv.kv.layers import Layer
 from elastickv.raft.types import ConfState, Entry
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.recovery.directories import apply
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually

@@ -4,7 +4,7 @@ import pytest
 
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.first_start import discard_unfinished_state
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.clusters.single_group import single_group
 
 PAGE = 4096

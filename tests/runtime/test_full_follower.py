@@ -11,10 +11,10 @@ import pytest
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.runtime.repair import snapshots
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.durable import disk_error
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.io.durable import disk_error
+from elastickv.storage.log.writer import LogWriter
 from elastickv.storage.spare_space import SpareSpace
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually

@@ -17,8 +17,8 @@ from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk import flushing
 from elastickv.runtime.disk.buffering import sorted_pieces
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import LmdbEnvironment
+from elastickv.storage.state.environment import LmdbEnvironment
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.transport.base import LOST_LOG, Refusal
 from tests.kit.clusters.single_group import single_group as node
 from tests.kit.eventually import eventually

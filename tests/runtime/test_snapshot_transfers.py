@@ -14,9 +14,9 @@ from elastickv.errors import Fault, KvError
 from elastickv.formats import FormatRange
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.backup_file import BackupReader
-from elastickv.storage.bulk_io import BulkReader
-from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.storage.io.bulk import BulkReader
 from elastickv.storage.snapshot_file import RecordCheck
+from elastickv.storage.state.fixed_state import LmdbSnapshot
 from elastickv.transport import snapshot_receiver, snapshot_stream
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.damage import StateFile

@@ -24,7 +24,7 @@ from elastickv.runtime.copies.whole_state import WholeState
 from elastickv.storage.backup_file import encode_pairs
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.changed_states import SMALL, change
 from tests.kit.thresholds import thresholds
 

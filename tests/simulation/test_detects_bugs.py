@@ -43,9 +43,9 @@ from elastickv.runtime.identity.upgrades import next_upgrade
 from elastickv.runtime.operations import copies
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.settings import GroupSettings
-from elastickv.storage import log_segment
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.log import segment as log_segment
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.log.writer import LogWriter
 from elastickv.transport.base import Hello, Refusal
 from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Cluster

@@ -18,7 +18,7 @@ from elastickv.runtime.disk import flushing
 from elastickv.runtime.group import Group
 from elastickv.runtime.group_log import GroupLog
 from elastickv.runtime.replica import Replica
-from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.log.disk_log import DiskLog
 from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.failing.cluster import FailingCluster

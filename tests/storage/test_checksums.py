@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.thresholds import thresholds
 
 

@@ -13,12 +13,12 @@ from random import Random
 
 import pytest
 
-from elastickv.storage import file_systems, page_cache
-from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_cold_pages import WHOLE_SCAN, ColdPages
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.page_cache import CachedFile
+from elastickv.storage.io import file_systems, page_cache
+from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.io.page_cache import CachedFile
+from elastickv.storage.pages.uncached import WHOLE_SCAN, ColdPages
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 BUILD = Path(__file__).parents[2] / "build"
 KEYS = [b"%05d" % (2 * number) + b"k" * 150 for number in range(3000)]

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.soak import in_soak
 
 pytestmark = pytest.mark.hypothesis
@@ -20,7 +20,7 @@ LOG_PROGRAM = """
 import random, sys
 from pathlib import Path
 from elastickv.raft.types import Entry, HardState
-from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.log.disk_log import DiskLog
 log = DiskLog(Path(sys.argv[1]), segment_bytes=20_000)
 chance = random.Random(int(sys.argv[2]))
 term = log.initial_state()[0].term
@@ -42,7 +42,7 @@ ENGINE_PROGRAM = """
 import random, sys
 from pathlib import Path
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 engine = LmdbEngine(Path(sys.argv[1]))
 chance = random.Random(int(sys.argv[2]))
 index = engine.applied().index

@@ -14,9 +14,9 @@ from elastickv.storage import damage
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, ReadView, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_pages import Header, nodes_of
-from elastickv.storage.lmdb_rescue import Rescue
+from elastickv.storage.pages.layout import Header, nodes_of
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.rescue import Rescue
 from tests.kit.clusters.damage import KINDS, PAGE, StateFile
 
 RECORDS = {b"key-%03d" % number: bytes(100) for number in range(200)}

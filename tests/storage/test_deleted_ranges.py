@@ -10,11 +10,11 @@ import pytest
 
 from elastickv.long_work import Kind, Work
 from elastickv.raft.types import ConfState
-from elastickv.storage.bulk_io import Pace
 from elastickv.storage.deleted_ranges import DeletedRanges
 from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_rescue import Rescue
+from elastickv.storage.io.bulk import Pace
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.rescue import Rescue
 from tests.kit.clusters.machines import drop_from_cache
 
 KEYS = [b"%03d" % number for number in range(200)]

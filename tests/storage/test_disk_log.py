@@ -17,7 +17,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.raft.storage import SnapshotPending, StorageError
 from elastickv.raft.types import ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage.codec import Corruption
-from elastickv.storage.disk_log import SEGMENT_BYTES, STEPS, DiskLog
+from elastickv.storage.log.disk_log import SEGMENT_BYTES, STEPS, DiskLog
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.small_disk import SmallDisk
 

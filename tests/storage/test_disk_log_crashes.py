@@ -15,7 +15,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.types import Entry, HardState, SnapshotMeta
-from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.log.disk_log import DiskLog
 from tests.kit.fakes.crash_disk import CrashDisk, write_files
 from tests.kit.soak import thorough
 

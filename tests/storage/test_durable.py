@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.storage.durable import (
+from elastickv.storage.io.durable import (
     DISK_ERRORS,
     disk_faults,
     make_directory,

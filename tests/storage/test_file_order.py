@@ -15,14 +15,14 @@ from elastickv.long_work import Kind, Work
 from elastickv.raft.types import ConfState, Member
 from elastickv.runtime.copies.sorted_records import SortedRecords
 from elastickv.storage.backup_file import encode_pairs
-from elastickv.storage.bulk_io import BulkReader, Pace, Scratch
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_arriving import ArrivingFile
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_file import check_compact_file
-from elastickv.storage.lmdb_snapshot import LmdbSnapshot
-from elastickv.storage.sorting import Sorter
+from elastickv.storage.io.bulk import BulkReader, Pace, Scratch
+from elastickv.storage.io.sorting import Sorter
+from elastickv.storage.pages.arriving import ArrivingFile
+from elastickv.storage.pages.checking import check_compact_file
+from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.changed_states import SMALL, change
 from tests.kit.clusters.damage import KINDS, StateFile
 from tests.kit.soak import in_soak

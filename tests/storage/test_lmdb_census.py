@@ -7,7 +7,7 @@ import pytest
 
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 KEYS = [b"%03d" % number for number in range(100)]
 

@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.small_disk import SmallDisk
 
 GO = threading.Event()

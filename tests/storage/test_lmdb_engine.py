@@ -12,7 +12,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.raft.types import ConfState
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.damage import PAGE, StateFile
 from tests.kit.small_disk import SmallDisk

@@ -12,7 +12,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_env import LmdbEnvironment, WriteTransaction
+from elastickv.storage.state.environment import LmdbEnvironment, WriteTransaction
 from tests.kit.small_disk import SmallDisk
 
 
@@ -127,7 +127,7 @@ def test_a_file_size_limit_is_a_full_disk(tmp_path: Path, python: Callable[..., 
 import resource, sys
 from pathlib import Path
 from elastickv.errors import KvError
-from elastickv.storage.lmdb_env import LmdbEnvironment
+from elastickv.storage.state.environment import LmdbEnvironment
 environment = LmdbEnvironment(Path(sys.argv[1]))
 resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, resource.RLIM_INFINITY))
 accepted = 0
@@ -152,7 +152,7 @@ def test_limited_address_space(tmp_path: Path, python: Callable[..., subprocess.
 import resource, sys
 from pathlib import Path
 from elastickv.errors import KvError
-from elastickv.storage.lmdb_env import LmdbEnvironment
+from elastickv.storage.state.environment import LmdbEnvironment
 used = int(Path("/proc/self/statm").read_text().split()[0]) * resource.getpagesize()
 resource.setrlimit(resource.RLIMIT_AS, (used + (100 << 20), used + (100 << 20)))
 environment = LmdbEnvironment(Path(sys.argv[1]), first_map_bytes=(int(sys.argv[2]) << 20) or None)

@@ -9,8 +9,8 @@ from unittest.mock import patch
 import lmdb
 import pytest
 
-from elastickv.storage import lmdb_read_ahead
-from elastickv.storage.lmdb_read_ahead import ReadAhead
+from elastickv.storage.pages import read_ahead as lmdb_read_ahead
+from elastickv.storage.pages.read_ahead import ReadAhead
 
 WINDOW = 1 << 20
 

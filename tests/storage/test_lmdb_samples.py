@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_samples import TreeSamples
+from elastickv.storage.pages.samples import TreeSamples
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 
 @contextmanager

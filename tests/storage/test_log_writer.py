@@ -12,10 +12,10 @@ import pytest_asyncio
 
 from elastickv.errors import Fault, KvError
 from elastickv.raft.types import Entry, HardState, SnapshotMeta
-from elastickv.storage import log_writer
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.log_segment import Record
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.log import writer as log_writer
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.log.segment import Record
+from elastickv.storage.log.writer import LogWriter
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually

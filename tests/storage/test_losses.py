@@ -12,9 +12,9 @@ from elastickv.errors import KvError
 from elastickv.raft.types import ConfState, Entry, HardState, Member
 from elastickv.runtime.members import acknowledged
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode, cluster
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port

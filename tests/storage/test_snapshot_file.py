@@ -12,8 +12,8 @@ from elastickv.storage import snapshot_file
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, Engine, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.snapshot_file import install, repair_install, verify
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.fakes.snapshots import received
 from tests.kit.small_disk import mounted
 

@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from elastickv.storage.threads import Worker
+from elastickv.storage.io.threads import Worker
 
 
 async def test_jobs_are_done_in_order_on_one_other_thread() -> None:

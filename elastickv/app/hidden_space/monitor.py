@@ -16,7 +16,7 @@ from elastickv.errors import KvError
 from elastickv.observability.status import Hidden
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.runtime.group import Group
-from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbSnapshot
 
 _log = logging.getLogger(__name__)
 

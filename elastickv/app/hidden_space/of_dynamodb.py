@@ -5,7 +5,7 @@ from __future__ import annotations
 from elastickv.app.hidden_space.survey import Survey
 from elastickv.dynamodb_api.tables import backups, streams, tables
 from elastickv.kv.keyspace import read_u32, u32
-from elastickv.storage.lmdb_samples import Sample
+from elastickv.storage.pages.samples import Sample
 
 
 def stream_bytes(survey: Survey) -> float:

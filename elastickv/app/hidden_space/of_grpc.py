@@ -9,7 +9,7 @@ from elastickv.app.hidden_space.survey import DRAWS, Survey
 from elastickv.kv import raw
 from elastickv.kv.keyspace import TRANSACTION, prefix_end, read_u64
 from elastickv.kv.raw import version_key
-from elastickv.storage.lmdb_samples import Sample
+from elastickv.storage.pages.samples import Sample
 
 _STAMP_BYTES: Final = 8
 _KEY_AT: Final = len(raw.VERSION) + 2

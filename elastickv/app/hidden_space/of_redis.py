@@ -27,7 +27,7 @@ from elastickv.redis_api.values.clearing import DROP_PREFIX, INDEXED_AT, PURGE_P
 from elastickv.redis_api.values.collections import elements, incarnations_of
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, Record, has_expired, parse, summary_of
-from elastickv.storage.lmdb_samples import Sample
+from elastickv.storage.pages.samples import Sample
 
 _INCARNATION_END: Final = len(ELEMENT) + 8
 

@@ -15,8 +15,8 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
 from elastickv.process import system_calls
-from elastickv.storage.lmdb_samples import Sample, TreeSamples
-from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.storage.pages.samples import Sample, TreeSamples
+from elastickv.storage.state.fixed_state import LmdbSnapshot
 
 T = TypeVar("T")
 

@@ -18,7 +18,7 @@ from elastickv.runtime.comparing.records import Range, Reading
 from elastickv.runtime.copies.digests import digest_of_pairs
 from elastickv.runtime.copies.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
-from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
+from elastickv.storage.pages.read_ahead import WINDOW_BYTES
 
 _CORE_SHARE: Final = 10
 """A comparison uses about a tenth of a core."""

@@ -24,7 +24,7 @@ from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header
-from elastickv.storage.log_archive import encode_entries
+from elastickv.storage.log.archive_format import encode_entries
 from elastickv.thresholds import THRESHOLDS
 
 _LOG_PART_BYTES: Final = 128 << 10

@@ -27,9 +27,9 @@ from elastickv.runtime.copies.encoded import take_step
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
+from elastickv.storage.log.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT
+from elastickv.storage.pages.read_ahead import WINDOW_BYTES
 from elastickv.thresholds import THRESHOLDS
 
 _POLL_SECONDS: Final = 0.005

@@ -10,9 +10,9 @@ from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.merging import Pair, merged
 from elastickv.long_work import Work
 from elastickv.runtime.copies.encoded import Encoded, encode, take_step
-from elastickv.storage.bulk_io import Pace, Scratch
-from elastickv.storage.lmdb_tree_in_file import TreeInFile
-from elastickv.storage.sorting import Sorter
+from elastickv.storage.io.bulk import Pace, Scratch
+from elastickv.storage.io.sorting import Sorter
+from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
 
 Changes = tuple[Puts, list[tuple[bytes, bytes]]]

@@ -33,9 +33,9 @@ from elastickv.long_work import Kind, Work
 from elastickv.process import allocator
 from elastickv.runtime.copies.encoded import Encoded, joined
 from elastickv.runtime.copies.sorted_records import Changes, SortedRecords
-from elastickv.storage.bulk_io import Pace, Stopped
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_tree_in_file import TreeInFile
+from elastickv.storage.io.bulk import Pace, Stopped
+from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")

@@ -18,8 +18,8 @@ from elastickv.runtime.copies.encoded import Encoded, encode
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.sorted_records import SortedRecords, Sorting
 from elastickv.runtime.copies.sorting_process import SortingProcess
-from elastickv.storage.bulk_io import Pace
-from elastickv.storage.durable import disk_faults
+from elastickv.storage.io.bulk import Pace
+from elastickv.storage.io.durable import disk_faults
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)

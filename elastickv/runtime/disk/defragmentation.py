@@ -32,11 +32,11 @@ from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.deleted_ranges import Range
-from elastickv.storage.durable import disk_faults, remove_tree
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.lmdb_drafts import DRAFT, begin_draft, write_copy
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, MIN_MAP_BYTES
+from elastickv.storage.io.durable import disk_faults, remove_tree
+from elastickv.storage.state.drafts import DRAFT, begin_draft, write_copy
+from elastickv.storage.state.environment import DATA_FILE, MIN_MAP_BYTES
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)

@@ -17,7 +17,7 @@ from elastickv.problems import Code, Problem
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.log.writer import LogWriter
 
 _log = logging.getLogger(__name__)
 

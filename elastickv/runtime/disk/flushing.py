@@ -45,7 +45,7 @@ from elastickv.runtime.states import Condition
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.deleted_ranges import DeletedRanges, Range
 from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
-from elastickv.storage.threads import Threads, Worker
+from elastickv.storage.io.threads import Threads, Worker
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)

@@ -18,8 +18,8 @@ from elastickv.marks import reached
 from elastickv.runtime.disk.space import PAGE_BYTES, DiskSpace
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.lmdb_copy import LmdbCopy
-from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.state.copy import LmdbCopy
+from elastickv.storage.state.environment import DATA_FILE
 
 _log = logging.getLogger(__name__)
 

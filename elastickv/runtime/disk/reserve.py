@@ -30,8 +30,8 @@ from elastickv.runtime.disk.free_pages import FreePages
 from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
-from elastickv.storage.durable import shows_broken_disk
 from elastickv.storage.engine import WriteBatch
+from elastickv.storage.io.durable import shows_broken_disk
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from elastickv.runtime.replica import Replica
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.file_systems import allocated_ahead, overwrites_in_place
-from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.io.file_systems import allocated_ahead, overwrites_in_place
+from elastickv.storage.state.environment import DATA_FILE
 
 _SMALL_FILES_BYTES = 1 << 20
 """The reserve of a file system that contains neither the state nor the log, but files such as identity.json."""

@@ -19,7 +19,7 @@ from elastickv.raft.types import NodeId
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.space import DiskSpace
 from elastickv.runtime.replica import Replica
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.log.writer import LogWriter
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)

@@ -19,7 +19,7 @@ from elastickv.marks import reached
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import Corruption
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.log.writer import LogWriter
 
 _log = logging.getLogger(__name__)
 

@@ -24,7 +24,7 @@ from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.space import spare_bytes, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.log_writer import LogWriter
+from elastickv.storage.log.writer import LogWriter
 from elastickv.storage.spare_space import SpareSpace
 
 _log = logging.getLogger(__name__)

@@ -19,11 +19,11 @@ from elastickv.formats import Since
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.raft.types import SnapshotMeta
-from elastickv.storage.bulk_io import Pace, Place, Scratch
-from elastickv.storage.lmdb_copy import BLOCK_BYTES
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.io.bulk import Pace, Place, Scratch
 from elastickv.storage.snapshot_file import MANIFEST, Snapshot, SnapshotPart, encode_manifest
+from elastickv.storage.state.copy import BLOCK_BYTES
+from elastickv.storage.state.environment import DATA_FILE
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 REPEATED_BYTES: Final = 32 << 20
 """A receiver that resumes lacks less than this of what it has been sent: what was on its way, or not synced."""

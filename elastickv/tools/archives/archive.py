@@ -1,7 +1,7 @@
 """The timelines of an archive, from which a cluster can be restored to any moment. A `store` keeps their files:
 
     backups     each has the data after a log entry (`storage.backup_file`)
-    entries     each has the log entries after a log entry, up to the next of these files (`storage.log_archive`)
+    entries     each has the log entries after a log entry, up to the next of these files (`storage.log.archive_format`)
     status      up to which log entry and time everything is archived
 
 A *timeline* is one history without gaps. It ends when the log of the cluster does not continue it: because the nodes
@@ -27,7 +27,7 @@ from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
-from elastickv.storage.log_archive import records_in
+from elastickv.storage.log.archive_format import records_in
 
 _log = logging.getLogger(__name__)
 

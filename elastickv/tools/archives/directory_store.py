@@ -25,7 +25,7 @@ import orjson
 
 from elastickv.config import UsageError
 from elastickv.files import sync_path, writing
-from elastickv.storage.durable import remove_tree, rename, write_file
+from elastickv.storage.io.durable import remove_tree, rename, write_file
 from elastickv.tools.archives.archive import BACKUP, ENTRIES, Status, Timeline
 from elastickv.tools.archives.store import Writer
 

@@ -20,7 +20,7 @@ from elastickv.process.retrying import Backoff
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import Header
 from elastickv.storage.codec import Corruption
-from elastickv.storage.log_archive import decode_entries
+from elastickv.storage.log.archive_format import decode_entries
 from elastickv.tools.archives.archive import BACKUP, Status, timestamp_of
 from elastickv.tools.archives.store import Draft, Writer
 

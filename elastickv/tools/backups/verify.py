@@ -35,9 +35,9 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_long_scans import long_scans
-from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.long_scans import long_scans
 from elastickv.tools.backups.index_check import check_dictionaries, check_indexes
 from elastickv.tools.backups.key_sample import KeySample
 from elastickv.tools.recovery.directories import restore

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final, NoReturn, cast
 from elastickv.errors import KvError
 from elastickv.formats import Since
 from elastickv.storage.codec import Corruption
-from elastickv.storage.log_archive import records_in
+from elastickv.storage.log.archive_format import records_in
 from elastickv.tools.archives.archive import Status
 from elastickv.tools.archives.store import Displaced, Writer
 from elastickv.tools.object_storage.bucket_timeline import (

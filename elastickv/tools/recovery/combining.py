@@ -15,12 +15,12 @@ from pathlib import Path
 from elastickv.files import sync_path
 from elastickv.storage import damage
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
-from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE
-from elastickv.storage.log_segment import SUFFIX
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.log.segment import SUFFIX
 from elastickv.storage.losses import has_entry
+from elastickv.storage.state.environment import DATA_FILE
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.recovery import directories
 
 

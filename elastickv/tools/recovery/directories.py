@@ -38,14 +38,14 @@ from elastickv.storage import damage
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption, decode_conf_change
 from elastickv.storage.data_dir import IDENTITY, DataDirectory, DataDirectoryError, has_data
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.durable import make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied, Engine, ErasingStep, WriteBatch
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE
-from elastickv.storage.lmdb_long_scans import long_scans
-from elastickv.storage.lmdb_rescue import Rescue
+from elastickv.storage.io.durable import make_directory, remove_tree, rename
+from elastickv.storage.log.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT, has_entry, lost_part
+from elastickv.storage.state.environment import DATA_FILE
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.long_scans import long_scans
+from elastickv.storage.state.rescue import Rescue
 from elastickv.thresholds import THRESHOLDS
 from elastickv.tools.archives.archive import timestamp_of
 

@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 
 from elastickv.admin.client import AdminError, Report
-from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.state.environment import DATA_FILE
 from tests.bench.large.cloud import cloud_machine
 from tests.bench.large.writers import Write, Writes, writing
 from tests.kit.clusters.local_cluster import LocalCluster, Node

@@ -18,10 +18,10 @@ from contextlib import contextmanager
 from itertools import islice
 
 from elastickv.kv.fetching import Fetcher
-from elastickv.storage.lmdb_cold_pages import WHOLE_SCAN
-from elastickv.storage.page_cache import Extent
-from elastickv.storage.page_loaders import PageLoaders
-from elastickv.storage.threads import SYSTEM_THREADS
+from elastickv.storage.io.page_cache import Extent
+from elastickv.storage.io.page_loaders import PageLoaders
+from elastickv.storage.io.threads import SYSTEM_THREADS
+from elastickv.storage.pages.uncached import WHOLE_SCAN
 from tests.kit.eventually import eventually
 
 

@@ -7,8 +7,8 @@ import xxhash
 
 from elastickv.long_work import Kind, Work
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
-from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.snapshot_file import Snapshot, read_manifest
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 
 
 class DirectorySource:

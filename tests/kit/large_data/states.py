@@ -25,10 +25,10 @@ from elastickv.redis_api.values.database import Database, Databases, pack_sizes
 from elastickv.redis_api.values.records import RecordType, build
 from elastickv.storage.checksums import with_checksum
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import DATA, LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE, MAP_LIMIT_BYTES
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.state.environment import DATA_FILE, MAP_LIMIT_BYTES
+from elastickv.storage.state.lmdb_engine import DATA, LmdbEngine
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.clusters.machines import drop_from_cache
 from tests.kit.large_data.contents import Counts, random_overwrite, small_key, value_key, write_collections

@@ -10,7 +10,7 @@ from dataclasses import replace
 from random import Random
 
 from elastickv.storage.checksums import with_checksum
-from elastickv.storage.lmdb_engine import DATA
+from elastickv.storage.state.lmdb_engine import DATA
 from tests.kit.sim.cluster import RECOVERY_SECONDS
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.cluster import ServerCluster

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from elastickv.raft.node import RawNode
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import SNAPSHOT_REQUEST, ConfState, Entry, EntryKind, Kind, Message, NodeId, Role
-from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.log.disk_log import DiskLog
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.violation import Violation
 

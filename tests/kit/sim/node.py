@@ -35,12 +35,12 @@ from elastickv.runtime.replica import Replica
 from elastickv.runtime.settings import GroupSettings
 from elastickv.runtime.store import GroupStore
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.durable import disk_error
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import LmdbEnvironment, WriteTransaction
-from elastickv.storage.lmdb_file import DATA
-from elastickv.storage.log_segment import Record
+from elastickv.storage.io.durable import disk_error
+from elastickv.storage.log.disk_log import DiskLog
+from elastickv.storage.log.segment import Record
+from elastickv.storage.pages.checking import DATA
+from elastickv.storage.state.environment import LmdbEnvironment, WriteTransaction
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.sim.front_end import port_of
 from tests.kit.sim.loop import NodeClock, NodeLoop
 from tests.kit.sim.network import SimTransport

@@ -21,8 +21,8 @@ from zlib import crc32
 
 import lmdb
 
-from elastickv.storage.lmdb_cold_pages import WHOLE_SCAN
-from elastickv.storage.page_cache import Extent
+from elastickv.storage.io.page_cache import Extent
+from elastickv.storage.pages.uncached import WHOLE_SCAN
 
 if TYPE_CHECKING:
     from tests.kit.sim.node import SimNode

@@ -1,4 +1,4 @@
-"""Threads in virtual time: `elastickv.storage.threads.Threads` on greenlets.
+"""Threads in virtual time: `elastickv.storage.io.threads.Threads` on greenlets.
 
 Only one thread runs at a time. It yields where a real thread would wait: for its queue, an event or the disk. So the
 log writer and the flusher run their production code, and the seed determines the order of the threads.

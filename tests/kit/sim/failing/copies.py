@@ -13,7 +13,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import merge_entries
 from elastickv.runtime.copies.digests import digest_of_pairs
 from elastickv.storage.backup_file import BackupReader
-from elastickv.storage.log_archive import records_in
+from elastickv.storage.log.archive_format import records_in
 from tests.kit.sim.failing.download import Download, record_files
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.violation import InjectedMemoryError, expect

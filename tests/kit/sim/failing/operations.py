@@ -20,11 +20,11 @@ from elastickv.kv.view import View
 from elastickv.runtime.repair import snapshots
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.durable import disk_error
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import LmdbEnvironment
-from elastickv.storage.lmdb_records import Records
-from elastickv.storage.log_segment import Segment
+from elastickv.storage.io.durable import disk_error
+from elastickv.storage.log.segment import Segment
+from elastickv.storage.state.environment import LmdbEnvironment
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.storage.state.records import Records
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.sim.node import SimDirectory, SimNode
 from tests.kit.sim.streams import Stream

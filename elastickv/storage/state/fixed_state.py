@@ -16,14 +16,14 @@ import lmdb
 
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Work
-from elastickv.storage.bulk_io import Pace
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_cold_pages import ColdPages
-from elastickv.storage.lmdb_env import DATA_FILE, LmdbEnvironment
-from elastickv.storage.lmdb_pages import DATABASE_BYTES, Database
-from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
-from elastickv.storage.lmdb_records import Records
-from elastickv.storage.lmdb_tree_in_file import TreeInFile
+from elastickv.storage.io.bulk import Pace
+from elastickv.storage.pages.layout import DATABASE_BYTES, Database
+from elastickv.storage.pages.read_ahead import WINDOW_BYTES
+from elastickv.storage.pages.tree_in_file import TreeInFile
+from elastickv.storage.pages.uncached import ColdPages
+from elastickv.storage.state.environment import DATA_FILE, LmdbEnvironment
+from elastickv.storage.state.records import Records
 from elastickv.thresholds import THRESHOLDS
 
 _RECORD_OVERHEAD_BYTES: Final = 14

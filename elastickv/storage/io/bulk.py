@@ -23,7 +23,7 @@ from xxhash import xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
 from elastickv.process import system_calls
-from elastickv.storage.page_cache import CachedFile
+from elastickv.storage.io.page_cache import CachedFile
 from elastickv.thresholds import THRESHOLDS
 
 _ALIGNMENT: Final = 4096

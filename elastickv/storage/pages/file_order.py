@@ -17,10 +17,10 @@ from struct import error as StructError
 from typing import Any, Final, NamedTuple
 
 from elastickv.long_work import Work
-from elastickv.storage.bulk_io import BulkReader, Place, Scratch
 from elastickv.storage.checksums import ALL_KEYS, checked
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_pages import (
+from elastickv.storage.io.bulk import BulkReader, Place, Scratch
+from elastickv.storage.pages.layout import (
     BRANCH,
     IN_OVERFLOW_PAGES,
     LEAF,

@@ -20,7 +20,7 @@ from struct import error as StructError
 from typing import Final
 
 from elastickv.process import system_calls
-from elastickv.storage.lmdb_pages import PAGE_HEADER_BYTES, Database, nodes_of
+from elastickv.storage.pages.layout import PAGE_HEADER_BYTES, Database, nodes_of
 
 WINDOW_BYTES: Final = 16 << 20
 _BATCHES: Final = 4

@@ -12,8 +12,8 @@ from functools import partial
 from typing import Final
 
 from elastickv.marks import reached
-from elastickv.storage.page_cache import Extent
-from elastickv.storage.threads import Queue, Threads, post
+from elastickv.storage.io.page_cache import Extent
+from elastickv.storage.io.threads import Queue, Threads, post
 from elastickv.thresholds import THRESHOLDS
 
 _FEWEST_SHARE: Final = 8

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
 from elastickv.process import system_calls
-from elastickv.storage.file_systems import is_zfs
+from elastickv.storage.io.file_systems import is_zfs
 
 _MAP_FAILED: Final = ctypes.c_void_p(-1).value
 _NO_ACCESS: Final = 0

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import lmdb
 
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_records import seek
+from elastickv.storage.state.records import seek
 
 Puts = dict[bytes, bytes | None]
 

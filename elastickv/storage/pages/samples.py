@@ -17,7 +17,7 @@ from itertools import accumulate
 from random import Random
 from typing import Final, NamedTuple
 
-from elastickv.storage.lmdb_pages import (
+from elastickv.storage.pages.layout import (
     BRANCH,
     IN_OVERFLOW_PAGES,
     LEAF,

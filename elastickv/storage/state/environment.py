@@ -33,10 +33,10 @@ import lmdb
 from elastickv.errors import Fault, KvError
 from elastickv.files import sync_path
 from elastickv.process import system_calls
-from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
-from elastickv.storage.durable import (
+from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.io.durable import (
     DISK_ERRORS,
     disk_error,
     disk_faults,
@@ -44,12 +44,12 @@ from elastickv.storage.durable import (
     remove_tree,
     rename,
 )
-from elastickv.storage.file_systems import release_deleted, space
-from elastickv.storage.lmdb_cold_pages import ColdPages
-from elastickv.storage.lmdb_copy import LmdbCopy
-from elastickv.storage.lmdb_drafts import DRAFT, begin_draft, write_copy
-from elastickv.storage.lmdb_read_ahead import ReadAhead
-from elastickv.storage.page_cache import CachedFile
+from elastickv.storage.io.file_systems import release_deleted, space
+from elastickv.storage.io.page_cache import CachedFile
+from elastickv.storage.pages.read_ahead import ReadAhead
+from elastickv.storage.pages.uncached import ColdPages
+from elastickv.storage.state.copy import LmdbCopy
+from elastickv.storage.state.drafts import DRAFT, begin_draft, write_copy
 
 logger = logging.getLogger(__name__)
 

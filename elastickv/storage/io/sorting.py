@@ -13,7 +13,7 @@ from operator import itemgetter
 from typing import Final, TypeVar
 
 from elastickv.marks import reached
-from elastickv.storage.bulk_io import Place, Scratch
+from elastickv.storage.io.bulk import Place, Scratch
 from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]

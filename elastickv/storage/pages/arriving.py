@@ -7,12 +7,12 @@ from contextlib import suppress
 from pathlib import Path
 from struct import error as StructError
 
-from elastickv.storage.bulk_io import Pace, Scratch
 from elastickv.storage.checksums import ALL_KEYS
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_file import APPLIED_KEY
-from elastickv.storage.lmdb_file_order import CheckedLeaves, PageList, read_leaf
-from elastickv.storage.lmdb_pages import LEAF, OVERFLOW, kind_of, newest_meta, overflow_pages
+from elastickv.storage.io.bulk import Pace, Scratch
+from elastickv.storage.pages.checking import APPLIED_KEY
+from elastickv.storage.pages.file_order import CheckedLeaves, PageList, read_leaf
+from elastickv.storage.pages.layout import LEAF, OVERFLOW, kind_of, newest_meta, overflow_pages
 
 
 class ArrivingFile:

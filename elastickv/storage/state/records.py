@@ -19,7 +19,7 @@ from elastickv.storage.checksums import ALL_KEYS, checked
 from elastickv.storage.codec import Corruption
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.engine import MAX_KEY_BYTES
-from elastickv.storage.lmdb_env import ReadTransaction
+from elastickv.storage.state.environment import ReadTransaction
 from elastickv.thresholds import THRESHOLDS
 
 _GAP_OVERHEAD: Final = 120

@@ -21,8 +21,8 @@ from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
 from elastickv.process.retrying import Backoff
 from elastickv.raft.types import Entry, HardState, SnapshotMeta
-from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.threads import SYSTEM_THREADS, Queue, Threads, post
+from elastickv.storage.io.threads import SYSTEM_THREADS, Queue, Threads, post
+from elastickv.storage.log.disk_log import DiskLog
 from elastickv.thresholds import THRESHOLDS
 
 logger = logging.getLogger(__name__)

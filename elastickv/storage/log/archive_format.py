@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from elastickv.raft.types import Entry, HardState
-from elastickv.storage.log_segment import Record, decode, encode
+from elastickv.storage.log.segment import Record, decode, encode
 
 _MARKER: Final = b"archive\n"
 

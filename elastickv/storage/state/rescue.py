@@ -11,9 +11,9 @@ from typing import Final
 from elastickv.storage.checksums import checked, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.deleted_ranges import DeletedRanges, split_deleted
-from elastickv.storage.lmdb_env import DATA_FILE
-from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
-from elastickv.storage.lmdb_pages import LEAF, PAGE_HEADER_BYTES, Database, Node, newest_meta, nodes_of
+from elastickv.storage.pages.checking import APPLIED_KEY, DATA, MARK
+from elastickv.storage.pages.layout import LEAF, PAGE_HEADER_BYTES, Database, Node, newest_meta, nodes_of
+from elastickv.storage.state.environment import DATA_FILE
 
 _UNREADABLE: Final = (OSError, OverflowError, StructError, ValueError)
 

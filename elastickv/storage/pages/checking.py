@@ -10,13 +10,13 @@ from pathlib import Path
 from struct import error as StructError
 
 from elastickv.long_work import Work
-from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.checksums import NO_KEYS, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.deleted_ranges import split_deleted
 from elastickv.storage.engine import Applied
-from elastickv.storage.lmdb_file_order import CheckedLeaves, FileOrder
-from elastickv.storage.lmdb_pages import (
+from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.pages.file_order import CheckedLeaves, FileOrder
+from elastickv.storage.pages.layout import (
     DATABASE_BYTES,
     LEAF,
     NAMED_DATABASE,
@@ -35,7 +35,7 @@ APPLIED_KEY = b"applied"
 
 @contextmanager
 def parsing() -> Iterator[None]:
-    """Convert the errors of `lmdb_pages` to Corruption."""
+    """Convert the errors of `layout` to Corruption."""
     try:
         yield
     except (ValueError, StructError, IndexError, KeyError, OverflowError) as error:

@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Work
-from elastickv.storage.bulk_io import BulkReader, Pace
 from elastickv.storage.deleted_ranges import DeletedRanges, Range
-from elastickv.storage.lmdb_file_order import FileOrder, Pair
-from elastickv.storage.lmdb_pages import Database
+from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.pages.file_order import FileOrder, Pair
+from elastickv.storage.pages.layout import Database
 
 
 class TreeInFile(NamedTuple):

@@ -7,8 +7,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from elastickv.long_work import Work
-from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES
+from elastickv.storage.pages.read_ahead import WINDOW_BYTES
+from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 
 _GROWTH = 8

@@ -11,10 +11,10 @@ from array import array
 from itertools import accumulate
 from typing import Final
 
-from elastickv.storage.bulk_io import BulkReader, Extent
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_file import databases_of, parsing
-from elastickv.storage.lmdb_pages import (
+from elastickv.storage.io.bulk import BulkReader, Extent
+from elastickv.storage.pages.checking import databases_of, parsing
+from elastickv.storage.pages.layout import (
     BRANCH,
     DATABASE_BYTES,
     IN_OVERFLOW_PAGES,

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from elastickv.storage.durable import make_directory, remove_tree
-from elastickv.storage.lmdb_copy import BLOCK_BYTES, LmdbCopy
+from elastickv.storage.io.durable import make_directory, remove_tree
+from elastickv.storage.state.copy import BLOCK_BYTES, LmdbCopy
 
 DRAFT: Final = "compact.draft"
 """The name in the directory of the environment. After a crash, the next start removes it."""

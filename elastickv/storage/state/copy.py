@@ -17,12 +17,12 @@ import lmdb
 
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Work
-from elastickv.storage import lmdb_file
-from elastickv.storage.bulk_io import BulkReader, Stopped
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_compact_pages import CompactPages
-from elastickv.storage.lmdb_pages import DATABASE_BYTES, Header
-from elastickv.storage.lmdb_piped_copy import PipedCopy
+from elastickv.storage.io.bulk import BulkReader, Stopped
+from elastickv.storage.pages import checking as lmdb_file
+from elastickv.storage.pages.compact import CompactPages
+from elastickv.storage.pages.layout import DATABASE_BYTES, Header
+from elastickv.storage.state.piped_copy import PipedCopy
 
 BLOCK_BYTES: Final = 1 << 20
 

@@ -10,9 +10,9 @@ import lmdb
 
 from elastickv.storage.deleted_ranges import Range
 from elastickv.storage.engine import ErasingStep
-from elastickv.storage.lmdb_env import WriteTransaction
-from elastickv.storage.lmdb_read_ahead import ReadAhead
-from elastickv.storage.lmdb_records import Records, seek
+from elastickv.storage.pages.read_ahead import ReadAhead
+from elastickv.storage.state.environment import WriteTransaction
+from elastickv.storage.state.records import Records, seek
 
 _RECORDS_AT_ONCE: Final = 16
 """So many records are removed between two looks at the clock, and before the read-ahead begins."""

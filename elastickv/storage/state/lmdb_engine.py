@@ -1,12 +1,12 @@
 """The storage engine with LMDB.
 
 One environment contains two databases: the data, and the record of the last log entry in it (the *mark*). Reads
-test the checksums (`lmdb_records`), and raise DamagedState.
+test the checksums (`records`), and raise DamagedState.
 
 Reads on the event loop's thread share a read transaction until the next `refresh`. So they see a consistent state.
 `write` runs on a worker thread at the same time.
 
-When the environment is replaced (see `lmdb_env`), the read transaction becomes invalid. The next read opens a new one
+When the environment is replaced (see `environment`), the read transaction becomes invalid. The next read opens a new one
 and so sees the latest writes before a `refresh`. This makes no difference to the state machine, which always refreshes
 before the next write.
 """
@@ -28,20 +28,20 @@ from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges, Range, join_deleted, split_deleted
 from elastickv.storage.engine import Applied, WriteBatch, check_keys
-from elastickv.storage.lmdb_census import Census
-from elastickv.storage.lmdb_cold_pages import ColdPages
-from elastickv.storage.lmdb_copy import LmdbCopy
-from elastickv.storage.lmdb_env import (
+from elastickv.storage.pages.checking import APPLIED_KEY, DATA, MARK
+from elastickv.storage.pages.uncached import ColdPages
+from elastickv.storage.state.census import Census
+from elastickv.storage.state.copy import LmdbCopy
+from elastickv.storage.state.environment import (
     MAP_LIMIT_BYTES,
     MIN_MAP_BYTES,
     LmdbEnvironment,
     ReadTransaction,
     WriteTransaction,
 )
-from elastickv.storage.lmdb_erasing import Erasure
-from elastickv.storage.lmdb_file import APPLIED_KEY, DATA, MARK
-from elastickv.storage.lmdb_records import Records, seek
-from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.storage.state.erasing import Erasure
+from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.records import Records, seek
 from elastickv.thresholds import THRESHOLDS
 
 _RESERVED_READERS = 8
@@ -238,7 +238,7 @@ class LmdbEngine:
         return unnoted
 
     def count_records(self, start: bytes, end: bytes) -> None:
-        """Count the records of a range (`lmdb_census`). Nothing may write meanwhile.
+        """Count the records of a range (`census`). Nothing may write meanwhile.
 
         When the ranges have covered all keys from the first one on, this raises DamagedState if records are missing."""
         environment = self._environment

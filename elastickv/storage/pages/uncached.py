@@ -1,11 +1,11 @@
 """Finds the pages that a read of LMDB would have to wait for, without waiting.
 
 A walk takes the path through the B+ tree that LMDB will take, and stops at each page that is not in the page cache.
-When these pages are loaded, the next walk gets one level further. Like `lmdb_records`, it visits the records on both
+When these pages are loaded, the next walk gets one level further. Like `state.records`, it visits the records on both
 sides of a missing key, and one record beyond each end of a scan.
 
 The result is only advice. So a page that makes no sense, because it is damaged or has been reused, ends the walk.
-`lmdb_pages` describes the layout.
+`layout` describes the layout.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from struct import error as StructError
 from typing import Final
 
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
-from elastickv.storage.lmdb_pages import BRANCH, LEAF, PAGE_HEADER_BYTES, Database
-from elastickv.storage.page_cache import MAX_EXTENT_BYTES, CachedFile, Extent
+from elastickv.storage.io.page_cache import MAX_EXTENT_BYTES, CachedFile, Extent
+from elastickv.storage.pages.layout import BRANCH, LEAF, PAGE_HEADER_BYTES, Database
 from elastickv.thresholds import THRESHOLDS
 
 WHOLE_SCAN: Final = 1 << 60

@@ -1,6 +1,6 @@
 """Stores the Raft log in a few files that are used again and again: the entries and the hard state.
 
-`log_segment` describes the files and their records. A write appends one record to the newest file and syncs it. There
+`segment` describes the files and their records. A write appends one record to the newest file and syncs it. There
 are no other writes, so nothing has to be kept consistent: when the log is opened, it reads all records in the order of
 their numbers, and each has the same effect as when it was written (`_publish`).
 
@@ -41,8 +41,8 @@ from elastickv.files import sync_path
 from elastickv.raft.storage import Compacted, SnapshotPending, Unavailable
 from elastickv.raft.types import NO_NODE, ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage.codec import Corruption
-from elastickv.storage.durable import DISK_ERRORS, disk_error, disk_faults, make_directory
-from elastickv.storage.log_segment import SUFFIX, Record, Segment, new_path
+from elastickv.storage.io.durable import DISK_ERRORS, disk_error, disk_faults, make_directory
+from elastickv.storage.log.segment import SUFFIX, Record, Segment, new_path
 from elastickv.thresholds import THRESHOLDS
 
 logger = logging.getLogger(__name__)

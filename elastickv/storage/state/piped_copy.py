@@ -1,4 +1,4 @@
-"""LMDB's own compact copy, for files of LMDB 1.0, whose pages `lmdb_pages` cannot read. LMDB writes it into a pipe."""
+"""LMDB's own compact copy, for files of LMDB 1.0, whose pages `pages.layout` cannot read. LMDB writes it into a pipe."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Final
 
 import lmdb
 
-from elastickv.storage.bulk_io import Pace
+from elastickv.storage.io.bulk import Pace
 
 _PIPE_BYTES: Final = 1 << 20
 
