@@ -11,5 +11,5 @@ _moved.install()
 
 def is_compiled() -> bool:
     """Return whether the hot modules are compiled (setup.py)."""
-    module = find_spec("elastickv.kv.view")
+    module = find_spec("elastickv.kv.views.view")
     return bool(module and module.origin and not module.origin.endswith(".py"))

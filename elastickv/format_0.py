@@ -39,9 +39,9 @@ import orjson
 from xxhash import xxh3_64_intdigest
 
 from elastickv import __version__
-from elastickv.kv import effects
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.replication import effects
+from elastickv.kv.views.layers import Layer, Puts
 from elastickv.problems import Code, Problem
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
 from elastickv.redis_api.acl.users import hash_passwords

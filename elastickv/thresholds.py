@@ -40,7 +40,7 @@ class Thresholds:
     half_closed_ns: int = _threshold(1_000_000_000, least=10_000_000)
     """A read is cancelled this long after its client has closed its side of the connection. Clients can notice this."""
     lagging_ns: int = _threshold(1_000_000_000, least=0)
-    """When background work has been busy for this long, writers may only add less than it removes (`kv.scheduler`)."""
+    """When background work has been busy for this long, writers may only add less than it removes (`scheduler`)."""
     debt_records: int = _threshold(1000, least=0)
     """Writers wait while a lagging chore must remove more records than this to make up for their writes."""
     debt_wait_ns: int = _threshold(100_000_000, least=0)
@@ -94,7 +94,7 @@ class Thresholds:
     """After an entry with this many writes, the next batch does not wait for clients (`Executor.committed`)."""
     spacing_ns: int = _threshold(2_000_000, least=100_000)
     """The minimum time between entries, or ReadIndex requests, that are in flight together. If a round trip takes less
-    than twice this time, each waits for the answer to the previous one (`kv.spacing`)."""
+    than twice this time, each waits for the answer to the previous one (`kv.replication.entry_spacing`)."""
     untracked_keys: int = _threshold(1000, least=1)
     """This many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
     tracked_at_once: int = _threshold(1 << 16, least=3)

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.kv.layers import Layer
-from elastickv.kv.merging import merged
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.merging import merged
 from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.compiled import IS_COMPILED

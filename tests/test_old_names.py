@@ -28,7 +28,7 @@ DELETED = {
     "elastickv.grpc_api.raw_purge.log",
     "elastickv.redis_api.housekeeping.log",
 }
-"""Internal names of 0.4.0 without a successor. They belonged to the loops that `kv.scheduler` has replaced."""
+"""Internal names of 0.4.0 without a successor. They belonged to the loops that `background.scheduler` has replaced."""
 LISTS_OF_NAMES = {
     *(f"elastickv.grpc_api.access.{name}" for name in ("ADMINISTRATION", "ALL_DATA", "OBSERVE", "PROTECTED", "RAW")),
     "elastickv.grpc_api.access.RECORD_REPORT",

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
-from elastickv.kv.cold_reads import ColdReads
+from elastickv.kv.cold.detection import ColdReads
 from elastickv.observability import metrics as m
 
 _SAMPLE_SECONDS: Final = 2.0

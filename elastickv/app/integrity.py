@@ -6,7 +6,7 @@ from typing import Final
 
 from elastickv.formats import Since
 from elastickv.observability.status import Facts
-from elastickv.runtime.comparisons import Comparisons
+from elastickv.runtime.comparing.comparisons import Comparisons
 from elastickv.runtime.group import Group
 
 _OVERDUE_INTERVALS: Final = 2

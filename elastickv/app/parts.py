@@ -18,8 +18,8 @@ from elastickv.config import Settings, TlsSettings
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.grpc_api.calls import holding
 from elastickv.grpc_api.server import GrpcServer
+from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
-from elastickv.kv.scheduler import Scheduler
 from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
@@ -35,7 +35,7 @@ from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.shared import SETTINGS_OF_NEW_CLUSTERS
 from elastickv.relay import Relay
-from elastickv.runtime.comparisons import Comparisons
+from elastickv.runtime.comparing.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk.space import snapshot_reserve
 from elastickv.runtime.group import Group

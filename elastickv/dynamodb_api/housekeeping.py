@@ -1,8 +1,8 @@
 """The background work of the DynamoDB server: it deletes the data of dropped tables and indexes, fills new indexes and
 restored tables, and deletes expired items and backups, and old records of streams and versions of items.
 
-Each kind of work is a chore of `kv.scheduler`. The steps are short, because other requests wait during a step, and end
-at records that are not in the page cache (`kv.atomic_steps`).
+Each kind of work is a chore of `kv.background.scheduler`. The steps are short, because other requests wait during a
+step, and end at records that are not in the page cache (`kv.background.atomic_steps`).
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from elastickv.dynamodb_api.items.expiry import Expiry
 from elastickv.dynamodb_api.items.versions import Trim
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.dynamodb_api.tables.tables import Purge
-from elastickv.kv import atomic_steps
-from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, NoRoom, Space
+from elastickv.kv.background.scheduler import Scheduler, is_temporary
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.ports import Store
-from elastickv.kv.scheduler import Scheduler, is_temporary
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 IDLE_SECONDS: Final = 0.25

@@ -7,7 +7,7 @@ from typing import Final
 from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.metadata import access_keys
 from elastickv.pb import raftadmin_pb2 as pb
 

@@ -37,10 +37,10 @@ from elastickv.grpc_api.errors import Context, Relayed, describe
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
 from elastickv.grpc_api.stats import peers, stats
-from elastickv.kv.forwarding import MAX_PAUSE, execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
-from elastickv.kv.view import View
+from elastickv.kv.replication.forwarding import MAX_PAUSE, execute_at_leader
+from elastickv.kv.views.view import View
 from elastickv.long_work import NO_DEADLINE_SECONDS
 from elastickv.metadata import archives, backups
 from elastickv.observability.status import BACKUP_TASKS, ClusterStatus, MemberStatus

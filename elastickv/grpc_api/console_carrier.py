@@ -13,7 +13,7 @@ from elastickv.grpc_api.errors import Context, Relayed
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.kv.ports import Leader
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.metadata.reports import add_report, read_report
 from elastickv.pb import console_pb2 as pb
 from elastickv.pb import raftadmin_pb2 as admin_pb

@@ -1,4 +1,4 @@
-"""Lets a call wait for the disk without holding up the event loop (`kv.cold_reads`).
+"""Lets a call wait for the disk without holding up the event loop (`kv.cold.detection`).
 
 The call is undone at a cold record, and starts again when the record is fetched.
 """
@@ -11,8 +11,8 @@ from functools import partial
 from typing import TypeVar
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.fetching import Span
-from elastickv.kv.view import View
+from elastickv.kv.cold.fetching import Span
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")

@@ -15,8 +15,8 @@ from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
-from elastickv.kv import reserved_timestamps
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import reserved_timestamps
+from elastickv.kv.views.view import View
 from elastickv.pb import distribution_pb2 as pb
 
 CATALOG_VERSION: Final = 1

@@ -1,7 +1,7 @@
 """Forwards DynamoDB requests to the leader over gRPC, when this node does not know the leader's DynamoDB address.
 
 An HTTP request goes to the leader as bytes, and the HTTP response comes back as bytes. Each request is sent once;
-`kv.forwarding` decides whether it is sent again.
+`kv.replication.forwarding` decides whether it is sent again.
 
 A gRPC call costs much more than a DynamoDB request, so requests share calls: those that arrive in one turn of the event
 loop, and those that arrive while `CALLS` calls are in flight. Reads and writes do not share calls: when a call fails,

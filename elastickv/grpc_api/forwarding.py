@@ -20,8 +20,8 @@ from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY, serialize
 from elastickv.grpc_api.errors import Relayed, fault_of
 from elastickv.grpc_api.node_calls import Metadata, call_node
-from elastickv.kv.forwarding import CONNECT_SECONDS
 from elastickv.kv.ports import Leader
+from elastickv.kv.replication.forwarding import CONNECT_SECONDS
 from elastickv.network.nodes import Network
 from elastickv.network.tls import Tls
 from elastickv.process.tasks import cancel

@@ -21,13 +21,13 @@ from elastickv.grpc_api.calls import SMALL_RESPONSE_BYTES, is_forwarded, time_li
 from elastickv.grpc_api.disk_waits import DiskWaits
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder, Method
-from elastickv.kv.fetching import Span
-from elastickv.kv.forwarding import execute_at_leader
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.cold.fetching import Span
 from elastickv.kv.interruptions import Cold
-from elastickv.kv.jobs import NO_MEMORY
+from elastickv.kv.long_requests.jobs import NO_MEMORY
 from elastickv.kv.ports import Leader, Store
-from elastickv.kv.scheduler import Scheduler
-from elastickv.kv.view import View
+from elastickv.kv.replication.forwarding import execute_at_leader
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY, label
 from elastickv.relay import Relay

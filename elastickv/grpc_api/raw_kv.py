@@ -1,4 +1,4 @@
-"""The RawKV service: keys and values with older versions (`kv.raw`). Followers forward the calls to the leader.
+"""The RawKV service: keys and values with older versions (`versions`). Followers forward the calls to the leader.
 
 A scan over many keys is executed in several steps, so that other requests do not wait for it. All steps read at the
 same timestamp, so the result is a consistent snapshot.
@@ -17,10 +17,11 @@ from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
-from elastickv.kv import raw, transactions
-from elastickv.kv.jobs import NO_MEMORY
+from elastickv.kv.long_requests.jobs import NO_MEMORY
 from elastickv.kv.ports import Store
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
+from elastickv.kv.views.view import View
 from elastickv.pb import rawkv_pb2 as pb
 from elastickv.thresholds import THRESHOLDS
 

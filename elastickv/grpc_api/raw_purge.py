@@ -1,16 +1,18 @@
-"""The chore (`kv.scheduler`) that removes RawKV versions and transactions which are older than the retention window."""
+"""The chore (`scheduler`) that removes RawKV versions and transactions which are older than the retention window."""
 
 from __future__ import annotations
 
 from functools import partial
 from typing import Final
 
-from elastickv.kv import atomic_steps, raw, transactions
-from elastickv.kv.chores import Chore, Space
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.chores import Chore, Space
+from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.ports import Store
-from elastickv.kv.scheduler import Scheduler
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -18,7 +20,7 @@ STEP: Final = 256
 """The largest number of versions that are removed at a time, because other requests wait meanwhile."""
 IDLE_SECONDS: Final = 10.0
 _NOTICEABLE_SHARE: Final = 8
-"""History is kept while it takes less than this fraction of the margin (`kv.room`), because a cut gains little."""
+"""History is kept while it takes less than this fraction of the margin (`free_space`), because a cut gains little."""
 
 
 class RawPurge:

@@ -43,9 +43,9 @@ from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
 from elastickv.grpc_api.stats import with_readiness_and_links
 from elastickv.grpc_api.transactional_kv import TransactionalKv
-from elastickv.kv.jobs import Jobs
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Store
-from elastickv.kv.scheduler import Scheduler
 from elastickv.network.nodes import Network
 from elastickv.network.tls import Certificate, Tls
 from elastickv.observability import health

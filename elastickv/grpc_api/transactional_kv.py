@@ -1,4 +1,4 @@
-"""The TransactionalKV service (`kv.transactions`). Followers forward the calls to the leader.
+"""The TransactionalKV service (`kv.raw_kv.transactions`). Followers forward the calls to the leader.
 
 Put, Get, Delete and Scan are executed and forwarded as the calls of RawKV, so they also work while the leader has a
 release without this service.
@@ -16,9 +16,10 @@ from elastickv.grpc_api.errors import Context, Relayed
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import Call, LeaderCalls
 from elastickv.grpc_api.raw_kv import RawKv, check_limit, new_values
-from elastickv.kv import raw, transactions
-from elastickv.kv.transactions import MAX_TTL_MS, Failure
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
+from elastickv.kv.raw_kv.transactions import MAX_TTL_MS, Failure
+from elastickv.kv.views.view import View
 from elastickv.pb import rawkv_pb2
 from elastickv.pb import transactionalkv_pb2 as pb
 

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable
 
-from elastickv.kv.fetching import Span
+from elastickv.kv.cold.fetching import Span
 
 
 class TooLong(BaseException):
-    """Interrupts a request that is executed at once and has changed nothing. It starts again as a job (`kv.jobs`)."""
+    """Interrupts a request that is executed at once and has changed nothing. It starts again as a job (`jobs`)."""
 
 
 class Aborted(BaseException):

@@ -1,4 +1,4 @@
-"""Figures for monitoring, which must not wait for the disk (`cold_reads`).
+"""Figures for monitoring, which must not wait for the disk (`cold.detection`).
 
 If a figure needs a record that is not in the page cache, its last value stands in. The records are then fetched, and
 the figure is read again in the background, so that the next caller gets a newer value.
@@ -13,7 +13,7 @@ from typing import Any, Final, TypeVar
 
 from elastickv.errors import KvError
 from elastickv.kv.interruptions import Cold
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 T = TypeVar("T")
 

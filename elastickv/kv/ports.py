@@ -9,11 +9,11 @@ from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
+from elastickv.kv.clients.outages import Outages
+from elastickv.kv.clients.time_sharing import Turns
 from elastickv.kv.hooks import Hooks
-from elastickv.kv.outages import Outages
-from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.turns import Turns
-from elastickv.kv.view import View
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.view import View
 from elastickv.long_work import LongWork
 from elastickv.observability.status import ClusterStatus, RaftStatus
 from elastickv.process.budget import Budget
@@ -313,7 +313,7 @@ class ClusterControl(NodeControl, Protocol):
         ...
 
     async def entries(self, after: int) -> tuple[bytes, int]:
-        """Return some log entries (see `storage.log.archive_format`) that this node has applied after an index, and the index
-        from which to go on; nothing when there are no newer ones. When the wanted entries have been truncated, return a
-        record without entries for a later one. Works on every node."""
+        """Return some log entries (see `storage.log.archive_format`) that this node has applied after an index, and the
+        index from which to go on; nothing when there are no newer ones. When the wanted entries have been truncated,
+        return a record without entries for a later one. Works on every node."""
         ...

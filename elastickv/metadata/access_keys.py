@@ -26,7 +26,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import META
 
 if TYPE_CHECKING:
-    from elastickv.kv.view import View
+    from elastickv.kv.views.view import View
 
 RECORD: Final = META + b"dynamo-access-keys"
 

@@ -12,7 +12,7 @@ import orjson
 
 from elastickv.formats import Since
 from elastickv.kv.keyspace import META
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.observability.status import ArchiverReport
 
 ARCHIVES_KEY: Final = META + b"archives"

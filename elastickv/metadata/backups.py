@@ -10,7 +10,7 @@ from typing import Final
 import orjson
 
 from elastickv.kv.keyspace import META
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.observability.status import BackupFailure
 
 FAILURES_KEY: Final = META + b"backup-failures"

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 import orjson
 
 from elastickv.kv.keyspace import META
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 _log = logging.getLogger(__name__)
 

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import META, read_u32, u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 REPORTS_KEY: Final = META + b"reports"
 """The reports, the newest first. Each is report.json, compressed with zlib, after its length in four bytes."""

@@ -1,5 +1,5 @@
 """The writes that the leader makes by itself: it expires keys and hash fields, evicts keys, and deletes what FLUSHDB
-and deleted collections have left behind. Each is a chore of `kv.scheduler`."""
+and deleted collections have left behind. Each is a chore of `kv.background.scheduler`."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, Space
 from elastickv.kv.keyspace import EXPIRY, FIELD_EXPIRY
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.values import field_expiry

@@ -31,9 +31,9 @@ from typing import Final, Protocol
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.forwarding import FIRST_PAUSE, MAX_PAUSE
-from elastickv.kv.outages import LATE_SECONDS
+from elastickv.kv.clients.outages import LATE_SECONDS
 from elastickv.kv.ports import Leader, Store
+from elastickv.kv.replication.forwarding import FIRST_PAUSE, MAX_PAUSE
 from elastickv.marks import reached
 from elastickv.network.nodes import MonitoredLink
 from elastickv.pb import relay_pb2 as pb

@@ -19,9 +19,9 @@ from typing import Final, Protocol
 from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
-from elastickv.kv.outages import LATE_SECONDS
+from elastickv.kv.clients.outages import LATE_SECONDS
 from elastickv.kv.ports import Store, Ticket
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
 from elastickv.process.budget import Holder

@@ -23,13 +23,13 @@ from typing import Final
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.batch import Batch
-from elastickv.kv.executor import Executor
-from elastickv.kv.fetching import Fetcher
+from elastickv.kv.clients.outages import Outages
+from elastickv.kv.cold.fetching import Fetcher
 from elastickv.kv.hybrid_clock import milliseconds
-from elastickv.kv.outages import Outages
-from elastickv.kv.replicator import Lease, ReadRound
+from elastickv.kv.replication.executor import Executor
+from elastickv.kv.replication.replicator import Lease, ReadRound
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
+from elastickv.kv.views.batch import Batch
 from elastickv.long_work import Kind as WorkKind
 from elastickv.long_work import Work
 from elastickv.raft.node import ProposalDropped

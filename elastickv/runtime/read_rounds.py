@@ -10,9 +10,9 @@ import asyncio
 from collections.abc import Callable
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.executor import Executor
-from elastickv.kv.replicator import ReadRound
-from elastickv.kv.spacing import Spacing
+from elastickv.kv.replication.entry_spacing import Spacing
+from elastickv.kv.replication.executor import Executor
+from elastickv.kv.replication.replicator import ReadRound
 from elastickv.marks import reached
 from elastickv.raft.types import Kind, Message, Role
 from elastickv.runtime.replica import Replica

@@ -17,10 +17,10 @@ from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import AFTER_META, META
-from elastickv.kv.snapshot_view import FlushedSnapshot
-from elastickv.kv.state_machine import StateMachine
+from elastickv.kv.replication.state_machine import StateMachine
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.view import FlushedState, View
+from elastickv.kv.views.fixed_view import FlushedSnapshot
+from elastickv.kv.views.view import FlushedState, View
 from elastickv.long_work import LongWork
 from elastickv.marks import reached
 from elastickv.metadata.archives import ARCHIVES_KEY, Archives

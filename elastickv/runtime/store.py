@@ -8,13 +8,13 @@ from functools import partial
 from typing import TypeVar
 
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.batch import Batch
+from elastickv.kv.clients.time_sharing import Turns
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
-from elastickv.kv.replicator import ReadRound
-from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.turns import Turns
-from elastickv.kv.view import View
+from elastickv.kv.replication.replicator import ReadRound
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.view import View
 from elastickv.process.budget import Budget
 from elastickv.runtime.group import Group
 from elastickv.runtime.states import Condition

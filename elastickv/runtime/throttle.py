@@ -12,7 +12,7 @@ from math import inf
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.executor import Executor
+from elastickv.kv.replication.executor import Executor
 from elastickv.marks import reached
 from elastickv.problems import Code
 from elastickv.runtime.disk.backlog import Backlog

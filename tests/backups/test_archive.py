@@ -14,11 +14,11 @@ import xxhash
 
 from elastickv.config import UsageError
 from elastickv.config.kinds import OPTIONAL_TIME
-from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import u64
-from elastickv.kv.layers import Layer
-from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.replication.state_machine import TIMESTAMP_KEY
+from elastickv.kv.views.layers import Layer
 from elastickv.metadata.events import EVENTS_KEY, Event
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header

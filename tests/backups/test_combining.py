@@ -8,9 +8,9 @@ from contextlib import closing
 import pytest
 
 from elastickv.config import UsageError
-from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import earliest
-from elastickv.kv.layers import Layer
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.views.layers import Layer
 from elastickv.raft.types import ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage import damage
 from elastickv.storage.data_dir import DataDirectory

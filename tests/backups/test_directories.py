@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectoryError

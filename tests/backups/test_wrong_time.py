@@ -8,11 +8,11 @@ import pytest
 import xxhash
 
 from elastickv.dynamodb_api.items.expiry import Expiry
-from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import u64
-from elastickv.kv.layers import Layer
-from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.replication.state_machine import TIMESTAMP_KEY
+from elastickv.kv.views.layers import Layer
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log.archive_format import encode_entries

@@ -19,9 +19,9 @@ from elastickv.dynamodb_api.http.context import Context
 from elastickv.dynamodb_api.http.dispatch import Router
 from elastickv.dynamodb_api.http.forwarding import Forwarder
 from elastickv.dynamodb_api.operations import OPERATIONS
-from elastickv.kv.batch import Batch
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.ports import Store
+from elastickv.kv.views.batch import Batch
 from elastickv.process.budget import Budget
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere, microseconds

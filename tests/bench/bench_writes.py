@@ -15,7 +15,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Final
 
-from elastickv.kv.effects import decode, encode
+from elastickv.kv.replication.effects import decode, encode
 from elastickv.redis_api.codecs.replies import encoders
 from tests.kit.clients.direct_client import DirectClient
 

@@ -144,7 +144,7 @@ def test_targets_of_make_and_their_variables_exist(page):
 
 @each_page
 def test_files_and_python_modules_exist(page):
-    """A path may begin in any directory, such as `kv/view.py`."""
+    """A path may begin in any directory, such as `kv/views/view.py`."""
     paths = {
         span.rstrip("/") for span in spans(page) if re.fullmatch(r"[\w.-]+(/[\w.-]+)*(\.py|/\w+\.(md|yml|toml))", span)
     }

@@ -11,7 +11,7 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.http.signing import Credentials
 from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.registry import OPERATIONS, Call, no_table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import AccessKey, Permission, change, delete
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node

@@ -12,7 +12,7 @@ from elastickv.dynamodb_api.model.registry import OPERATIONS, Call
 from elastickv.dynamodb_api.model.shapes import TableName
 from elastickv.dynamodb_api.tables.tables import Purge
 from elastickv.formats import Since
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, index
 from tests.kit.clients.dynamo_store import DynamoStore

@@ -9,7 +9,7 @@ from elastickv.dynamodb_api.model.errors import ConditionalCheckFailedException
 from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, READ, WRITE, Call, Growth, Registry
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import Shape
-from elastickv.kv.batch import Batch
+from elastickv.kv.views.batch import Batch
 from tests.kit.clients.dynamo_store import DynamoStore, S, respond
 from tests.kit.fakes.view import FakeView
 

@@ -15,8 +15,8 @@ from botocore.exceptions import ClientError
 
 from elastickv.dynamodb_api.http.upstream import Upstream, Upstreams
 from elastickv.errors import Fault, KvError
-from elastickv.kv.forwarding import connect
 from elastickv.kv.ports import Leader
+from elastickv.kv.replication.forwarding import connect
 from tests.kit.clients.dynamo_client import post, read_all
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 from tests.kit.fakes.store import FakeStore

@@ -2,8 +2,8 @@ import pytest
 
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
-from elastickv.kv.room import Left
-from elastickv.kv.view import View
+from elastickv.kv.free_space import Left
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.chores import dynamodb_housekeeping, step_all

@@ -13,7 +13,7 @@ import pytest
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_result
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.operations import OPERATIONS
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import AccessKey, Permission
 from tests.dynamodb_api.damage import damaged
 from tests.dynamodb_api.definitions import keys as key_schema

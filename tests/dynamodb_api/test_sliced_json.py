@@ -11,7 +11,7 @@ import pytest
 
 from elastickv.dynamodb_api.items.plain_items import plain_size
 from elastickv.dynamodb_api.model import attributes, pacing, sliced_json
-from elastickv.kv.jobs import Job
+from elastickv.kv.long_requests.jobs import Job
 from elastickv.thresholds import THRESHOLDS
 
 STRINGS = [b'""', b'"a"', b'"b"', b'","', b'"],{"', rb'"\\"', rb'"\",["', rb'"\\\",\\"', rb'"\u0022,"', '"ä,"'.encode()]

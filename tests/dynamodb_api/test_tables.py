@@ -4,7 +4,7 @@ import pytest
 
 from elastickv.dynamodb_api.model.errors import ResourceNotFoundException
 from elastickv.dynamodb_api.tables import tables
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from tests.kit.fakes.view import FakeView
 
 RECORD: dict[str, Any] = {

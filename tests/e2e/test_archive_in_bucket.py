@@ -15,9 +15,9 @@ import pytest
 
 from elastickv.admin.cluster import ask_members
 from elastickv.admin.notices import notices
-from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import earliest
-from elastickv.kv.layers import Layer
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.views.layers import Layer
 from elastickv.metadata.archives import ARCHIVES_KEY
 from elastickv.raft.types import Entry
 from elastickv.storage.codec import Corruption

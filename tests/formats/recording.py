@@ -22,10 +22,12 @@ import xxhash
 
 from elastickv.errors import Fault
 from elastickv.formats import SUPPORTED, FormatRange, Since
-from elastickv.kv import effects, raw, transactions
-from elastickv.kv.layers import Layer
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
+from elastickv.kv.replication import effects
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
-from elastickv.kv.view import View
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import View
 from elastickv.metadata import access_keys
 from elastickv.problems import Code
 from elastickv.raft.types import (

@@ -14,8 +14,8 @@ import pytest
 
 from elastickv import format_0
 from elastickv.errors import KvError
-from elastickv.kv.layers import Layer
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.replication.state_machine import merge_entries
+from elastickv.kv.views.layers import Layer
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.storage.log.disk_log import DiskLog

@@ -8,11 +8,11 @@ import pytest
 
 from elastickv.clock import SystemClock
 from elastickv.formats import FORMATS
-from elastickv.kv import effects
-from elastickv.kv import raw as raw_kv
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import prefix_end, redis_prefix
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import versions as raw_kv
+from elastickv.kv.replication import effects
+from elastickv.kv.views.view import View
 from elastickv.metadata.archives import ARCHIVES_KEY
 from elastickv.raft.types import EntryKind
 from elastickv.redis_api.search.rows import layout

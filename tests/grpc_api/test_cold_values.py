@@ -8,9 +8,10 @@ import grpc
 import pytest
 
 from elastickv.grpc_api.raw_purge import RawPurge
-from elastickv.kv import raw, transactions
-from elastickv.kv.jobs import Jobs
-from elastickv.kv.scheduler import Scheduler
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.long_requests.jobs import Jobs
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
 from elastickv.relay import Relay
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters import grpc_node as grpc_nodes

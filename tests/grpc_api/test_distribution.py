@@ -4,7 +4,7 @@ from elastickv.config import load
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import u64
 from elastickv.kv.ports import Leader
-from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.kv.replication.state_machine import TIMESTAMP_KEY
 from elastickv.pb import distribution_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, grpc_node, refused
 from tests.kit.fakes.clock import ManualClock

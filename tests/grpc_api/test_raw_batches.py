@@ -7,7 +7,7 @@ from grpc import StatusCode
 
 from elastickv.formats import Since
 from elastickv.grpc_api.raw_kv import MAX_BATCH_KEYS
-from elastickv.kv.raw import MAX_KEY_BYTES
+from elastickv.kv.raw_kv.versions import MAX_KEY_BYTES
 from elastickv.pb import transactionalkv_pb2
 from tests.kit.clusters.grpc_node import refused
 from tests.kit.eventually import eventually

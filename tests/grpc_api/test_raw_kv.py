@@ -10,7 +10,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import earliest
-from elastickv.kv.raw import MAX_KEY_BYTES
+from elastickv.kv.raw_kv.versions import MAX_KEY_BYTES
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.grpc_node import Node
 

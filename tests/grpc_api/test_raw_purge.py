@@ -4,10 +4,11 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.raw_purge import RawPurge
-from elastickv.kv import raw, transactions
-from elastickv.kv.jobs import Jobs
-from elastickv.kv.room import Left
-from elastickv.kv.scheduler import Scheduler
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.free_space import Left
+from elastickv.kv.long_requests.jobs import Jobs
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
 from tests.kit.event_loop import pass_time
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore

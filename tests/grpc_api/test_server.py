@@ -13,7 +13,7 @@ from google.protobuf.descriptor_pool import DescriptorPool
 from grpc_health.v1 import health_pb2
 
 from elastickv.grpc_api.calls import CallLimit, service
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.pb import rawkv_pb2
 from tests.kit.clusters.grpc_node import grpc_node
 from tests.kit.event_loop import until_idle

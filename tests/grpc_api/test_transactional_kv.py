@@ -9,7 +9,7 @@ import grpc
 import grpc.aio
 
 from elastickv.kv.ports import Leader
-from elastickv.kv.transactions import MAX_KEYS, Reason
+from elastickv.kv.raw_kv.transactions import MAX_KEYS, Reason
 from elastickv.pb import transactionalkv_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
 

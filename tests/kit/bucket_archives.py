@@ -6,9 +6,9 @@ from itertools import count
 
 import xxhash
 
-from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import earliest
-from elastickv.kv.layers import Layer
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.views.layers import Layer
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log.archive_format import encode_entries

@@ -1,8 +1,8 @@
 """Lets tests execute background work step by step, without its timers."""
 
 from elastickv.dynamodb_api.housekeeping import Housekeeping
-from elastickv.kv.jobs import Jobs
-from elastickv.kv.scheduler import Scheduler
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.long_requests.jobs import Jobs
 
 
 def dynamodb_housekeeping(store, **options):

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from elastickv.kv.batch import Batch
-from elastickv.kv.effects import Effects, EffectsEncoder, decode, encode
-from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.replication.effects import Effects, EffectsEncoder, decode, encode
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import Layer, Puts
 from tests.kit.thresholds import thresholds
 
 KEYS = st.binary(min_size=1, max_size=8)

@@ -6,15 +6,15 @@ from collections.abc import Callable
 import pytest
 
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv import reserved_timestamps
-from elastickv.kv.batch import Batch
-from elastickv.kv.effects import decode
-from elastickv.kv.executor import GATHER_ROUNDS, Executor
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.layers import Layer
-from elastickv.kv.replicator import ReadRound
-from elastickv.kv.state_machine import merge_effects
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import reserved_timestamps
+from elastickv.kv.replication.effects import decode
+from elastickv.kv.replication.executor import GATHER_ROUNDS, Executor
+from elastickv.kv.replication.replicator import ReadRound
+from elastickv.kv.replication.state_machine import merge_effects
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine

@@ -6,8 +6,8 @@ import socket
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.forwarding import connect, execute_at_leader
 from elastickv.kv.ports import Leader
+from elastickv.kv.replication.forwarding import connect, execute_at_leader
 from tests.kit.fakes.store import FakeStore
 
 

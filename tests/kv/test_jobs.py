@@ -5,8 +5,8 @@ from unittest.mock import Mock
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.jobs import Job, Jobs
-from elastickv.kv.snapshot_places import Places
+from elastickv.kv.long_requests.jobs import Job, Jobs
+from elastickv.kv.long_requests.reader_places import Places
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from elastickv.kv.layers import Layer
+from elastickv.kv.views.layers import Layer
 from elastickv.thresholds import THRESHOLDS
 
 ALL = [b"", b"a", b"b", b"c", b"d", b"e"]

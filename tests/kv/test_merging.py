@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from elastickv.kv.layers import Layer
-from elastickv.kv.merging import merged
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.merging import merged
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
 

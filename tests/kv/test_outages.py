@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from elastickv.clock import SystemClock
-from elastickv.kv.outages import Outages, Presence
+from elastickv.kv.clients.outages import Outages, Presence
 from elastickv.network.held_input import HeldInput
 from elastickv.network.tcp_state import peer_state
 from tests.kit.eventually import wait_until
@@ -102,7 +102,7 @@ def test_a_new_client_may_close_at_once_after_an_outage(node):
 def test_the_rest_of_a_large_request_does_not_show_that_its_client_is_still_there(
     node, monkeypatch, drain_seconds, unfinished_bytes, has_left
 ):
-    monkeypatch.setattr("elastickv.kv.outages._DRAIN_SECONDS", drain_seconds)
+    monkeypatch.setattr("elastickv.kv.clients.outages._DRAIN_SECONDS", drain_seconds)
     client, presence = node.connect()
     node.pause()
     presence.note_input(1 << 18, 0)

@@ -14,11 +14,12 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv import raw, transactions
-from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView

@@ -7,12 +7,12 @@ from unittest.mock import Mock
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.batch import Batch
-from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
-from elastickv.kv.jobs import Job, Jobs
-from elastickv.kv.room import Left
-from elastickv.kv.scheduler import Scheduler
-from elastickv.kv.steps import Step
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, NoRoom, Space
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.background.steps import Step
+from elastickv.kv.free_space import Left
+from elastickv.kv.long_requests.jobs import Job, Jobs
+from elastickv.kv.views.batch import Batch
 from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.event_loop import pass_time

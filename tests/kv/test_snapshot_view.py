@@ -1,10 +1,10 @@
 """A snapshot has the data of all layers at one point in time."""
 
-from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.layers import Layer
-from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.view import View
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from elastickv.errors import NotServing
-from elastickv.kv.local_reads import LocalReads
-from elastickv.kv.spacing import MEMORY_SECONDS, MinRoundTrip
+from elastickv.kv.replication.entry_spacing import MEMORY_SECONDS, MinRoundTrip
+from elastickv.kv.replication.local_reads import LocalReads
 from tests.kit.eventually import eventually
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore

@@ -7,12 +7,12 @@ from random import Random
 
 import pytest
 
-from elastickv.kv.batch import Batch
-from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.layers import ENTRY_OVERHEAD, Puts
-from elastickv.kv.state_machine import StateMachine
-from elastickv.kv.view import View
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.replication.state_machine import StateMachine
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import ENTRY_OVERHEAD, Puts
+from elastickv.kv.views.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 

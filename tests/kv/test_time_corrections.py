@@ -5,7 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv import raw, transactions
+from elastickv.kv.raw_kv import transactions
+from elastickv.kv.raw_kv import versions as raw
 from elastickv.kv.time_corrections import Corrections
 from tests.kit.fakes.clock import ManualClock, set_back
 from tests.kit.fakes.store import FakeStore

@@ -7,10 +7,10 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.layers import ENTRY_OVERHEAD, Layer
-from elastickv.kv.view import NO_ATTEMPT, WRITE_ATTEMPT, View
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer
+from elastickv.kv.views.view import NO_ATTEMPT, WRITE_ATTEMPT, View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine

@@ -4,8 +4,8 @@ from random import Random
 
 import pytest
 
-from elastickv.kv.layers import ENTRY_OVERHEAD, Puts
-from elastickv.kv.write_buffer import WriteBuffer
+from elastickv.kv.views.layers import ENTRY_OVERHEAD, Puts
+from elastickv.kv.views.write_buffer import WriteBuffer
 from tests.kit.fakes.engine import DictEngine
 
 KEYS = [b"%03d" % number for number in range(400)]

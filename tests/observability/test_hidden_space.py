@@ -14,8 +14,8 @@ from elastickv.app.hidden_space import monitor
 from elastickv.app.hidden_space.monitor import ESTIMATORS, HiddenSpace
 from elastickv.app.hidden_space.survey import DRAWS, surveying
 from elastickv.dynamodb_api.tables import streams, tables
-from elastickv.kv import raw
 from elastickv.kv.keyspace import EXPIRY, FIELD_EXPIRY
+from elastickv.kv.raw_kv import versions as raw
 from elastickv.observability.status import Hidden
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY
 from elastickv.redis_api.values import field_expiry

@@ -10,7 +10,7 @@ import pytest
 from elastickv.app import Node
 from elastickv.config import load
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Layer
+from elastickv.kv.views.layers import Layer
 from elastickv.problems import Code, Problem
 from elastickv.storage.io.durable import disk_error
 from tests.kit.eventually import eventually

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.steps import Step
+from elastickv.kv.background.steps import Step
 from elastickv.redis_api.execution.memory_limit import MAX_STEP_NS, step_ns
 from elastickv.redis_api.values.eviction import POLICIES
 from tests.kit.clients.direct_client import DirectClient

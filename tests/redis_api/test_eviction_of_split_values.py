@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from elastickv.kv import raw
+from elastickv.kv.raw_kv import versions as raw
 from elastickv.redis_api.execution import memory_limit
 from elastickv.redis_api.values.eviction import NO_EVICTION, POLICIES
 from elastickv.thresholds import THRESHOLDS

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.replicator import ReadRound
+from elastickv.kv.replication.replicator import ReadRound
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.view import READ_ATTEMPT
+from elastickv.kv.views.view import READ_ATTEMPT
 from elastickv.redis_api.acl.categories import all_commands
 from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import Members, encode

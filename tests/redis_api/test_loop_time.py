@@ -15,9 +15,9 @@ from typing import Any
 import pytest
 from sortedcontainers import SortedDict
 
-from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Ticket
-from elastickv.kv.snapshot_view import SnapshotView
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.layers import Layer
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Flag

@@ -6,8 +6,8 @@ from unittest.mock import Mock
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.batch import Batch
-from elastickv.kv.replicator import ReadRound
+from elastickv.kv.replication.replicator import ReadRound
+from elastickv.kv.views.batch import Batch
 from elastickv.redis_api.client.forwarding.relay import LEADER_HUNG
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.relay import frames

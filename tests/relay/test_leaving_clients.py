@@ -1,4 +1,4 @@
-"""The rule for a client that leaves (`kv.outages`): for each API, node, way of leaving, and wait of its write."""
+"""The rule for a client that leaves (`clients.outages`): for each API, node, way of leaving, and wait of its write."""
 
 import asyncio
 import socket

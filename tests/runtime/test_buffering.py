@@ -13,8 +13,8 @@ from elastickv.app.memory import MemoryShares
 from elastickv.app.parts import _group_settings
 from elastickv.config.load import load
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Puts
-from elastickv.kv.view import View
+from elastickv.kv.views.layers import Puts
+from elastickv.kv.views.view import View
 from elastickv.runtime.copies.digests import digest_at
 from elastickv.runtime.group import Group
 from elastickv.runtime.settings import memtable_most_bytes

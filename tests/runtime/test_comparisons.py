@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from elastickv.formats import FormatRange
-from elastickv.runtime import comparisons, group
-from elastickv.runtime.comparing import leading
+from elastickv.runtime import group
+from elastickv.runtime.comparing import comparisons, leading
 from elastickv.runtime.comparing.records import BEGIN_KEY, RESULTS_KEY, Range, Results
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.storage.engine import WriteBatch

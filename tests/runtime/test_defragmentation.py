@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from elastickv.errors import KvError
-from elastickv.kv.layers import Layer
-from elastickv.kv.merging import merged
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.replication.state_machine import merge_entries
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.merging import merged
 from elastickv.runtime.disk.defragmentation import _Defragmentation
 from elastickv.storage.state.copy import LmdbCopy
 from elastickv.storage.state.lmdb_engine import LmdbEngine

@@ -6,8 +6,8 @@ from contextlib import asynccontextmanager, closing
 import pytest
 
 from elastickv.formats import FormatRange
-from elastickv.kv.effects import encode
-from elastickv.kv.layers import Layer
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.views.layers import Layer
 from elastickv.raft.types import ConfState, Entry
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.engine import Applied, WriteBatch

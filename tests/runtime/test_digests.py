@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Digest
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import GroupCluster
 

@@ -3,8 +3,8 @@
 import pytest
 
 from elastickv.formats import Since
-from elastickv.kv.layers import Layer
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.replication.state_machine import merge_entries
+from elastickv.kv.views.layers import Layer
 from elastickv.raft.types import Member
 from elastickv.runtime.members.bootstrap import initial_log
 from elastickv.storage.codec import decode_conf_change

@@ -9,8 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Puts
-from elastickv.kv.view import View
+from elastickv.kv.views.layers import Puts
+from elastickv.kv.views.view import View
 from elastickv.problems import Code, Problem
 from elastickv.raft.types import Entry, Kind, Message, SnapshotMeta
 from elastickv.runtime.control import GroupControl

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Layer
+from elastickv.kv.views.layers import Layer
 from elastickv.problems import Code
 from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.leadership.reports import Trouble

@@ -13,8 +13,8 @@ import lmdb
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Layer
-from elastickv.kv.write_buffer import WriteBuffer
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.write_buffer import WriteBuffer
 from elastickv.long_work import Kind, Work
 from elastickv.observability.durations import Durations
 from elastickv.runtime.copies import past_state, sorting_process

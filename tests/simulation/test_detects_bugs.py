@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.executor import Executor
 from elastickv.kv.ports import Digest
-from elastickv.kv.view import View
+from elastickv.kv.replication.executor import Executor
+from elastickv.kv.views.view import View
 from elastickv.raft import candidate, follower, leader, membership, quorum, replication, voter
 from elastickv.raft.core import Core
 from elastickv.raft.lease import Lease

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.outages import Presence
+from elastickv.kv.clients.outages import Presence
 from elastickv.redis_api.client.relay_service import RelayService, RemoteClient
 from elastickv.relay import frames
 from elastickv.relay.client import RelayClient

@@ -9,10 +9,10 @@ from unittest.mock import patch
 import pytest
 
 from elastickv.errors import KvError
-from elastickv.kv.executor import Executor
 from elastickv.kv.interruptions import Aborted
-from elastickv.kv.jobs import Job
-from elastickv.kv.view import View
+from elastickv.kv.long_requests.jobs import Job
+from elastickv.kv.replication.executor import Executor
+from elastickv.kv.views.view import View
 from elastickv.redis_api.client import pauses
 from elastickv.redis_api.client.relay_service import RemoteClient
 from elastickv.redis_api.execution import dispatch

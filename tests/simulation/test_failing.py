@@ -9,8 +9,8 @@ from itertools import chain
 import pytest
 
 from elastickv.errors import KvError
-from elastickv.kv.layers import Layer
-from elastickv.kv.view import View
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import View
 from elastickv.raft.node import ProposalDropped
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.scripting import engine

@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 
-from elastickv.kv.outages import Presence
+from elastickv.kv.clients.outages import Presence
 from tests.kit.compiled import IS_COMPILED
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.forwarding.faults import FURTHER_FAULTS, LEADER_FAULTS

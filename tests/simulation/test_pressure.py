@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from elastickv.grpc_api.raw_purge import RawPurge
-from elastickv.kv.chores import Chore
-from elastickv.kv.room import Left
-from elastickv.kv.scheduler import Scheduler
+from elastickv.kv.background.chores import Chore
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.free_space import Left
 from elastickv.redis_api.execution.memory_limit import MemoryLimit
 from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.values import field_expiry

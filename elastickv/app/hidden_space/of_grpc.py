@@ -1,4 +1,4 @@
-"""The hidden space of the gRPC API. `kv.raw` and `kv.transactions` describe the records."""
+"""The hidden space of the gRPC API. `kv.raw_kv.versions` and `kv.raw_kv.transactions` describe the records."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from functools import partial
 from typing import Final
 
 from elastickv.app.hidden_space.survey import DRAWS, Survey
-from elastickv.kv import raw
 from elastickv.kv.keyspace import TRANSACTION, prefix_end, read_u64
-from elastickv.kv.raw import version_key
+from elastickv.kv.raw_kv import versions as raw
+from elastickv.kv.raw_kv.versions import version_key
 from elastickv.storage.pages.samples import Sample
 
 _STAMP_BYTES: Final = 8

@@ -13,7 +13,7 @@ from elastickv.clock import SystemClock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.process import system_calls
 from elastickv.storage.pages.samples import Sample, TreeSamples
 from elastickv.storage.state.fixed_state import LmdbSnapshot
@@ -71,7 +71,7 @@ def _part(draws: int, among: int) -> int:
 
 
 class _SharedSnapshot:
-    """Implements `kv.view.FlushedState` for a worker thread."""
+    """Implements `kv.views.view.FlushedState` for a worker thread."""
 
     def __init__(self, snapshot: LmdbSnapshot, check_stop: Callable[[], None]) -> None:
         self._snapshot = snapshot

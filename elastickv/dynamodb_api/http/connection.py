@@ -40,7 +40,7 @@ from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestR
 from elastickv.dynamodb_api.http.relaying import RelayedRequest
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
-from elastickv.kv.outages import Presence
+from elastickv.kv.clients.outages import Presence
 from elastickv.kv.ports import Ticket
 from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput

@@ -38,8 +38,8 @@ from elastickv.dynamodb_api.model.registry import Call, Operation
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.tables.unsupported import unknown_operation
 from elastickv.errors import KvError
-from elastickv.kv.fetching import Span
-from elastickv.kv.view import View
+from elastickv.kv.cold.fetching import Span
+from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import AccessKey
 from elastickv.observability.durations import Durations
 from elastickv.process.activity import ACTIVITY, label

@@ -23,8 +23,8 @@ from elastickv.dynamodb_api.http.http1 import http_response
 from elastickv.dynamodb_api.http.upstream import Upstreams
 from elastickv.dynamodb_api.model.request import CLIENT, FORWARDED, Request
 from elastickv.errors import Fault, KvError
-from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.ports import Leader, Store
+from elastickv.kv.replication.forwarding import execute_at_leader
 from elastickv.network.tls import Tls
 
 MISDIRECTED: Final = b"HTTP/1.1 421 "

@@ -1,11 +1,11 @@
-"""Executes requests at once, and those that turn out to be long (`model.pacing`) as jobs (`kv.jobs`).
+"""Executes requests at once, and those that turn out to be long (`model.pacing`) as jobs (`kv.long_requests.jobs`).
 
-DynamoDB writes wait while a job that may write is suspended, and while background work is behind (`kv.scheduler`).
-Reads, the other APIs and Raft continue.
+DynamoDB writes wait while a job that may write is suspended, and while background work is behind
+(`kv.background.scheduler`). Reads, the other APIs and Raft continue.
 
-A request that needs a record from the disk (`kv.cold_reads`) is undone, and starts again when the record is fetched. So
-it holds up neither other writers nor the places of reading jobs. Only a long read, and a request that was interrupted
-very often, sleep within their jobs.
+A request that needs a record from the disk (`kv.cold.detection`) is undone, and starts again when the record is
+fetched. So it holds up neither other writers nor the places of reading jobs. Only a long read, and a request that was
+interrupted very often, sleep within their jobs.
 
 Decision: docs/decisions/0036-jobs.md
 """
@@ -21,13 +21,13 @@ from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import UNPARSED, Exchange, Router
 from elastickv.dynamodb_api.model.pacing import PACE, Pace
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.fetching import Fetch, PagedState, Span
+from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.cold.fetching import Fetch, PagedState, Span
 from elastickv.kv.interruptions import Cold, TooLong
-from elastickv.kv.jobs import NO_MEMORY, Job, Jobs
-from elastickv.kv.local_reads import LocalReads
+from elastickv.kv.long_requests.jobs import NO_MEMORY, Job, Jobs
 from elastickv.kv.ports import Store
-from elastickv.kv.scheduler import Scheduler
-from elastickv.kv.view import View
+from elastickv.kv.replication.local_reads import LocalReads
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
 from elastickv.thresholds import THRESHOLDS
@@ -44,7 +44,7 @@ class Caller(Protocol):
         """Whether the caller still wants the result. If not, the request is aborted."""
 
     def has_left(self) -> bool:
-        """Whether the request is a write that must not begin any more (`kv.outages`). It ends with `not_executed`."""
+        """Whether the request is a write that must not begin any more (`outages`). It ends with `not_executed`."""
 
     def wrap(self, encoded: bytes) -> bytes:
         """Create the result from the JSON of the response. This is a part of the request, and may pause."""

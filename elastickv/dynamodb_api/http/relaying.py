@@ -30,7 +30,7 @@ class Client(Protocol):
     """The connection of a client."""
 
     def has_left(self) -> bool:
-        """Whether the client has left during an outage of this node (`kv.outages`)."""
+        """Whether the client has left during an outage of this node (`kv.clients.outages`)."""
 
     def refuses_outlived(self, exchange: Exchange) -> bool:
         """If the request is a write and the client `has_left`, set an error as its response, and return True."""

@@ -12,7 +12,7 @@ from collections import deque
 from typing import Final, cast
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.forwarding import connect
+from elastickv.kv.replication.forwarding import connect
 from elastickv.network.tls import Tls
 from elastickv.network.writing import write_or_abort
 

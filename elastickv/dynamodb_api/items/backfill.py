@@ -14,7 +14,7 @@ from elastickv.dynamodb_api.items.items import fill
 from elastickv.dynamodb_api.items.restores import restore_step
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Index, Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 

@@ -20,7 +20,7 @@ from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import Item, equal, item_size
 from elastickv.dynamodb_api.tables.tables import Table, counts
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 READ_BYTES: Final = 4096
 WRITE_BYTES: Final = 1024

@@ -19,7 +19,7 @@ from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 _NEVER: Final = 1e11

@@ -16,10 +16,10 @@ from elastickv.dynamodb_api.items import deadlines, items, records
 from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.errors import Fault, KvError
-from elastickv.kv import atomic_steps
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import prefix_end, u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 OLDEST_SECONDS: Final = 5 * 365 * 24 * 3600

@@ -20,7 +20,7 @@ from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.item_checks import fits
 from elastickv.dynamodb_api.tables.tables import Index, KeyAttribute, Table
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 

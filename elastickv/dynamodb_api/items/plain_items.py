@@ -17,7 +17,7 @@ from elastickv.dynamodb_api.model.attributes import MAX_DEPTH, Item, Value
 from elastickv.dynamodb_api.model.shapes import TABLE_NAME
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import KeyAttribute, Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 _LONGEST_NAME: Final = 255

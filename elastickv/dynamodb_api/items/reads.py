@@ -24,7 +24,7 @@ from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.tables.item_checks import MISMATCH, check_key, check_key_value
 from elastickv.dynamodb_api.tables.tables import Index, KeyAttribute, Table, counts
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 PAGE_BYTES: Final = 1 << 20

@@ -11,7 +11,7 @@ from functools import partial
 from elastickv.dynamodb_api.items import items, versions
 from elastickv.dynamodb_api.tables import backups, steps, tables
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 

@@ -27,7 +27,7 @@ from elastickv.dynamodb_api.model.errors import (
     ValidationException,
 )
 from elastickv.kv.keyspace import DYNAMO, read_u64, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 MAX_ACTIONS: Final = 100
 MAX_BYTES: Final = 4 << 20

@@ -20,10 +20,10 @@ from typing import Final
 
 from elastickv.dynamodb_api.tables import backups, steps
 from elastickv.dynamodb_api.tables.tables import Table, Versions, data_prefix
-from elastickv.kv import atomic_steps
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 _STAMP_BYTES: Final = 8

@@ -14,7 +14,7 @@ from typing import Final
 
 from elastickv.dynamodb_api.items.item_keys import DIGEST_BYTES, FOLD_MARK
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 Entry = tuple[bytes, bytes]

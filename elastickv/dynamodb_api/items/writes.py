@@ -28,7 +28,7 @@ from elastickv.dynamodb_api.model.attributes import (
 from elastickv.dynamodb_api.model.errors import ConditionalCheckFailedException, ValidationException
 from elastickv.dynamodb_api.tables.item_checks import check_updated
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 R = TypeVar("R")
 

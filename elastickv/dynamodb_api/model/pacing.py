@@ -12,7 +12,7 @@ from time import thread_time
 from typing import Final, TypeVar
 
 from elastickv.kv.interruptions import TooLong
-from elastickv.kv.jobs import Job
+from elastickv.kv.long_requests.jobs import Job
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
 

@@ -20,7 +20,7 @@ from elastickv.dynamodb_api.model.errors import AccessDeniedException, Validatio
 from elastickv.dynamodb_api.model.request import CLIENT, Request
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.formats import needs_finalize
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import ALL, AccessKey, Permission
 
 READ: Final = Permission.READ

@@ -17,7 +17,7 @@ from elastickv.dynamodb_api.tables import streams, table_rules, tables
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.throughput import check_new, provisioned_throughput_of
 from elastickv.dynamodb_api.tables.unsupported import OF_CREATE_TABLE, check_unsupported
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 log = logging.getLogger(__name__)
 

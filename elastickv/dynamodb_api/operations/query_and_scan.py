@@ -30,7 +30,7 @@ from elastickv.dynamodb_api.model.validation_messages import ONE_ERROR, newer_me
 from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.item_checks import MISMATCH
 from elastickv.kv.keyspace import prefix_end, u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 _FAST_PARAMETERS: Final = {
     **dict.fromkeys(("TableName", "KeyConditionExpression", "ReturnConsumedCapacity"), str),

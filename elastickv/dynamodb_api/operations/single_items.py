@@ -40,7 +40,7 @@ from elastickv.dynamodb_api.model.shapes import (
 )
 from elastickv.dynamodb_api.model.validation_messages import newer_messages, prefixed_messages
 from elastickv.dynamodb_api.tables import item_checks, tables
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 
 def _fast_get(view: View, request: dict[str, Any]) -> bytes | None:

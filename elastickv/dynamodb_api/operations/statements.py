@@ -30,7 +30,7 @@ from elastickv.dynamodb_api.partiql.statements import Change, Delete, Exists, In
 from elastickv.dynamodb_api.partiql.writing import Plan, execute, plan, returned
 from elastickv.dynamodb_api.tables import tables
 from elastickv.kv.interruptions import Cold
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import Permission
 
 STATEMENT = String(min=1, max=8192)

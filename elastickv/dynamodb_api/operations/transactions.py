@@ -50,7 +50,7 @@ from elastickv.dynamodb_api.model.validation_messages import uses_older_validati
 from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.item_checks import EmptyKeyValue
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 _GET: Final = Struct(
     "Get",

@@ -40,7 +40,7 @@ from elastickv.dynamodb_api.partiql.statements import Select
 from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.tables import Index, Table
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 BAD_TOKEN: Final = "Invalid NextToken"
 

@@ -23,7 +23,7 @@ from elastickv.dynamodb_api.partiql.faults import NotOneItem, checking_key
 from elastickv.dynamodb_api.partiql.statements import Change, Delete, Exists, Insert, Values
 from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 WriteStatement = Insert | Change | Delete | Exists
 

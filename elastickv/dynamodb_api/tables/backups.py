@@ -19,7 +19,7 @@ from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import DYNAMO, prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 CATALOG: Final = DYNAMO + b"b"
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from elastickv.kv import atomic_steps
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.steps import Step
+from elastickv.kv.views.view import View
 
 Pair = tuple[bytes, bytes]
 
 
 def read_batch(view: View, start: bytes, end: bytes, limit: int, most_bytes: int) -> tuple[list[Pair], bool]:
     """Read pairs until there are `limit` of them, their values have `most_bytes`, or the step is cut short
-    (`kv.atomic_steps`). Also return whether the range has ended before; if not, there is at least one pair."""
+    (`background.atomic_steps`). Also return whether the range has ended before; if not, there is at least one pair."""
     pairs = []
     step = Step(view)
     for pair in atomic_steps.scan(step, view.scan(start, end)):

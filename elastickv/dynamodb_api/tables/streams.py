@@ -21,10 +21,10 @@ from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.tables import steps
 from elastickv.dynamodb_api.tables.tables import Table, fresh_id
 from elastickv.formats import Since
+from elastickv.kv.background.steps import Step
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import DYNAMO, prefix_end, read_u64, u32, u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 RECORDS: Final = DYNAMO + b"s"

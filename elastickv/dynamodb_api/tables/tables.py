@@ -32,7 +32,7 @@ from elastickv.dynamodb_api.model.errors import ResourceNotFoundException, Valid
 from elastickv.dynamodb_api.tables import steps, stored_form
 from elastickv.formats import Since
 from elastickv.kv.keyspace import DYNAMO, META, prefix_end, read_u32, read_u64, u32, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 CATALOG: Final = DYNAMO + b"t"

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.batch import Batch
 from elastickv.kv.ports import Ticket
-from elastickv.kv.replicator import ReadRound
+from elastickv.kv.replication.replicator import ReadRound
+from elastickv.kv.views.batch import Batch
 from elastickv.marks import reached
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner

@@ -24,7 +24,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final, cast
 
-from elastickv.kv.outages import Presence
+from elastickv.kv.clients.outages import Presence
 from elastickv.network.closing import end_output
 from elastickv.process.budget import connection_bytes
 from elastickv.process.descriptors import are_scarce
@@ -149,7 +149,7 @@ class Connection(asyncio.Protocol):
             self._end()
 
     def _goes_on_without_client(self) -> bool:
-        """If writes must still be executed (`kv.outages`), go on as after the end of the input, and return True."""
+        """If writes must still be executed (`outages`), go on as after the end of the input, and return True."""
         if self.input.closed or self.session.closing or self.session.peer is not None:
             return False
         transport = self._presence.replace_client(self, self._has_waiting_write)

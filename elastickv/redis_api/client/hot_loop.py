@@ -14,7 +14,7 @@ from typing import Final
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.ports import Ticket
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT
 from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from elastickv.errors import KvError
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Router

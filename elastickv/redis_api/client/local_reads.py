@@ -1,4 +1,4 @@
-"""The reads of one client that a follower answers itself, after a ReadIndex request (`kv.local_reads`).
+"""The reads of one client that a follower answers itself, after a ReadIndex request (`kv.replication.local_reads`).
 
 It does so if all waiting commands only read given keys or an index, unless the leader must know of them: the client
 caches keys or has turned on NO-TOUCH. Otherwise the leader gets all of them at once. A long search becomes a job here,

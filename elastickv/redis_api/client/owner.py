@@ -39,7 +39,7 @@ class Owner(Link, Waiter, Protocol):
         """Execute or forward the commands of the backlog, as far as that is possible now."""
 
     def has_left(self) -> bool:
-        """Whether the client has left during an outage of this node (`kv.outages`)."""
+        """Whether the client has left during an outage of this node (`kv.clients.outages`)."""
 
     def outbox_changed(self) -> None:
         """Continue with what had to wait for the replies in the outbox."""

@@ -21,7 +21,7 @@ from itertools import chain, repeat
 from typing import Final, TypeVar
 
 from elastickv.kv.interruptions import Cold
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.observability.memory import total_memory
 from elastickv.problems import Code
 from elastickv.redis_api.cluster.topology import run_id

@@ -10,7 +10,7 @@ from collections import deque
 from functools import partial
 from typing import Any, Final
 
-from elastickv.kv.snapshot_view import SnapshotView
+from elastickv.kv.views.fixed_view import SnapshotView
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import BUSY_KEY, RedisError, require_format

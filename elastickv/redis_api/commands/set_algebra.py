@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between, positive, string_to_integer
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.options import Options, Syntax

@@ -23,9 +23,9 @@ from itertools import cycle
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.jobs import Job
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.long_requests.jobs import Job
+from elastickv.kv.views.view import View
 from elastickv.long_work import Kind, Work
 from elastickv.redis_api.acl.permissions import may_read_any_key
 from elastickv.redis_api.acl.rules import User

@@ -32,7 +32,7 @@ from typing import Final
 from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.kv.ports import Ticket
-from elastickv.kv.replicator import ReadRound
+from elastickv.kv.replication.replicator import ReadRound
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY

@@ -1,4 +1,4 @@
-"""Lets a command wait until its keys are in the page cache (`kv.cold_reads`), so that no other client waits with it.
+"""Lets a command wait until its keys are in the page cache (`cold.detection`), so that no other client waits with it.
 
 A read is simply interrupted at a cold record. A write, a script or a transaction cannot be, so its keys are read once
 before it begins. If it needs further records, such as the elements of a list, it runs as a job, which can sleep.
@@ -11,7 +11,7 @@ from itertools import islice
 
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import Cold, TooLong
-from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT
+from elastickv.kv.views.view import NO_ATTEMPT, READ_ATTEMPT
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import AwaitsDisk, Call
 from elastickv.redis_api.values.collections import elements, incarnation_of, member_key

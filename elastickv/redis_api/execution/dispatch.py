@@ -13,7 +13,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted, Cold, NotReady, TooLong
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT, View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.codecs.arguments import string_to_integer

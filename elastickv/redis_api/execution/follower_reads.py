@@ -1,11 +1,11 @@
-"""When a follower may answer reads of Redis clients itself (see `kv.local_reads`).
+"""When a follower may answer reads of Redis clients itself (see `kv.replication.local_reads`).
 
 It may not while the leader must know of reads, because they protect a key from eviction or cause a keyspace event.
 """
 
 from __future__ import annotations
 
-from elastickv.kv.local_reads import LocalReads
+from elastickv.kv.replication.local_reads import LocalReads
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.values.eviction import NO_EVICTION
 

@@ -1,4 +1,4 @@
-"""Redis requests as jobs (`kv.jobs`). This is the one place that keeps or discards all that a request has done.
+"""Redis requests as jobs (`jobs`). This is the one place that keeps or discards all that a request has done.
 
 | what a job changes or causes                     | until its end                        | if it is discarded |
 |--------------------------------------------------|--------------------------------------|--------------------|
@@ -24,10 +24,10 @@ from random import Random
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.interruptions import Aborted
-from elastickv.kv.jobs import Job
+from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.ports import Store
-from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.view import View
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.codecs.errors import SEARCH_TIMED_OUT

@@ -25,12 +25,12 @@ from dataclasses import dataclass
 from operator import methodcaller
 from typing import Final
 
+from elastickv.kv.free_space import Left
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
-from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Store
-from elastickv.kv.room import Left
-from elastickv.kv.view import MAX_BUFFERED
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import MAX_BUFFERED
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.clearing import DROP_PREFIX
 from elastickv.redis_api.values.database import Databases
@@ -58,7 +58,7 @@ limited to these fractions of the limit. With _TOLERATED_SHARE and the garbage, 
 _EXCUSED_SHARE: Final = 5
 """What indexes are going to free counts for a refusal as far as it exceeds this fraction of the limit."""
 _ROOM_SHARE: Final = 32
-"""The margin of `kv.room`, as a fraction of the limit."""
+"""The margin of `kv.free_space`, as a fraction of the limit."""
 _COUNTED_BYTES: Final = 4 << 20
 """Up to this size all data are read to count their bytes exactly."""
 _USED_KEY: Final = META + b"redis-used"

@@ -9,7 +9,7 @@ Decision: docs/decisions/0123-search.md
 from __future__ import annotations
 
 from elastickv.errors import NotServing
-from elastickv.kv.batch import Batch
+from elastickv.kv.views.batch import Batch
 from elastickv.marks import reached
 from elastickv.redis_api.execution.dispatch import attempt
 from elastickv.redis_api.execution.route import Route

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import cache
 from typing import Final
 
-from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT
+from elastickv.kv.views.view import NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT
 from elastickv.process.activity import label
 from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unknown_subcommand
 from elastickv.redis_api.codecs.resp import REFUSED

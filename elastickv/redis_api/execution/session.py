@@ -11,10 +11,10 @@ from typing import Any, Final, Protocol
 
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
-from elastickv.kv.fetching import Fetch, Span
-from elastickv.kv.jobs import NO_MEMORY
+from elastickv.kv.cold.fetching import Fetch, Span
+from elastickv.kv.long_requests.jobs import NO_MEMORY
 from elastickv.kv.ports import Ticket
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.observability import audit
 from elastickv.process.first_id import first_id
@@ -78,7 +78,7 @@ class Call:
         self.interrupted: AwaitsDisk | None = None
         """What the command waits for that the hot loop has just given up at a cold record."""
         self.is_confirmed = False
-        """This node is a follower that may answer the command (`kv.local_reads`)."""
+        """This node is a follower that may answer the command (`kv.replication.local_reads`)."""
         self.script_time_us = 0
         """When the script that calls this command began, in microseconds since 1970; 0 outside scripts."""
 

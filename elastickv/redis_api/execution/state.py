@@ -11,10 +11,10 @@ from typing import Any, Final, Protocol
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.jobs import Jobs
+from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.last_known import LastKnown
+from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.ports import Leader, NodeControl, Store
-from elastickv.kv.scheduler import Scheduler
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.acl.audit import AuditLog

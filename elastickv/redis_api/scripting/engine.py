@@ -1,9 +1,9 @@
 """Runs scripts and functions on the leader, one at a time.
 
 All writes of a script are in one log entry. Writes before an error stay, as in Redis. The interpreter calls a hook
-every 10 000 instructions, and sooner when those take long (`interrupts`). The hook may suspend the job (`kv.jobs`),
-and ends the script after SCRIPT KILL or an abort. Functions of Lua's libraries that could run for long in C
-are replaced by functions that call the same hook (`lua/patterns.lua`, `lua/long_calls.lua`).
+every 10 000 instructions, and sooner when those take long (`interrupts`). The hook may suspend the job
+(`kv.long_requests.jobs`), and ends the script after SCRIPT KILL or an abort. Functions of Lua's libraries that could
+run for long in C are replaced by functions that call the same hook (`lua/patterns.lua`, `lua/long_calls.lua`).
 """
 
 from __future__ import annotations

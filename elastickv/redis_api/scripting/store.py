@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from elastickv.kv.keyspace import META, prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.scripting.engine import Engine
 from elastickv.redis_api.scripting.lua_state import Function

@@ -17,7 +17,7 @@ from array import array
 from collections.abc import Callable
 from typing import Final
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 MIN_SLOTS: Final = 1 << 16
 MAX_SLOTS: Final = 1 << 24

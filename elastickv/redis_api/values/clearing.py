@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from itertools import chain, islice
 from typing import Final
 
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import (
     ELEMENT,
     EXPIRY,
@@ -26,8 +27,7 @@ from elastickv.kv.keyspace import (
     u32,
     u64,
 )
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import elements, incarnations_of
 from elastickv.redis_api.values.records import FIELD_DEADLINES, HAS_DEADLINE, summary_of
 from elastickv.thresholds import THRESHOLDS
@@ -158,7 +158,7 @@ class Clearing:
     def purge(self, limit: int) -> int:
         """Remove about `limit` unreferenced records and elements at most. Returns how many were removed.
 
-        Each call makes one log entry, and is one step (`kv.steps`).
+        Each call makes one log entry, and is one step (`kv.background.steps`).
         """
         if not self.purgeable:
             return 0

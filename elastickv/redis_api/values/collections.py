@@ -27,7 +27,7 @@ from xxhash import xxh3_64_digest
 
 from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.records import (
     EXTENDED,
     FIELD_DEADLINES,

@@ -18,7 +18,7 @@ from typing import Final
 
 from elastickv.formats import Since
 from elastickv.kv.keyspace import read_u32, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 _BUCKETS: Final = 1 << 31
 _OMITTED_BITS: Final = 33

@@ -30,7 +30,7 @@ from xxhash import xxh3_64_digest
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.batch import Unwritten
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import (
     EXPIRY,
     LONG_KEY,
@@ -44,8 +44,8 @@ from elastickv.kv.keyspace import (
     u32,
     u64,
 )
-from elastickv.kv.steps import Step
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.views.batch import Unwritten
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, View
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events, string_chunks

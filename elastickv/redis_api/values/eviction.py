@@ -19,9 +19,9 @@ from operator import itemgetter
 from random import Random
 from typing import Final, Protocol
 
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import EXPIRY, prefix_end, u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.values.accesses import Accesses, Get, LfuAccesses, LruAccesses
 from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import FIELD_EXPIRY, u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import BATCH_SIZE_DIVISOR
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR
 from elastickv.marks import reached
 from elastickv.redis_api.values.clearing import due_entries
 from elastickv.redis_api.values.database import Database, Databases

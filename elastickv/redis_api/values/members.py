@@ -12,7 +12,7 @@ from itertools import islice
 from typing import Final
 
 from elastickv.kv.keyspace import LONG_KEY, prefix_end, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values import cursors, paced_draws
 from elastickv.redis_api.values.collections import member_key, member_of, member_value
 from elastickv.thresholds import THRESHOLDS

@@ -7,7 +7,7 @@ from heapq import merge
 from itertools import islice
 from typing import Any, TypeVar
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")

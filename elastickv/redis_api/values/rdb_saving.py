@@ -16,7 +16,7 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import SIZE_PREFIX, prefix_end, read_u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.values.database import FIRST_FREE_GENERATION, Database, Databases, read_sizes

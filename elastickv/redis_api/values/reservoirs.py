@@ -19,7 +19,7 @@ import random
 from dataclasses import dataclass, field
 from typing import Final
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import member_key
 from elastickv.redis_api.values.members import items, window
 from elastickv.thresholds import THRESHOLDS

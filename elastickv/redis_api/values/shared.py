@@ -12,7 +12,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import META
 from elastickv.kv.ports import Store
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.table import modules
 
 SETTINGS_KEY: Final = META + b"redis-settings"

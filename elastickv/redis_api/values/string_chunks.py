@@ -19,7 +19,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import read_u32, u32
-from elastickv.kv.view import MAX_BYTES, View
+from elastickv.kv.views.view import MAX_BYTES, View
 from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.records import Record
 from elastickv.thresholds import THRESHOLDS

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from typing import Final
 
-from elastickv.kv.merging import Pair
+from elastickv.kv.views.merging import Pair
 from elastickv.process.tasks import on_thread
 from elastickv.runtime.comparing.records import Range, Reading
 from elastickv.runtime.copies.digests import digest_of_pairs

@@ -11,7 +11,7 @@ import xxhash
 
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.kv.replication.state_machine import TIMESTAMP_KEY
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.long_work import Kind
 from elastickv.process.tasks import cancel, on_thread

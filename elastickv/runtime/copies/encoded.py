@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
-from elastickv.kv.merging import Pair
+from elastickv.kv.views.merging import Pair
 from elastickv.storage.backup_file import LENGTHS_BYTES, encode_pairs
 from elastickv.thresholds import THRESHOLDS
 

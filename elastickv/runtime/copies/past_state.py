@@ -18,9 +18,9 @@ from itertools import islice
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.merging import Pair, merged
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.replication.state_machine import merge_entries
+from elastickv.kv.views.layers import Layer, Puts
+from elastickv.kv.views.merging import Pair, merged
 from elastickv.problems import Code
 from elastickv.raft.storage import StorageError
 from elastickv.runtime.copies.encoded import take_step

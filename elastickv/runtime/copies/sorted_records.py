@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing
 from typing import Protocol
 
-from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.merging import Pair, merged
+from elastickv.kv.views.layers import Layer, Puts
+from elastickv.kv.views.merging import Pair, merged
 from elastickv.long_work import Work
 from elastickv.runtime.copies.encoded import Encoded, encode, take_step
 from elastickv.storage.io.bulk import Pace, Scratch

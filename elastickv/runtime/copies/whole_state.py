@@ -11,7 +11,7 @@ import logging
 import threading
 from collections.abc import Iterator
 
-from elastickv.kv.merging import Pair
+from elastickv.kv.views.merging import Pair
 from elastickv.long_work import Work
 from elastickv.marks import reached
 from elastickv.runtime.copies.encoded import Encoded, encode

@@ -2,6 +2,8 @@
 
 flushing         moves applied changes from memory to the state
 buffering        decides which changes wait in the write buffer
+backlog          measures the changes that wait for a flush, and how fast further ones may come
+erasing          removes the records of deleted ranges between flushes
 truncation       decides up to which entry the log is truncated
 space            measures the free space
 reserve          decides what the node gives up when the space runs out

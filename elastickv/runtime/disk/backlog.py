@@ -19,7 +19,7 @@ import logging
 from math import exp2, inf
 from typing import Final
 
-from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
+from elastickv.kv.replication.executor import SLOW_BYTES_PER_SECOND
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.runtime.replica import Replica
 from elastickv.thresholds import THRESHOLDS

@@ -1,4 +1,4 @@
-"""Decides how many changes wait in the write buffer (`kv.write_buffer`), and which of its blocks are written next.
+"""Decides how many changes wait in the write buffer (`views.write_buffer`), and which of its blocks are written next.
 
 The oldest blocks are written first. So the flushes go round the keys, and each block has collected twice as many
 changes as the average one when its turn comes.
@@ -15,8 +15,8 @@ from operator import attrgetter
 from typing import Final
 
 from elastickv.errors import KvError
-from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.write_buffer import Block
+from elastickv.kv.views.layers import Layer, Puts
+from elastickv.kv.views.write_buffer import Block
 from elastickv.runtime.disk.space import DiskSpace
 from elastickv.runtime.replica import Replica
 from elastickv.storage.deleted_ranges import DeletedRanges

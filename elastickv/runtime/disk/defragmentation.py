@@ -20,9 +20,9 @@ from math import inf
 from typing import Final, TypeVar
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Defragmented
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.replication.state_machine import merge_entries
+from elastickv.kv.views.layers import Layer
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.process.tasks import on_thread

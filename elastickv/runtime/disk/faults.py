@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
+from elastickv.kv.replication.executor import SLOW_BYTES_PER_SECOND
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
 from elastickv.runtime.disk.flushing import Flusher

@@ -29,9 +29,9 @@ from math import inf
 from operator import attrgetter
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.executor import Executor
-from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.write_buffer import Block
+from elastickv.kv.replication.executor import Executor
+from elastickv.kv.views.layers import Layer, Puts
+from elastickv.kv.views.write_buffer import Block
 from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator

@@ -3,7 +3,7 @@
 | free space (`space`) | what the node does |
 |---|---|
 | less than twice the reserve | It flushes often, which writes wait for, keeps no spare log entries, and ends backups. |
-| less than 1.25 times the reserve | It ends the snapshots that it sends. Space is short (`kv.room`). |
+| less than 1.25 times the reserve | It ends the snapshots that it sends. Space is short (`kv.free_space`). |
 | less than the reserve | It reports a problem. A leader refuses requests that add data, and hands over (`faults`). |
 | a quarter less than that | A leader also refuses EXPIRE and all else that does not remove data. |
 | half of the reserve, outside of the state | It ends long reads, such as KEYS, whenever the file of the state grows. |
@@ -20,9 +20,9 @@ from enum import Enum
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.executor import Executor
-from elastickv.kv.room import Left
-from elastickv.kv.view import MAX_BUFFERED
+from elastickv.kv.free_space import Left
+from elastickv.kv.replication.executor import Executor
+from elastickv.kv.views.view import MAX_BUFFERED
 from elastickv.marks import reached
 from elastickv.observability.texts import size_text
 from elastickv.problems import NO_PROBLEM, Code, Problem

@@ -16,8 +16,8 @@ from typing import Final
 
 import orjson
 
-from elastickv.kv.executor import Executor
 from elastickv.kv.keyspace import META
+from elastickv.kv.replication.executor import Executor
 from elastickv.runtime.replica import Replica
 
 _log = logging.getLogger(__name__)

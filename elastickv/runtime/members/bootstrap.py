@@ -25,8 +25,8 @@ from dataclasses import replace
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.effects import encode
-from elastickv.kv.layers import Layer
+from elastickv.kv.replication.effects import encode
+from elastickv.kv.views.layers import Layer
 from elastickv.marks import reached
 from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.process.tasks import cancel

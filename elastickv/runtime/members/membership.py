@@ -13,7 +13,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
-from elastickv.kv.executor import Executor
+from elastickv.kv.replication.executor import Executor
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import ConfChange, NodeId, Role
 from elastickv.runtime.replica import Replica

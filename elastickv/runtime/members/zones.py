@@ -10,8 +10,8 @@ from typing import Final
 
 import orjson
 
-from elastickv.kv.executor import Executor
 from elastickv.kv.keyspace import META
+from elastickv.kv.replication.executor import Executor
 from elastickv.observability.status import Placement
 from elastickv.raft.types import NodeId
 from elastickv.runtime.replica import Replica

@@ -15,11 +15,11 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since, needs_finalize
-from elastickv.kv.fetching import Span
+from elastickv.kv.cold.fetching import Span
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import TimeCorrection
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
-from elastickv.kv.view import StepLimits, View
+from elastickv.kv.views.view import StepLimits, View
 from elastickv.marks import reached
 from elastickv.runtime.operations.base import POLL_SECONDS, Operations
 from elastickv.runtime.store import GroupStore
@@ -83,7 +83,7 @@ class TimeCorrections(Operations):
         return _Step(result)
 
     def _delete_expired(self, view: View, step: _Step) -> bool:
-        """Take a step like those of background work (`kv.steps`). Returns whether no expired records are left."""
+        """Take a step like those of background work (`steps`). Returns whether no expired records are left."""
         view.step_limits = limits = StepLimits(view.cold.stopwatch_ns() + THRESHOLDS.background_step_ns)
         try:
             return all(expire(step.after_commit) for expire in self._group.executor.hooks.before_setting_time_back)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 import sys
 
-from elastickv.kv.executor import Executor
+from elastickv.kv.replication.executor import Executor
 from elastickv.marks import reached
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition

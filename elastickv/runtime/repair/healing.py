@@ -12,7 +12,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from elastickv.errors import KvError
-from elastickv.kv.executor import Executor
+from elastickv.kv.replication.executor import Executor
 from elastickv.marks import reached
 from elastickv.raft.types import Role
 from elastickv.runtime.replica import Replica

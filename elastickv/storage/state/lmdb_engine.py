@@ -6,9 +6,9 @@ test the checksums (`records`), and raise DamagedState.
 Reads on the event loop's thread share a read transaction until the next `refresh`. So they see a consistent state.
 `write` runs on a worker thread at the same time.
 
-When the environment is replaced (see `environment`), the read transaction becomes invalid. The next read opens a new one
-and so sees the latest writes before a `refresh`. This makes no difference to the state machine, which always refreshes
-before the next write.
+When the environment is replaced (see `environment`), the read transaction becomes invalid. The next read opens a new
+one and so sees the latest writes before a `refresh`. This makes no difference to the state machine, which always
+refreshes before the next write.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""LMDB's own compact copy, for files of LMDB 1.0, whose pages `pages.layout` cannot read. LMDB writes it into a pipe."""
+"""LMDB's own compact copy, for files of LMDB 1.0, whose pages `layout` cannot read. LMDB writes it into a pipe."""
 
 from __future__ import annotations
 

@@ -21,8 +21,8 @@ from dataclasses import dataclass, fields
 from itertools import chain, pairwise
 from typing import Any, BinaryIO, Final, Literal, Protocol
 
-from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import earliest, milliseconds
+from elastickv.kv.replication.effects import decode
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header

@@ -9,8 +9,8 @@ from datetime import UTC, datetime, timedelta
 from math import inf
 from typing import TypeVar
 
-from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.replication.effects import decode
 from elastickv.kv.time_corrections import Corrections
 from elastickv.metadata.events import EVENTS_KEY, Event, events_in
 from elastickv.raft.types import Entry, EntryKind

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from elastickv.admin.client import AdminError
-from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.replication.effects import decode
 from elastickv.metadata.archives import ARCHIVES_KEY
 from elastickv.process.retrying import Backoff
 from elastickv.raft.types import Entry, EntryKind

@@ -7,7 +7,7 @@ import zlib
 from xxhash import xxh3_64, xxh3_64_intdigest
 
 from elastickv.kv.keyspace import prefix_end, u32, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.rows import layout
 from elastickv.redis_api.search.rows.catalog import CatalogEntry, Index, open_index, read_catalog

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.rdb_saving import databases_with_keys
 from elastickv.redis_api.values.records import EXTENDED, PREFIX_LENGTH, RecordType, has_expired, key_of, parse
 

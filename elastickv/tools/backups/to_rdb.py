@@ -16,7 +16,7 @@ import redis
 
 from elastickv.admin.watching import Watcher
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.scripting import functions
 from elastickv.redis_api.values import rdb_saving

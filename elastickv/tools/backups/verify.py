@@ -26,7 +26,7 @@ from elastickv.config.flags import ENVIRONMENT_PREFIX
 from elastickv.dynamodb_api.model.signature import sign
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import USERS_KEY
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.long_work import Kind, Work
 from elastickv.metadata import access_keys
 from elastickv.raft.types import Entry

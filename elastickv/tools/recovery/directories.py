@@ -26,10 +26,10 @@ from elastickv.clock import SystemClock
 from elastickv.formats import SUPPORTED, Since, newer
 from elastickv.kv.hybrid_clock import HybridClock, earliest, milliseconds
 from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
-from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
+from elastickv.kv.replication.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
-from elastickv.kv.view import View
+from elastickv.kv.views.layers import Layer, Puts
+from elastickv.kv.views.view import View
 from elastickv.long_work import Kind, Work
 from elastickv.problems import Code
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state

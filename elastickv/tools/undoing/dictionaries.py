@@ -7,7 +7,7 @@ from typing import Final
 
 import redis
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.rows.dictionaries import Dictionary, read_dictionaries
 from elastickv.redis_api.values import rdb_saving
 from elastickv.tools.migration.databases import ask

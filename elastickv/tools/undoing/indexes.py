@@ -7,7 +7,7 @@ from functools import partial
 
 import redis
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.glob import Matcher
 from elastickv.redis_api.search.rows.catalog import open_index, read_catalog
 from elastickv.redis_api.search.rows.synonyms import all_synonyms

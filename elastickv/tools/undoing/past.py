@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from elastickv.config import UsageError
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.long_work import Kind, Work
 from elastickv.tools.archives.restore_points import Source, time_text
 from elastickv.tools.progress_bar import showing

@@ -43,8 +43,8 @@ if importlib.util.find_spec("elastickv.kv.scheduler"):  # since 0.5.0, backgroun
         seconds = await usual(scheduler, chore)
         return 3600 if seconds >= 2 or (seconds >= 0.1 and os.path.exists(os.environ["COUNTING_FILE"])) else seconds
     Scheduler._step = step
-if importlib.util.find_spec("elastickv.storage.io.page_cache"):  # since 0.6.0, a node looks for cold records
-    from elastickv.storage.io import page_cache
+if importlib.util.find_spec("elastickv.storage.page_cache"):  # since 0.6.0, a node looks for cold records
+    from elastickv.storage import page_cache
     page_cache.page_faults = int
     page_cache.CachedFile.has = lambda file, offset, size: True
 gc.disable()

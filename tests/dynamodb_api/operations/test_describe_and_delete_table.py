@@ -4,7 +4,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from elastickv.dynamodb_api.tables import tables
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clusters.dynamo_node import DynamoNode
 from tests.kit.eventually import wait_until

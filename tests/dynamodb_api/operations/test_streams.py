@@ -7,7 +7,7 @@ from botocore.exceptions import ClientError
 
 from elastickv.dynamodb_api.model.registry import STREAMS
 from elastickv.dynamodb_api.tables import streams, tables
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
 from tests.kit.fakes.clock import set_back

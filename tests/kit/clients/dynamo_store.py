@@ -18,7 +18,7 @@ from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, Call
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView
 

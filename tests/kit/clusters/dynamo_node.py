@@ -16,7 +16,7 @@ import orjson
 from elastickv.config import Address, DynamoSettings
 from elastickv.dynamodb_api.http.forwarding import Carrier
 from elastickv.dynamodb_api.server import DynamoServer
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from tests.kit.clients.dynamo_client import CREDENTIALS, client, parse, post, read_all
 from tests.kit.event_loop import in_thread
 from tests.kit.fakes.relay import lone_relay

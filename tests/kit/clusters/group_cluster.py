@@ -14,7 +14,7 @@ from elastickv.clock import Clock, SystemClock
 from elastickv.errors import KvError
 from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.raft.types import Member
-from elastickv.runtime.comparisons import Comparisons
+from elastickv.runtime.comparing.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from elastickv.clock import SystemClock
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 
 
 class ManualClock:

@@ -6,7 +6,7 @@ from bisect import bisect_left
 from collections.abc import Iterator
 from copy import copy
 
-from elastickv.kv.layers import Layer
+from elastickv.kv.views.layers import Layer
 
 
 class DictEngine:

@@ -17,7 +17,7 @@ import time
 from contextlib import contextmanager
 from itertools import islice
 
-from elastickv.kv.fetching import Fetcher
+from elastickv.kv.cold.fetching import Fetcher
 from elastickv.storage.io.page_cache import Extent
 from elastickv.storage.io.page_loaders import PageLoaders
 from elastickv.storage.io.threads import SYSTEM_THREADS

@@ -10,14 +10,14 @@ from typing import TypeVar
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.formats import SUPPORTED
+from elastickv.kv.clients.outages import Outages
+from elastickv.kv.clients.time_sharing import Turns
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.layers import Layer
-from elastickv.kv.outages import Outages
 from elastickv.kv.ports import Leader, Ticket, Waiter
-from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.turns import Turns
-from elastickv.kv.view import View
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import View
 from elastickv.long_work import LongWork
 from elastickv.process.budget import Budget
 from tests.kit.fakes.clock import ManualClock

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from elastickv.clock import Clock
-from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.view import View
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 

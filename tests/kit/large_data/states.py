@@ -19,7 +19,7 @@ import orjson
 from elastickv.clock import SystemClock
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import REDIS, SIZE_PREFIX, expiry_key, u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.raft.types import ConfState, HardState, Member, SnapshotMeta
 from elastickv.redis_api.values.database import Database, Databases, pack_sizes
 from elastickv.redis_api.values.records import RecordType, build

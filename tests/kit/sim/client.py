@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from elastickv.drill.history import Pending, Value
 from elastickv.errors import Fault, KvError
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.raft.types import NodeId
 from tests.kit.sim.violation import Violation
 

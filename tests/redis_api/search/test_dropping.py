@@ -6,8 +6,8 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.batch import Batch
-from elastickv.kv.replicator import ReadRound
+from elastickv.kv.replication.replicator import ReadRound
+from elastickv.kv.views.batch import Batch
 from elastickv.redis_api.search.schema.syntax import MAX_BYTES
 from elastickv.redis_api.search.upkeep import dropping
 from elastickv.thresholds import THRESHOLDS

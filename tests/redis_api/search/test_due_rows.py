@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from elastickv.kv.keyspace import prefix_end, read_u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.execution.due_rows import due_rows
 from elastickv.redis_api.search.query.options import QueryOptions

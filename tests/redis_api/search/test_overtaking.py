@@ -2,7 +2,7 @@
 
 import pytest
 
-from elastickv.kv.batch import Batch
+from elastickv.kv.views.batch import Batch
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.resp import pipeline
 from tests.kit.clients.searching import SearchClient

@@ -6,8 +6,8 @@ from functools import partial
 import pytest
 
 from elastickv.formats import Since
+from elastickv.kv.free_space import Left
 from elastickv.kv.keyspace import u64
-from elastickv.kv.room import Left
 from elastickv.problems import Code
 from elastickv.redis_api.values.clearing import DROP_PREFIX
 from elastickv.thresholds import THRESHOLDS

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.room import Left
+from elastickv.kv.free_space import Left
 from elastickv.problems import Code
 from elastickv.redis_api.search.rows.layout import SegmentEntry
 from elastickv.redis_api.search.segments.writer import MergingWriter, SealingWriter

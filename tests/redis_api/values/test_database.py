@@ -13,12 +13,12 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, prefix_end
-from elastickv.kv.layers import Layer
-from elastickv.kv.view import NO_ATTEMPT, READ_ATTEMPT, View
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import NO_ATTEMPT, READ_ATTEMPT, View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, field_expiry, key_scans
 from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, members_header, read_split

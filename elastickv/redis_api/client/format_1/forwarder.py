@@ -4,7 +4,7 @@ Each client has its own connection to the leader ("upstream"), opened when it is
 and WATCH and SELECT work as usual. Pipelines that consist only of commands for the leader are sent as the bytes in
 which they came. Replies are passed on unchanged. `upstream` describes what else the nodes send to each other.
 
-Which commands are sent again, and for how long, follows the rules of `kv.forwarding`, with two exceptions:
+Which commands are sent again, and for how long, follows the rules of `kv.replication.forwarding`, with two exceptions:
 
 - If the outcome of a blocking command is unknown, the client is disconnected, as by a Redis server that dies: queue
   workers handle this, but not an error reply (docs/decisions/0035-blocked-clients.md).
@@ -23,7 +23,7 @@ from math import inf
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.forwarding import FIRST_PAUSE, connect
+from elastickv.kv.replication.forwarding import FIRST_PAUSE, connect
 from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.client.format_1.unblocking import UNBLOCK
 from elastickv.redis_api.client.format_1.upstream import Upstream

@@ -9,7 +9,7 @@ from itertools import product
 from operator import itemgetter
 from typing import Any, Final
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.aggregation.reducers import Reducer, ReducerContext, grouping_key, ordering_key
 from elastickv.redis_api.search.aggregation.syntax import Group, Sort
 from elastickv.redis_api.search.expressions.effort import ROW_BYTES, ResourceMeter

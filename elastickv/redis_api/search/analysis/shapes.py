@@ -20,8 +20,8 @@ from numpy.typing import NDArray
 from shapely.affinity import translate
 
 from elastickv.formats import Since
-from elastickv.kv.library_calls import call_off_loop
-from elastickv.kv.view import View
+from elastickv.kv.long_requests.library_calls import call_off_loop
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import RedisError, require_format
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import SPHERICAL

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.kv.interruptions import Cold, NotReady, TooLong
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import Denial, refused_prefix
 from elastickv.redis_api.acl.rules import READ

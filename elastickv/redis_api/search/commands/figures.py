@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.rows.catalog import read_catalog
 from elastickv.redis_api.search.rows.layout import prefix_of, read_head, read_manifest
 

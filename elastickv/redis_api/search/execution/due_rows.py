@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.snapshot_view import SnapshotView
+from elastickv.kv.views.fixed_view import SnapshotView
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.rows.layout import DEADLINE, Settled, read_head, read_settled
 from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, steps_for

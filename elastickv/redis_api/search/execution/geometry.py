@@ -11,7 +11,7 @@ from typing import Final
 import numpy as np
 import shapely
 
-from elastickv.kv.library_calls import call_off_loop
+from elastickv.kv.long_requests.library_calls import call_off_loop
 from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.shapes import parse_shape
 from elastickv.redis_api.search.execution.context import SearchContext

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, redis_prefix
-from elastickv.kv.view import MAX_BYTES, View
+from elastickv.kv.views.view import MAX_BYTES, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.indexes import Indexes

@@ -10,7 +10,7 @@ import orjson
 from xxhash import xxh3_64_intdigest
 
 from elastickv.kv.keyspace import META
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.rows.layout import DEFINITION, existing, prefix_of, read_manifest
 from elastickv.redis_api.search.schema.definition import Definition
 from elastickv.redis_api.search.schema.syntax import parse_definition

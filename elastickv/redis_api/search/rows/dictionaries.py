@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import orjson
 
 from elastickv.kv.keyspace import META, prefix_end, read_u64, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.rows.layout import prefix_of

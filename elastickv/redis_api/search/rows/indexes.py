@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.formats import Since
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import read_u64, redis_prefix, u64
-from elastickv.kv.view import BATCH_SIZE_DIVISOR
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import (
     CatalogEntry,

@@ -32,7 +32,7 @@ import orjson
 
 from elastickv.formats import Since
 from elastickv.kv.keyspace import u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import elements
 
 DEFINITION: Final = b"d"

@@ -11,7 +11,7 @@ from typing import Final
 
 from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.search.analysis.tokenizer import escaped
 from elastickv.redis_api.search.rows.catalog import Index

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.rows.layout import HEAD, MANIFEST, Head, Manifest, read_head, read_manifest
 from elastickv.redis_api.values.database import Databases
 

@@ -8,7 +8,7 @@ from xxhash import xxh3_64_intdigest
 
 from elastickv.formats import Since
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, Content, NotIndexable, open_content, too_large

@@ -8,7 +8,7 @@ from typing import Final
 import numpy as np
 
 from elastickv.kv.keyspace import u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import ROW, Head, Manifest, existing, read_head, segment_version

@@ -6,7 +6,7 @@ new row, as if it had been written again. Searches go on meanwhile, and merges d
 
 from __future__ import annotations
 
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, MAX_BYTES, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, MAX_BYTES, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index

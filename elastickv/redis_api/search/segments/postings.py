@@ -12,7 +12,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.segments.arrays import (
     EMPTY_ARRAY,
     Array,

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.search.analysis.stemming import common_prefix, stems_of
 from elastickv.redis_api.search.analysis.tokenizer import spaced

@@ -11,7 +11,7 @@ import orjson
 from xxhash import xxh3_64, xxh3_64_intdigest
 
 from elastickv.kv.keyspace import u32
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, View
 from elastickv.redis_api.search.rows.layout import CHUNK, DELETED, SegmentEntry, prefix_of
 from elastickv.redis_api.search.schema.definition import HNSW, VECTOR, Definition, Field
 from elastickv.redis_api.search.segments.arrays import Array, cached_arange, downcast, steps_for

@@ -8,7 +8,7 @@ from operator import eq
 
 import numpy as np
 
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.schema.definition import Definition, Field
 from elastickv.redis_api.search.segments.arrays import Array, cached_arange, steps_for

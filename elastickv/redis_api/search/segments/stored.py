@@ -31,7 +31,7 @@ import numpy as np
 import orjson
 
 from elastickv.kv.keyspace import u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.layout import CHUNK, DELETED, SegmentEntry, existing, prefix_of

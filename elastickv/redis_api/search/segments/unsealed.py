@@ -12,7 +12,7 @@ from typing import Any, Final, TypeVar
 import numpy as np
 
 from elastickv.kv.keyspace import u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.analysis.tokenizer import as_tag, tags_of, words_in_language, words_of
 from elastickv.redis_api.search.rows.catalog import Index

@@ -3,8 +3,8 @@
 The first step notes the new segment in the manifest as incomplete, and the last one replaces its sources by it. No
 answer changes in between. After a failed step or with a new leader, the incomplete segment is dropped and begun again.
 
-A step also ends at a record that needs the disk (`kv.steps`). The first and the last step cannot be divided, so they
-begin only when their records are cached.
+A step also ends at a record that needs the disk (`kv.background.steps`). The first and the last step cannot be divided,
+so they begin only when their records are cached.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from typing import Any, Final
 import numpy as np
 from greenlet import getcurrent, greenlet
 
-from elastickv.kv.fetching import PagedState, Span
+from elastickv.kv.background.steps import Step
+from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index

@@ -9,9 +9,9 @@ from functools import partial
 from typing import Final, Generic, TypeVar
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.chores import Chore
-from elastickv.kv.jobs import Job
-from elastickv.kv.view import View
+from elastickv.kv.background.chores import Chore
+from elastickv.kv.long_requests.jobs import Job
+from elastickv.kv.views.view import View
 from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 _SEALED_GROWTH: Final = 2
-"""With the overhead that `kv.room` adds, a segment may be four times as large as its rows, as for rare words."""
+"""With the overhead that `kv.free_space` adds, a segment may be four times as large as its rows, as for rare words."""
 _UNREAD: Final = -1
 """Instead of the next document of a segment of which it is not known yet whether its content changes."""
 

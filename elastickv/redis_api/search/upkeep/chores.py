@@ -1,4 +1,4 @@
-"""Backfills, rewriting, sealing, cleaning and merging are chores of `kv.scheduler`. Each visits the indexes in turn."""
+"""Backfills, rewriting, sealing, cleaning and merging are chores of `scheduler`. Each visits the indexes in turn."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.chores import WHEN_WOKEN, Chore, NoRoom, Space
-from elastickv.kv.fetching import Span
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, NoRoom, Space
+from elastickv.kv.cold.fetching import Span
 from elastickv.problems import Code, Problem
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.state import ServerState

@@ -17,9 +17,9 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import u64
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading

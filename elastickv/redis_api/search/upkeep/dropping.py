@@ -13,10 +13,10 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import ELEMENT, prefix_end
-from elastickv.kv.steps import Step
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, View
 from elastickv.marks import reached
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event

@@ -10,9 +10,9 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.background.steps import Step
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.state import ServerState

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from elastickv.clock import Clock
-from elastickv.kv.chores import Chore
+from elastickv.kv.background.chores import Chore
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import Manifest
 from elastickv.redis_api.search.upkeep.failures import UpkeepFailures

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
 from elastickv.formats import Since
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.values import events, members, paced_draws
 from elastickv.redis_api.values.collections import HASHTABLE, INLINE, MAX_ITEM_BYTES, encoding_of

@@ -11,7 +11,7 @@ from typing import Any, Final
 import orjson
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import elements
 from elastickv.redis_api.values.json.text import from_stored
 from elastickv.thresholds import THRESHOLDS

@@ -16,7 +16,7 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import read_u32, u32
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.thresholds import THRESHOLDS, Thresholds
 

@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.keyspace import read_u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import CHUNKED, EDITED, Record, RecordType
 from elastickv.redis_api.values.string_chunks import Chunks, opened

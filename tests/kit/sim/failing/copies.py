@@ -9,8 +9,8 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from elastickv.errors import KvError
-from elastickv.kv.layers import Layer
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.replication.state_machine import merge_entries
+from elastickv.kv.views.layers import Layer
 from elastickv.runtime.copies.digests import digest_of_pairs
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.log.archive_format import records_in

@@ -15,8 +15,8 @@ from unittest.mock import patch
 
 from greenlet import getcurrent
 
-from elastickv.kv import executor, state_machine
-from elastickv.kv.view import View
+from elastickv.kv.replication import executor, state_machine
+from elastickv.kv.views.view import View
 from elastickv.runtime.repair import snapshots
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.data_dir import DataDirectory

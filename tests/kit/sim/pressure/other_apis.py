@@ -7,9 +7,9 @@ import asyncio
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
 from elastickv.formats import SUPPORTED
-from elastickv.kv import raw
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import u64
+from elastickv.kv.raw_kv import versions as raw
 from elastickv.pb import rawkv_pb2 as pb
 from tests.kit.sim.forwarding.connections import DynamoConnection, Trouble
 from tests.kit.sim.pressure.clients import SERVED_SECONDS

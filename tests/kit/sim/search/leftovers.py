@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from elastickv.kv.keyspace import ELEMENT, REDIS, prefix_end, read_u64
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.redis_api.search.rows import layout
 from elastickv.redis_api.search.rows.catalog import incarnations_of, read_catalog
 from elastickv.redis_api.search.rows.dictionaries import read_dictionaries

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from elastickv.config import OutputLimit
 from elastickv.dynamodb_api.http.connection import Connection as DynamoConnection
-from elastickv.kv.jobs import Job
+from elastickv.kv.long_requests.jobs import Job
 from elastickv.process.budget import Holder
 from elastickv.redis_api.client.connection import Connection as RedisConnection
 from elastickv.relay.server import _Reply

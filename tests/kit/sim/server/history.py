@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from itertools import count
 from math import inf
 
-from elastickv.kv.batch import Batch
+from elastickv.kv.views.batch import Batch
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.registry import Flag
 from tests.conformance.words import Words

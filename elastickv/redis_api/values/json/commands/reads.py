@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Iterable
 from typing import Any, Final
 
-from elastickv.kv.snapshot_view import SnapshotView
+from elastickv.kv.views.fixed_view import SnapshotView
 from elastickv.redis_api.codecs.errors import SYNTAX
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Simple

@@ -5,10 +5,10 @@ A *job* runs in a greenlet. The view counts what it reads and writes, and suspen
 - A job that may write has a layer of its own, which nobody else sees. It takes effect at its end, as a whole. The API
   must let nothing else change its data while `Jobs.writer` is set.
 - A job that only reads has a snapshot, and delays nobody. It takes the snapshot when it gets one of the few places
-  for that (`snapshot_places`). Most slices go to the job that has had the least time, so short reads end first.
+  for that (`reader_places`). Most slices go to the job that has had the least time, so short reads end first.
 
-A job that needs records from the disk sleeps until they are fetched (`cold_reads`), and keeps its layer or its place.
-So does a job for which a thread calls a library (`library_calls`).
+A job that needs records from the disk sleeps until they are fetched (`cold.detection`), and keeps its layer or its
+place. So does a job for which a thread calls a library (`library_calls`).
 
 An aborted job is unwound by `Aborted`, and its layer is discarded whatever it does then.
 
@@ -32,13 +32,13 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
-from elastickv.kv.batch import Batch
-from elastickv.kv.fetching import Fetch, PagedState, Span
+from elastickv.kv.cold.fetching import Fetch, PagedState, Span
 from elastickv.kv.interruptions import Aborted
+from elastickv.kv.long_requests.reader_places import Places
 from elastickv.kv.ports import Store, Ticket
-from elastickv.kv.snapshot_places import Places
-from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -66,7 +66,7 @@ class Job:
         self.number = 0
         self.attempt_ns = 0
         self.longest_ns = 0
-        """See `snapshot_places.Reader`."""
+        """See `reader_places.Reader`."""
         self.result: object = None
         """What `work` has returned or raised."""
         self.fault: KvError | None = None
@@ -268,7 +268,7 @@ class Jobs:
         self.running: dict[Job, None] = {}
         """The jobs that want their next slice, or only have to be ended."""
         self.writes_wait = False
-        """No request may begin to write, because background work goes first or the log is behind (`kv.scheduler`)."""
+        """No request may begin to write, because background work goes first or the log is behind (`scheduler`)."""
         self.on_writer_ended: Callable[[], None] = lambda: None
         self._waiting_writers: dict[Job, None] = {}
         self._reads: Places[Job] = Places()

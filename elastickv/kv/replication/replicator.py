@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from elastickv.kv.batch import Batch
+from elastickv.kv.views.batch import Batch
 
 
 class Lease(Protocol):

@@ -13,8 +13,8 @@ from itertools import chain, islice
 from typing import Final
 
 from elastickv._moved import add_former_names
-from elastickv.kv.batch import Batch, Receipts
-from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.views.batch import Batch, Receipts
+from elastickv.kv.views.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS

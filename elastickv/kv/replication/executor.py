@@ -3,7 +3,7 @@
 The writes of all requests that arrive in one turn of the event loop form one batch, which becomes one log entry at the
 end of the turn (group commit). `window` entries may be in flight at once; meanwhile the next batch grows, so that the
 leader replicates few large entries instead of many small ones. More may be in flight if the majority is far away
-(`kv.spacing`). A batch with many changes is proposed at once.
+(`kv.replication.entry_spacing`). A batch with many changes is proposed at once.
 
 A large batch is encoded in several turns. Meanwhile it is *sealed*: it is in flight for the view, but not in the log
 yet, and later batches wait behind it. If it cannot be proposed, it is dropped together with them, as a forming one is.
@@ -38,13 +38,13 @@ from typing import Final
 from elastickv._moved import add_former_names, keep_moved_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.batch import Batch
-from elastickv.kv.effects import EffectsEncoder, encode
 from elastickv.kv.hooks import Hooks
-from elastickv.kv.layers import ENTRY_OVERHEAD
-from elastickv.kv.replicator import Lease, ReadRound, Replicator
-from elastickv.kv.spacing import MinRoundTrip, Spacing
-from elastickv.kv.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
+from elastickv.kv.replication.effects import EffectsEncoder, encode
+from elastickv.kv.replication.entry_spacing import MinRoundTrip, Spacing
+from elastickv.kv.replication.replicator import Lease, ReadRound, Replicator
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import ENTRY_OVERHEAD
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 

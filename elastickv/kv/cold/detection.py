@@ -19,7 +19,7 @@ from contextlib import suppress
 from random import Random
 from typing import Final, Protocol
 
-from elastickv.kv.fetching import Fetch, Fetcher, PagedState, Span
+from elastickv.kv.cold.fetching import Fetch, Fetcher, PagedState, Span
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 

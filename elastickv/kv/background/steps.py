@@ -19,9 +19,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Final, TypeVar
 
-from elastickv.kv.fetching import Span
+from elastickv.kv.cold.fetching import Span
 from elastickv.kv.interruptions import Cold
-from elastickv.kv.view import View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 

@@ -41,16 +41,16 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv import atomic_steps
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.steps import Step
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, prefix_end, read_u64, u32, u64
-from elastickv.kv.steps import Step
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
-    from elastickv.kv.view import View
+    from elastickv.kv.views.view import View
 
 CURRENT: Final = b"r"
 TOMBSTONE: Final = b"d"

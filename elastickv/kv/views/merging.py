@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import Protocol
 
-from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.views.layers import Layer, Puts
 from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]

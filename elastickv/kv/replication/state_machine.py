@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from elastickv.kv.batch import Batch
-from elastickv.kv.effects import Effects, decode
 from elastickv.kv.keyspace import META, read_u64, u64
-from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
-from elastickv.kv.view import View
+from elastickv.kv.replication.effects import Effects, decode
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer, Puts
+from elastickv.kv.views.view import View
 from elastickv.raft.types import Entry
 from elastickv.storage.codec import effects_in
 

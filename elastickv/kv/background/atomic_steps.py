@@ -19,8 +19,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import TypeVar
 
-from elastickv.kv.steps import Step
-from elastickv.kv.view import View
+from elastickv.kv.background.steps import Step
+from elastickv.kv.views.view import View
 
 T = TypeVar("T")
 R = TypeVar("R")

@@ -8,8 +8,8 @@ from typing import Final
 
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import read_u64
-from elastickv.kv.state_machine import TIMESTAMP_KEY
-from elastickv.kv.view import View
+from elastickv.kv.replication.state_machine import TIMESTAMP_KEY
+from elastickv.kv.views.view import View
 
 HEADROOM: Final = 8192
 

@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Final, TypeVar
 
 from elastickv.kv.interruptions import TooLong
-from elastickv.kv.jobs import Job
-from elastickv.kv.view import READ_ATTEMPT, View
+from elastickv.kv.long_requests.jobs import Job
+from elastickv.kv.views.view import READ_ATTEMPT, View
 from elastickv.marks import reached
 
 T = TypeVar("T")

@@ -21,7 +21,7 @@ Only a serving leader proposes its forming batch, so all other nodes refuse writ
 
 The view counts the records and bytes that a request handles, as *steps*, and looks at the clock every few dozen steps.
 When the slice is over, a read that is executed at once is interrupted, and a job (`jobs`) is suspended. The same
-happens before a read of the engine that would wait for the disk (`cold_reads`).
+happens before a read of the engine that would wait for the disk (`cold.detection`).
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ from mypy_extensions import mypyc_attr
 
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.batch import Batch, Unwritten
-from elastickv.kv.cold_reads import ColdReads, Sleeper
-from elastickv.kv.fetching import PagedState, Span
+from elastickv.kv.cold.detection import ColdReads, Sleeper
+from elastickv.kv.cold.fetching import PagedState, Span
+from elastickv.kv.free_space import Room
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.interruptions import Cold, TooLong
-from elastickv.kv.layers import Layer
-from elastickv.kv.merging import merged
-from elastickv.kv.room import Room
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.write_buffer import EngineReader, WriteBuffer
+from elastickv.kv.views.batch import Batch, Unwritten
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.merging import merged
+from elastickv.kv.views.write_buffer import EngineReader, WriteBuffer
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 

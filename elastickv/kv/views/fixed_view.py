@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Protocol
 
-from elastickv.kv.batch import Batch
-from elastickv.kv.layers import Layer
-from elastickv.kv.view import FlushedState, View
+from elastickv.kv.views.batch import Batch
+from elastickv.kv.views.layers import Layer
+from elastickv.kv.views.view import FlushedState, View
 
 
 class FlushedSnapshot(FlushedState, Protocol):

@@ -1,4 +1,4 @@
-"""Transactions with snapshot isolation on the data of `raw` (docs/decisions/0105-transactions.md).
+"""Transactions with snapshot isolation on the data of `versions` (docs/decisions/0105-transactions.md).
 
 A transaction is known by its start timestamp. `prewrite` locks keys and stores their new values aside. `commit` writes
 all of them with one new timestamp, which is greater than that of every read so far. So reads never look at locks.
@@ -30,15 +30,16 @@ from xxhash import xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since, needs_finalize
-from elastickv.kv import atomic_steps, raw
+from elastickv.kv.background import atomic_steps
+from elastickv.kv.background.steps import Step
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import META, TRANSACTION, prefix_end, read_u64, u32, u64
-from elastickv.kv.steps import Step
+from elastickv.kv.raw_kv import versions as raw
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
-    from elastickv.kv.view import View
+    from elastickv.kv.views.view import View
 
 RECORD: Final = TRANSACTION + b"s"
 MUTATION: Final = TRANSACTION + b"w"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from elastickv.kv.layers import Layer
+from elastickv.kv.views.layers import Layer
 
 
 class Unwritten(Protocol):

@@ -10,7 +10,7 @@ from math import inf
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.room import Claim, Left
+from elastickv.kv.free_space import Claim, Left
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 

@@ -3,7 +3,7 @@
 The leader tells the follower how much of the log it must have applied (ReadIndex). Then the copy contains every write
 that was acknowledged before the requests arrived, so the replies are as new as the leader's. All clients of an API
 share one ReadIndex request: reads that arrive while it is in flight wait for the next request, which is sent after the
-answer unless the leader is far away (`kv.spacing`).
+answer unless the leader is far away (`kv.replication.entry_spacing`).
 
 Decision: docs/decisions/0030-forwarding.md#local-reads
 """
@@ -17,7 +17,7 @@ from typing import Final
 from elastickv.clock import Clock
 from elastickv.errors import NotServing
 from elastickv.kv.ports import Store
-from elastickv.kv.spacing import MinRoundTrip, Spacing
+from elastickv.kv.replication.entry_spacing import MinRoundTrip, Spacing
 from elastickv.marks import reached
 
 FORWARD_SECONDS: Final = 1.0

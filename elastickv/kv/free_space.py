@@ -1,6 +1,6 @@
 """How much of the disk and of maxmemory is left for clients, and so what background work may take or must give back.
 
-| left until writes are refused | what background work does (`kv.scheduler`) |
+| left until writes are refused | what background work does (`kv.background.scheduler`) |
 |---|---|
 | less than two margins | Work that needs space waits. If it has begun with less than four, it takes half of that. |
 | less than one margin: space is *short* | Work that frees space hurries, and gives up history that nothing promises. |

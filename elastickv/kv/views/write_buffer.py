@@ -16,8 +16,8 @@ from collections.abc import Iterator
 from typing import Final, Protocol
 
 from elastickv._moved import add_former_names
-from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
-from elastickv.kv.merging import Pair, Scan, merged
+from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer, Puts
+from elastickv.kv.views.merging import Pair, Scan, merged
 from elastickv.storage.deleted_ranges import DeletedRanges
 from elastickv.thresholds import THRESHOLDS
 

@@ -1,17 +1,17 @@
 """Runs the background work of an API on the leader, and slows down the API's writers when that work falls behind.
 
-Each kind of work, such as expiry or sealing, is a *chore* (`kv.chores`) that proceeds in short steps
-(`kv.steps`).
+Each kind of work, such as expiry or sealing, is a *chore* (`kv.background.chores`) that proceeds in short steps
+(`kv.background.steps`).
 
-- **Turns.** A step cannot run while a job writes (`kv.jobs`). It then runs right after that job, before the writes that
-  have waited for the same job. So a chore gets a step between any two long transactions.
+- **Turns.** A step cannot run while a job writes (`kv.long_requests.jobs`). It then runs right after that job, before
+  the writes that have waited for the same job. So a chore gets a step between any two long transactions.
 - **Backpressure.** Writers wait while a chore reports that it is behind. Reads never wait.
 - **Debt.** A chore whose backlog may jump, as when a million keys expire in the same second, must not stop all writers.
   Once it has been busy for a while, writers may add one record of that backlog for every two that it removes.
 - **Bounded waits.** Writers wait for a debt about as long as the write has taken that caused it; the rest is forgiven.
   They pass a chore that stays behind once a second.
-- **Space.** Each chore declares what it does with the disk and with maxmemory (`Space`), and `kv.room` has the rule.
-- **Precedence.** Writers and chores wait briefly for a search that a bulk load would delay (`kv.precedence`).
+- **Space.** Each chore declares what it does with the disk and with maxmemory (`Space`), and `free_space` has the rule.
+- **Precedence.** Writers and chores wait briefly for a search that a bulk load would delay (`search_priority`).
 - **Short slices.** A new request waits for the slices of the present turn. So while searches arrive during a bulk load,
   pipelines and the steps that write segments get shorter slices.
 
@@ -30,14 +30,14 @@ from typing import Any, Final, TypeVar
 from weakref import WeakKeyDictionary
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.chores import WHEN_WOKEN, Chore, Space
-from elastickv.kv.fetching import Span
+from elastickv.kv.background.chores import WHEN_WOKEN, Chore, Space
+from elastickv.kv.background.search_priority import ReadPriority
+from elastickv.kv.background.steps import RecentMisses
+from elastickv.kv.cold.fetching import Span
 from elastickv.kv.interruptions import Cold
-from elastickv.kv.jobs import Jobs
+from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.ports import Store
-from elastickv.kv.precedence import ReadPriority
-from elastickv.kv.steps import RecentMisses
-from elastickv.kv.view import StepLimits, View
+from elastickv.kv.views.view import StepLimits, View
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
 from elastickv.process.tasks import cancel
@@ -137,8 +137,8 @@ class Scheduler:
     # steps
 
     async def execute(self, body: Callable[[View], T]) -> T:
-        """Like `Store.execute`, for a step (`kv.steps`). First wait for the records that the last step of this task
-        lacked, and for a turn."""
+        """Like `Store.execute`, for a step (`kv.background.steps`). First wait for the records that the last step of
+        this task lacked, and for a turn."""
         task, view = asyncio.current_task(), self._store.view
         assert task is not None
         if wanted := self._unfinished.pop(task, None):
