@@ -14,7 +14,7 @@ from elastickv.storage import damage
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, ReadView, WriteBatch
-from elastickv.storage.pages.layout import Header, nodes_of
+from elastickv.storage.pages.layout import Header, Page
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.storage.state.rescue import Rescue
 from tests.kit.clusters.damage import KINDS, PAGE, StateFile
@@ -118,7 +118,8 @@ def test_a_crash_in_a_write_has_the_pages_checked(tmp_path: Path, function: str,
     file = StateFile(directory.state_dir)
     free = max((Header.of(file.content[at : at + PAGE]) for at in (0, PAGE)), key=lambda meta: meta.transaction).free
     (branch,) = [page for page, kind in file.pages().items() if kind == "branch"]
-    first_free_page = free.root * PAGE + nodes_of(file.content[free.root * PAGE :][:PAGE], free.root)[1][0].end + 8
+    page = Page(file.content[free.root * PAGE :][:PAGE], free.root)
+    first_free_page = free.root * PAGE + page.offsets()[0] + page.node_bytes(0) - page.value_bytes(0) + 8
     if mask:
         file.write(first_free_page, struct.pack("=Q", branch))  # a write would overwrite that page
     (tmp_path / "LOCK").write_text(f'1\nFatal Python error: Aborted\n\n  File "a.py", line 1 in {function}\n')

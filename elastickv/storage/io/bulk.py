@@ -36,7 +36,7 @@ _CREDIT_SECONDS: Final = 0.02
 _READS_BETWEEN_EVICTIONS: Final = 16
 """After each system call, a thread waits milliseconds for the interpreter lock."""
 
-Extent = tuple[int, int]
+Part = tuple[int, int]
 """The offset and the size of a part of a file."""
 
 
@@ -145,7 +145,7 @@ class BulkReader:
             self._close_direct()
             return b""
 
-    def extents(self, extents: Sequence[Extent]) -> Iterator[bytes]:
+    def extents(self, extents: Sequence[Part]) -> Iterator[bytes]:
         """Yield the content of these parts, which are in ascending order. Neighbours share a request."""
         first = 0
         while first < len(extents):

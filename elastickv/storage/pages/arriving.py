@@ -5,14 +5,13 @@ from __future__ import annotations
 import threading
 from contextlib import suppress
 from pathlib import Path
-from struct import error as StructError
 
 from elastickv.storage.checksums import ALL_KEYS
 from elastickv.storage.codec import Corruption
 from elastickv.storage.io.bulk import Pace, Scratch
 from elastickv.storage.pages.checking import APPLIED_KEY
 from elastickv.storage.pages.file_order import CheckedLeaves, PageList, read_leaf
-from elastickv.storage.pages.layout import LEAF, OVERFLOW, kind_of, newest_meta, overflow_pages
+from elastickv.storage.pages.layout import LEAF, MALFORMED, OVERFLOW, kind_of, newest_meta, overflow_pages
 
 
 class ArrivingFile:
@@ -34,7 +33,7 @@ class ArrivingFile:
         if offset != expected:
             return
         try:
-            with suppress(ValueError, StructError):
+            with suppress(*MALFORMED):
                 self._read_pages(self._rest + data, offset - len(self._rest))
                 self._offset = offset + len(data)
         except BaseException:
@@ -52,7 +51,7 @@ class ArrivingFile:
         self._rest = data[at:]
 
     def _check_leaf(self, page: bytes, number: int) -> None:
-        with suppress(Corruption, ValueError, StructError):  # the leaf of the main database ends up here
+        with suppress(Corruption, *MALFORMED):  # the leaf of the main database ends up here
             keys, _, large_values = read_leaf(page, number, ALL_KEYS)
             if keys == [APPLIED_KEY]:
                 return  # this may be the leaf of the mark

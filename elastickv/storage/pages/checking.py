@@ -7,7 +7,6 @@ from collections import deque
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
-from struct import error as StructError
 
 from elastickv.long_work import Work
 from elastickv.storage.checksums import NO_KEYS, split_mark
@@ -18,14 +17,13 @@ from elastickv.storage.io.bulk import BulkReader, Pace
 from elastickv.storage.pages.file_order import CheckedLeaves, FileOrder
 from elastickv.storage.pages.layout import (
     DATABASE_BYTES,
-    LEAF,
+    MALFORMED,
     NAMED_DATABASE,
     NO_PAGE,
     Database,
     Header,
+    Page,
     newest_meta,
-    node_offsets,
-    nodes_of,
 )
 
 DATA = b"data"
@@ -38,7 +36,7 @@ def parsing() -> Iterator[None]:
     """Convert the errors of `layout` to Corruption."""
     try:
         yield
-    except (ValueError, StructError, IndexError, KeyError, OverflowError) as error:
+    except (KeyError, *MALFORMED) as error:
         raise Corruption(f"a page cannot be read: {error}") from error
 
 
@@ -46,13 +44,12 @@ def databases_of(reader: BulkReader, header: Header) -> dict[bytes, Database]:
     """Return the named databases of a state. Raises Corruption."""
     main = header.main
     with parsing():
-        page = reader.read(main.root * header.page_bytes, header.page_bytes)
-        node_offsets(page, main.root, LEAF)
-        _, nodes = nodes_of(page, main.root)
-        is_list = all((node.high, node.value_bytes) == (NAMED_DATABASE, DATABASE_BYTES) for node in nodes)
-        if not is_list or [node.key for node in nodes] != [DATA, MARK] or main != Database(1, 1, 0, 2, main.root):
+        page = Page(reader.read(main.root * header.page_bytes, header.page_bytes), main.root).at_height(1)
+        nodes = [(page.key(at), page.flags(at), page.value_bytes(at)) for at in range(len(page.offsets()))]
+        is_list = nodes == [(name, NAMED_DATABASE, DATABASE_BYTES) for name in (DATA, MARK)]
+        if not is_list or main != Database(1, 1, 0, 2, main.root):
             raise Corruption("its list of databases is wrong")
-        databases = {node.key: Database.of(page[node.end : node.end + DATABASE_BYTES]) for node in nodes}
+        databases = {DATA: Database.of(page.stored(0)), MARK: Database.of(page.stored(1))}
     if any(tree.flags or (not tree.depth and tree.root != NO_PAGE) for tree in databases.values()):
         raise Corruption("its list of databases is wrong")
     return databases

@@ -12,23 +12,9 @@ from itertools import accumulate
 from typing import Final
 
 from elastickv.storage.codec import Corruption
-from elastickv.storage.io.bulk import BulkReader, Extent
+from elastickv.storage.io.bulk import BulkReader, Part
 from elastickv.storage.pages.checking import databases_of, parsing
-from elastickv.storage.pages.layout import (
-    BRANCH,
-    DATABASE_BYTES,
-    IN_OVERFLOW_PAGES,
-    NO_PAGE,
-    NODE,
-    OVERFLOW,
-    PAGE_HEADER_BYTES,
-    PAGE_NUMBER,
-    Header,
-    kind_of,
-    node_offsets,
-    nodes_of,
-    overflow_pages,
-)
+from elastickv.storage.pages.layout import PAGE_HEADER_BYTES, Header, Page, overflow_pages, renumber, value_pages
 from elastickv.thresholds import THRESHOLDS
 
 _GROUP_PAGES: Final = 64
@@ -78,21 +64,20 @@ class CompactPages:
 
     def free_bytes_for(self, value_bytes: int) -> int:
         """Return the size of the free pages that values of this size can use. Each value needs adjacent pages."""
-        pages = -(-(PAGE_HEADER_BYTES + value_bytes) // self._page_bytes)
+        pages = value_pages(value_bytes, self._page_bytes)
         return self._used.count(bytes(pages)) * pages * self._page_bytes
 
     def _note_free_pages(self, number: int) -> None:
         """Mark the pages as unused that this page of the free list names, and the pages of that list itself."""
-        page = self._reader.read(number * self._page_bytes, self._page_bytes)
-        kind, nodes = nodes_of(page, number)
+        page = Page(self._reader.read(number * self._page_bytes, self._page_bytes), number)
         self._note_free(number)
-        for node in nodes:
-            if kind == BRANCH:
-                self._note_free_pages(node.child)
+        for index in range(page.count):
+            if not page.is_leaf:
+                self._note_free_pages(page.child(index))
                 continue
-            value = page[node.end : node.end + node.value_bytes]
-            if (first := node.overflow_page(page)) is not None:
-                run = self._reader.read(first * self._page_bytes, PAGE_HEADER_BYTES + node.value_bytes)
+            value = page.stored(index)
+            if (first := page.overflow_page(index)) is not None:
+                run = self._reader.read(first * self._page_bytes, PAGE_HEADER_BYTES + page.value_bytes(index))
                 value = run[PAGE_HEADER_BYTES:]
                 for own in range(first, first + overflow_pages(run, first)):
                     self._note_free(own)
@@ -122,20 +107,19 @@ class CompactPages:
             root = self._new_number(self._header.main.root)
             block[: _META_PAGES * page_bytes] = self._header.compact(root, self.size_bytes // page_bytes)
             continued = _META_PAGES
-        view, at, new_number = memoryview(block), 0, block_number * self._block_pages
+        view, at = memoryview(block), 0
         for offset, size in extents:
             for number in range(offset // page_bytes, (offset + size) // page_bytes):
                 if continued:
                     continued -= 1
                 else:
-                    continued = self._renumber(view[at : at + page_bytes], number, new_number)
+                    continued = renumber(view[at : at + page_bytes], number, self._new_number)
                 at += page_bytes
-                new_number += 1
         if block_number + 1 == len(self._starts):
             self._starts.append((sum(extents[-1]) // page_bytes, continued))
         return bytes(block)
 
-    def _extents_from(self, page: int) -> list[Extent]:
+    def _extents_from(self, page: int) -> list[Part]:
         """Return the parts of the file that have the next block."""
         used, wanted = self._used, self._block_pages
         extents = []
@@ -146,26 +130,3 @@ class CompactPages:
             extents.append((first * self._page_bytes, (page - first) * self._page_bytes))
             wanted -= page - first
         return extents
-
-    def _renumber(self, page: memoryview, number: int, new_number: int) -> int:
-        """Change the page's own number and its pointers. Return how many of the next pages have no header."""
-        kind, continued = kind_of(page), 0
-        if kind == OVERFLOW:
-            continued = overflow_pages(page, number) - 1
-        elif kind == BRANCH:
-            for offset in node_offsets(page, number, kind):
-                low, high, key_bytes = NODE.unpack_from(page, offset)
-                child = self._new_number(high << 32 | low)
-                NODE.pack_into(page, offset, child & 0xFFFFFFFF, child >> 32, key_bytes)
-        else:
-            # The flags of a node follow the four bytes of its size.
-            for offset in [offset for offset in node_offsets(page, number, kind) if page[offset + 4]]:
-                _, flags, key_bytes = NODE.unpack_from(page, offset)
-                pointer = offset + NODE.size + key_bytes
-                if flags != IN_OVERFLOW_PAGES:
-                    pointer += DATABASE_BYTES - PAGE_NUMBER.size  # the record of a database ends with its root
-                (target,) = PAGE_NUMBER.unpack_from(page, pointer)
-                if target != NO_PAGE:
-                    PAGE_NUMBER.pack_into(page, pointer, self._new_number(target))
-        PAGE_NUMBER.pack_into(page, 0, new_number)
-        return continued

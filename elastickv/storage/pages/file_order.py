@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from itertools import chain, pairwise
 from operator import lt
 from pathlib import Path
-from struct import error as StructError
 from typing import Any, Final, NamedTuple
 
 from elastickv.long_work import Work
@@ -21,24 +20,19 @@ from elastickv.storage.checksums import ALL_KEYS, checked
 from elastickv.storage.codec import Corruption
 from elastickv.storage.io.bulk import BulkReader, Place, Scratch
 from elastickv.storage.pages.layout import (
-    BRANCH,
     IN_OVERFLOW_PAGES,
-    LEAF,
-    NODE,
+    MALFORMED,
+    MAX_DEPTH,
     PAGE_HEADER_BYTES,
-    PAGE_NUMBER,
     Database,
-    node_offsets,
-    nodes_of,
+    Page,
     overflow_pages,
+    value_pages,
 )
 from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]
-_NODE_BYTES: Final = NODE.size
 _BATCH_BYTES: Final = 64 << 10
-_DEEPEST: Final = 32
-"""The limit of LMDB's cursors."""
 
 
 class PageList:
@@ -85,23 +79,21 @@ class CheckedLeaves(NamedTuple):
     """What `read_leaf` has returned for them."""
 
 
-def read_leaf(page: bytes, number: int, bound: bytes) -> tuple[list[bytes], list[Pair], list[tuple[int, bytes, int]]]:
+def read_leaf(data: bytes, number: int, bound: bytes) -> tuple[list[bytes], list[Pair], list[tuple[int, bytes, int]]]:
     """Return all keys, the records whose values are in the leaf, and the first page, key and size of each large value.
-    Raises Corruption, ValueError and struct.error."""
+    Raises Corruption, and one of MALFORMED."""
     keys, pairs, large_values = [], [], []
-    for offset in node_offsets(page, number, LEAF):
-        size, flags, key_bytes = NODE.unpack_from(page, offset)
-        key_start = offset + _NODE_BYTES
-        value_start = key_start + key_bytes
-        key = page[key_start:value_start]
+    page = Page(data, number).at_height(1)
+    for index in range(len(page.offsets())):
+        key, flags = page.key(index), page.flags(index)
         keys.append(key)
-        if flags == IN_OVERFLOW_PAGES:
-            large_values.append((PAGE_NUMBER.unpack_from(page, value_start)[0], key, size))
-        elif flags or value_start + size > len(page):
-            raise Corruption(f"page {number} has a malformed record")
-        else:
-            stored = page[value_start : value_start + size]
+        if not flags:
+            stored = page.stored(index)
             pairs.append((key, checked(key, stored) if bound is ALL_KEYS or key < bound else stored))
+        elif flags == IN_OVERFLOW_PAGES:
+            large_values.append((page.overflow_page(index) or 0, key, page.value_bytes(index)))
+        else:
+            raise Corruption(f"page {number} has a malformed record")
     if not all(map(lt, keys, keys[1:])):
         raise Corruption("its keys are not in order")
     return keys, pairs, large_values
@@ -124,14 +116,14 @@ class FileOrder:
         scratch = Scratch(scratch_directory, self._reader.pace)
         try:
             yield from self._read(PageList(scratch), known or CheckedLeaves(PageList(scratch), PageList(scratch)))
-        except (ValueError, StructError, IndexError) as error:
+        except MALFORMED as error:
             raise Corruption(f"a page cannot be read: {error}") from error
         finally:
             scratch.close()
 
     def _read(self, leaves: PageList, known: CheckedLeaves) -> Iterator[list[Pair]]:
         tree = self._tree
-        if tree.depth > _DEEPEST:
+        if tree.depth > MAX_DEPTH:
             raise Corruption("its tree is too deep")
         if tree.depth:
             self._find_leaves(tree.root, tree.depth, b"", ALL_KEYS, leaves)
@@ -191,17 +183,14 @@ class FileOrder:
             self._leaves += 1
             leaves.add((number, low, high))
             return
-        page = self._reader.read(number * self._page_bytes, self._page_bytes)
-        node_offsets(page, number, BRANCH)
-        _, nodes = nodes_of(page, number)
+        page = Page(self._reader.read(number * self._page_bytes, self._page_bytes), number).at_height(depth)
         self._branches += 1
         self._work.advance(self._page_bytes)
-        # The key of the first child is not stored.
-        limits = pairwise([low, *[node.key for node in nodes[1:]], high])
-        for node, (first, end) in zip(nodes, limits, strict=True):
+        keys = [low, *[page.key(index) for index in range(1, len(page.offsets()))], high]
+        for index, (first, end) in enumerate(pairwise(keys)):
             if first >= end:
                 raise Corruption("a record cannot be found by its key")
-            self._find_leaves(node.child, depth - 1, first, end, leaves)
+            self._find_leaves(page.child(index), depth - 1, first, end, leaves)
 
     def _unknown(self, leaves: PageList, checked_leaves: PageList) -> Iterator[list[tuple[Any, ...]]]:
         """Yield the leaves that must be read, and count the others."""
@@ -226,7 +215,7 @@ class FileOrder:
         self._unreported_bytes += self._page_bytes
 
     def _run_bytes(self, value_bytes: int) -> int:
-        return -(-(PAGE_HEADER_BYTES + value_bytes) // self._page_bytes) * self._page_bytes
+        return value_pages(value_bytes, self._page_bytes) * self._page_bytes
 
     def _large_value(self, run: bytes, number: int, key: bytes, size: int) -> bytes:
         pages = overflow_pages(run, number)

@@ -1,13 +1,14 @@
 """The layout of LMDB's file, for the code that reads it without LMDB.
 
-These are MDB_meta, MDB_db, MDB_page and MDB_node in mdb.c of LMDB 0.9, on processors with 64 bits. A file keeps the
-page size of the machine that has created it, also when a snapshot or a copy moves it to another machine.
+These are MDB_meta, MDB_db, MDB_page and MDB_node in mdb.c of LMDB 0.9, on little-endian processors with 64 bits. A file
+keeps the page size of the machine that has created it, also when a snapshot or a copy moves it to another machine.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from struct import Struct, unpack_from
+from struct import error as StructError
 from typing import Final, NamedTuple
 
 BRANCH: Final = 1
@@ -29,21 +30,23 @@ _INTEGER_KEYS: Final = 8
 _DATABASE: Final = Struct("=IHHQQQQQ")
 """MDB_db: the page size (only for the free pages), flags, the depth, the numbers of branch, leaf and overflow pages and
 of records, and the root."""
-_WHOLE_PAGE_HEADER: Final = Struct("=Q2xHHH")
 _OVERFLOW_HEADER: Final = Struct("=Q2xHI")
-_PAGE: Final = Struct("=Q2xHH2x")
-"""MDB_page: the page number, the kind of page, and the end of the node offsets, which follow the header."""
-NODE: Final = Struct("=IHH")
-"""MDB_node: the child page in a branch, or the size of the value and flags in a leaf; then the size of the
-key, which follows."""
-PAGE_NUMBER: Final = Struct("=Q")
+_PAGE_NUMBER: Final = Struct("=Q")
+_PAGE_NUMBER_BYTES: Final = 8
+_NODE_BYTES: Final = 8
+"""MDB_node: the child in a branch (6 bytes), or the size of the value (4) and flags (2) in a leaf; then the size of the
+key (2), which follows."""
 IN_OVERFLOW_PAGES: Final = 1
 NAMED_DATABASE: Final = 2
 """The two flags of a node in a leaf."""
 DATABASE_BYTES: Final = _DATABASE.size
 
-PAGE_HEADER_BYTES: Final = _PAGE.size
-"""A large value begins after the header of its first page."""
+PAGE_HEADER_BYTES: Final = 16
+"""MDB_page: the page's number, at 10 its kind, at 12 and 14 the bounds of its free space. The offsets of the nodes
+follow, or a large value."""
+MALFORMED: Final = (IndexError, OverflowError, StructError, ValueError)
+MAX_DEPTH: Final = 32
+"""The limit of LMDB's cursors."""
 
 
 class Meta(NamedTuple):
@@ -125,67 +128,115 @@ class Header(NamedTuple):
         return b"".join([meta.ljust(self.page_bytes, b"\0") for meta in metas])
 
 
-class Node(NamedTuple):
-    key: bytes
-    low: int
-    high: int
-    end: int
-    """The offset in the page at which the node's key ends."""
+class Page:
+    """A branch or a leaf. Its nodes are numbered in the order of their keys. A damaged page raises one of MALFORMED."""
 
-    @property
-    def child(self) -> int:
-        """The number of the child page. Only valid in a branch page."""
-        return self.high << 32 | self.low
+    def __init__(self, data: bytes, number: int) -> None:
+        self.data = data
+        self.number = number
+        self.is_leaf = _u16(data, 10) == LEAF
+        self.count = (_u16(data, 12) - PAGE_HEADER_BYTES) >> 1
+        is_in_tree = self.is_leaf or _u16(data, 10) == BRANCH
+        if not (is_in_tree and 0 < 2 * self.count < len(data)) or _PAGE_NUMBER.unpack_from(data)[0] != number:
+            raise ValueError(f"page {number} is no branch and no leaf")
 
-    @property
-    def value_bytes(self) -> int:
-        """The size of the value. Only valid in a leaf page."""
-        return self.low
+    def at_height(self, height: int) -> Page:
+        """Return this page, if it is of the right kind. Leaves have the height 1."""
+        if self.is_leaf != (height == 1):
+            raise ValueError(f"page {self.number} is not the branch or leaf that it should be")
+        return self
 
-    def overflow_page(self, page: bytes) -> int | None:
-        """Return the first page of the value, or None if the value follows the key. Raises struct.error."""
-        return int(PAGE_NUMBER.unpack_from(page, self.end)[0]) if self.high & IN_OVERFLOW_PAGES else None
+    def offsets(self) -> tuple[int, ...]:
+        """Return where the nodes begin. Also raises ValueError if a write to the page would overwrite a node."""
+        offsets = unpack_from(f"={self.count}H", self.data, PAGE_HEADER_BYTES)
+        lower, upper = _u16(self.data, 12), _u16(self.data, 14)
+        if lower % 2 or not lower <= upper == min(offsets):
+            raise ValueError(f"page {self.number} has a wrong header")
+        return offsets
+
+    def _node(self, index: int) -> int:
+        return _u16(self.data, PAGE_HEADER_BYTES + 2 * index)
+
+    def key(self, index: int) -> bytes:
+        """In a branch, this is the lowest key that the child may have. The first node has none there."""
+        node = self._node(index)
+        return self.data[node + _NODE_BYTES : node + _NODE_BYTES + _u16(self.data, node + 6)]
+
+    def first_from(self, key: bytes) -> int:
+        """Return the first node whose key is not below `key`. In a branch, that is never the first node."""
+        low, high = 0 if self.is_leaf else 1, self.count
+        while low < high:
+            middle = (low + high) >> 1
+            if self.key(middle) < key:
+                low = middle + 1
+            else:
+                high = middle
+        return low
+
+    def node_for(self, key: bytes) -> int:
+        """Return the node of a branch below which this key is."""
+        return self.first_from(key + b"\0") - 1
+
+    def child(self, index: int) -> int:
+        return self.value_bytes(index) | _u16(self.data, self._node(index) + 4) << 32
+
+    def value_bytes(self, index: int) -> int:
+        node = self._node(index)
+        return _u16(self.data, node) | _u16(self.data, node + 2) << 16
+
+    def flags(self, index: int) -> int:
+        return _u16(self.data, self._node(index) + 4)
+
+    def stored(self, index: int) -> bytes:
+        """Return what follows the key in a leaf: the value, or the number of the first page of a large value."""
+        node = self._node(index)
+        start = node + _NODE_BYTES + _u16(self.data, node + 6)
+        size = _PAGE_NUMBER_BYTES if self.flags(index) & IN_OVERFLOW_PAGES else self.value_bytes(index)
+        if start + size > len(self.data):
+            raise ValueError(f"page {self.number} has a malformed record")
+        return self.data[start : start + size]
+
+    def overflow_page(self, index: int) -> int | None:
+        """Return the first page of a large value, or None if the value is in the leaf."""
+        return int.from_bytes(self.stored(index), "little") if self.flags(index) & IN_OVERFLOW_PAGES else None
+
+    def node_bytes(self, index: int) -> int:
+        return _NODE_BYTES + len(self.key(index)) + len(self.stored(index))
 
 
-def nodes_of(page: bytes, number: int) -> tuple[int, list[Node]]:
-    """Return the kind and the nodes of the page with this number. Raises ValueError and struct.error.
-
-    A node outside of the page has no key, and a meta page as its child.
-    """
-    found, kind, end = _PAGE.unpack_from(page)
-    offsets = Struct(f"={(end - _PAGE.size) // 2}H").unpack_from(page, _PAGE.size)
-    if found != number or kind not in (BRANCH, LEAF) or not offsets:
-        raise ValueError(f"page {number} is no branch and no leaf")
-    return kind, [_node(page, offset) for offset in offsets]
+def _u16(data: bytes, at: int) -> int:
+    return data[at] | data[at + 1] << 8
 
 
-def _node(page: bytes, offset: int) -> Node:
-    start = offset + NODE.size
-    if start > len(page):
-        return Node(b"", 0, 0, 0)
-    low, high, key_bytes = NODE.unpack_from(page, offset)
-    return Node(page[start : start + key_bytes], low, high, start + key_bytes)
+def value_pages(value_bytes: int, page_bytes: int) -> int:
+    """Return how many adjacent pages a large value needs."""
+    return -(-(PAGE_HEADER_BYTES + value_bytes) // page_bytes)
 
 
-def kind_of(page: bytes | memoryview) -> int:
-    return int(_PAGE.unpack_from(page)[1])
+def kind_of(page: bytes) -> int:
+    return _u16(page, 10)
 
 
-def node_offsets(page: bytes | memoryview, number: int, kind: int) -> tuple[int, ...]:
-    """Return where the nodes of a branch or a leaf begin. Raises ValueError and struct.error, also if a write to the
-    page would overwrite a node."""
-    own_number, own_kind, lower, upper = _WHOLE_PAGE_HEADER.unpack_from(page)
-    offsets = unpack_from(f"={(lower - _PAGE.size) // 2}H", page, _PAGE.size)
-    if (own_number, own_kind) != (number, kind) or kind not in (BRANCH, LEAF) or not offsets:
-        raise ValueError(f"page {number} is not the branch or leaf that it should be")
-    if lower % 2 or not lower <= upper == min(offsets):
-        raise ValueError(f"page {number} has a wrong header")
-    return offsets
-
-
-def overflow_pages(page: bytes | memoryview, number: int) -> int:
-    """Return how many pages a large value has, given its first page. Raises ValueError and struct.error."""
+def overflow_pages(page: bytes, number: int) -> int:
+    """Return how many pages a large value has, given its first page."""
     own_number, kind, pages = _OVERFLOW_HEADER.unpack_from(page)
     if (own_number, kind) != (number, OVERFLOW) or not pages:
         raise ValueError(f"page {number} is not the beginning of a value")
     return int(pages)
+
+
+def renumber(page: memoryview, number: int, new_number_of: Callable[[int], int]) -> int:
+    """Change the page's own number and its pointers. Return how many of the next pages have no header."""
+    data = bytes(page)
+    _PAGE_NUMBER.pack_into(page, 0, new_number_of(number))
+    if kind_of(data) == OVERFLOW:
+        return overflow_pages(data, number) - 1
+    old = Page(data, number)
+    for index, node in enumerate(old.offsets()):
+        if not old.is_leaf:
+            page[node : node + 6] = new_number_of(old.child(index)).to_bytes(6, "little")
+        elif data[node + 4]:  # a large value, or the record of a database, which ends with its root
+            pointer = node + old.node_bytes(index) - _PAGE_NUMBER_BYTES
+            if (target := _PAGE_NUMBER.unpack_from(data, pointer)[0]) != NO_PAGE:
+                _PAGE_NUMBER.pack_into(page, pointer, new_number_of(target))
+    return 0

@@ -10,7 +10,6 @@ the scan goes on.
 from __future__ import annotations
 
 import os
-from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -20,7 +19,7 @@ from struct import error as StructError
 from typing import Final
 
 from elastickv.process import system_calls
-from elastickv.storage.pages.layout import PAGE_HEADER_BYTES, Database, nodes_of
+from elastickv.storage.pages.layout import MALFORMED, Database, Page, value_pages
 
 WINDOW_BYTES: Final = 16 << 20
 _BATCHES: Final = 4
@@ -77,7 +76,7 @@ class ReadAhead:
         self, descriptor: int, start: bytes, stop: bytes, batch_bytes: int, whole_values: bool
     ) -> Iterator[tuple[bytes, int]]:
         """Request a batch of pages in each step. Yield the key at which the scan needs its last page, and its size."""
-        with suppress(OSError, OverflowError, RecursionError, StructError, ValueError):
+        with suppress(OSError, RecursionError, *MALFORMED):
             needed = _before(stop, self._leaves(descriptor, self._root, self._depth, start))
             if self._large_values:
                 leaves = self._requested(descriptor, needed, batch_bytes // 16)
@@ -90,11 +89,9 @@ class ReadAhead:
         if depth == 1:
             yield start, (number, number + 1)
         elif depth > 1:
-            _, nodes = nodes_of(self._read(descriptor, number), number)
-            first = bisect_right(nodes, start, 1, key=lambda node: node.key) - 1
-            yield from self._leaves(descriptor, nodes[first].child, depth - 1, start)
-            for node in nodes[first + 1 :]:
-                yield from self._leaves(descriptor, node.child, depth - 1, node.key)
+            page = self._read(descriptor, number)
+            for index in range(page.node_for(start), page.count):
+                yield from self._leaves(descriptor, page.child(index), depth - 1, max(start, page.key(index)))
 
     def _with_values(
         self, descriptor: int, leaves: Iterator[list[Needed]], start: bytes, whole: bool
@@ -104,10 +101,10 @@ class ReadAhead:
             for key, run in batch:
                 yield key, run
                 page = self._read(descriptor, run[0])
-                for node in nodes_of(page, run[0])[1]:
-                    if node.key >= start and (first := node.overflow_page(page)) is not None:
-                        last = first + (PAGE_HEADER_BYTES + node.value_bytes - 1) // self._page_bytes
-                        yield node.key, (first, (last if whole else first) + 1)
+                for index in range(page.first_from(start), page.count):
+                    if (first := page.overflow_page(index)) is not None:
+                        pages = value_pages(page.value_bytes(index), self._page_bytes) if whole else 1
+                        yield page.key(index), (first, first + pages)
 
     def _requested(self, descriptor: int, needed: Iterator[Needed], batch_bytes: int) -> Iterator[list[Needed]]:
         """Yield batches of these pages, each after it has been requested."""
@@ -120,8 +117,8 @@ class ReadAhead:
                     system_calls.advise(descriptor, offset, size, os.POSIX_FADV_WILLNEED)
             yield batch
 
-    def _read(self, descriptor: int, number: int) -> bytes:
-        return os.pread(descriptor, self._page_bytes, number * self._page_bytes)
+    def _read(self, descriptor: int, number: int) -> Page:
+        return Page(os.pread(descriptor, self._page_bytes, number * self._page_bytes), number)
 
 
 def _before(end: bytes, needed: Iterator[Needed]) -> Iterator[Needed]:

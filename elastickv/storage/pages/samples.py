@@ -10,23 +10,14 @@ A record is charged with its share of the free space in its leaf, so the sizes o
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from itertools import accumulate
 from random import Random
 from typing import Final, NamedTuple
 
-from elastickv.storage.pages.layout import (
-    BRANCH,
-    IN_OVERFLOW_PAGES,
-    LEAF,
-    NODE,
-    PAGE_HEADER_BYTES,
-    PAGE_NUMBER,
-    Database,
-    node_offsets,
-)
+from elastickv.storage.pages.layout import Database, Page, value_pages
 
 _KEPT_PAGES: Final = 64
 
@@ -39,41 +30,24 @@ class Sample(NamedTuple):
     """For how many records it stands. The sum of `weight * f(key)` estimates the sum of `f` over the range."""
 
 
-class _Page(NamedTuple):
-    data: bytes
-    offsets: tuple[int, ...]
-
-    def key_at(self, offset: int) -> bytes:
-        start = offset + NODE.size
-        return self.data[start : start + NODE.unpack_from(self.data, offset)[2]]
-
-    def child(self, index: int) -> int:
-        low, high, _ = NODE.unpack_from(self.data, self.offsets[index])
-        return int(high << 32 | low)
-
-    def record_sizes(self, offsets: tuple[int, ...]) -> list[float]:
-        page_bytes = len(self.data)
-        with_free_space = page_bytes / (page_bytes - min(self.offsets))
-        sizes = []
-        for offset in offsets:
-            value_bytes, flags, key_bytes = NODE.unpack_from(self.data, offset)
-            if flags & IN_OVERFLOW_PAGES:
-                overflow_bytes = -(-(PAGE_HEADER_BYTES + value_bytes) // page_bytes) * page_bytes
-                sizes.append((NODE.size + key_bytes + PAGE_NUMBER.size) * with_free_space + overflow_bytes)
-            else:
-                sizes.append((NODE.size + key_bytes + value_bytes) * with_free_space)
-        return sizes
+def _record_sizes(page: Page, indexes: range) -> list[float]:
+    page_bytes = len(page.data)
+    with_free_space = page_bytes / (page_bytes - min(page.offsets()))
+    return [
+        page.node_bytes(index) * with_free_space
+        + (0 if page.overflow_page(index) is None else page_bytes * value_pages(page.value_bytes(index), page_bytes))
+        for index in indexes
+    ]
 
 
 class TreeSamples:
-    """The tree of one transaction. The methods wait for the disk. They raise ValueError and struct.error for a page
+    """The tree of one transaction. The methods wait for the disk. They raise one of `layout.MALFORMED` for a page
     that makes no sense, and whatever `read_page` raises."""
 
     def __init__(self, read_page: Callable[[int], bytes], database: Database, rng: Random) -> None:
-        self._read_page = read_page
         self._database = database
         self._rng = rng
-        self._page = lru_cache(_KEPT_PAGES)(self._load)
+        self._page = lru_cache(_KEPT_PAGES)(lambda number: Page(read_page(number), number))
 
     def size_bytes(self, start: bytes, end: bytes, draws: int) -> float:
         """Estimate the space of the records with start <= key < end."""
@@ -84,19 +58,13 @@ class TreeSamples:
         if self._database.depth and start < end:
             yield from self._draw(self._database.root, self._database.depth, start, end, draws, 1.0)
 
-    def _load(self, number: int, kind: int) -> _Page:
-        data = self._read_page(number)
-        return _Page(data, node_offsets(data, number, kind))
-
     def _draw(self, number: int, height: int, start: bytes, end: bytes, draws: int, weight: float) -> Iterator[Sample]:
         """`start` and `end` are empty if the range has all keys of the page on that side."""
-        page = self._page(number, LEAF if height == 1 else BRANCH)
+        page = self._page(number).at_height(height)
         if height == 1:
             yield from self._of_leaf(page, start, end, draws, weight)
             return
-        # The key of a node is the lowest one that its child may have. The first node has no key.
-        first = bisect_right(page.offsets, start, 1, key=page.key_at) - 1
-        last = (bisect_left(page.offsets, end, 1, key=page.key_at) if end else len(page.offsets)) - 1
+        first, last = page.node_for(start), (page.first_from(end) if end else page.count) - 1
         inner = range(first + bool(start), last + 1 - bool(end))
         chosen = dict.fromkeys([first] * bool(start) + [last] * bool(end), 1.0)
         if count := min(len(inner), draws):
@@ -107,15 +75,14 @@ class TreeSamples:
             share = max(draws // len(chosen), 1)
             yield from self._draw(page.child(index), height - 1, low, high, share, weight * children)
 
-    def _of_leaf(self, page: _Page, start: bytes, end: bytes, draws: int, weight: float) -> Iterator[Sample]:
-        first = bisect_left(page.offsets, start, key=page.key_at) if start else 0
-        offsets = page.offsets[first : bisect_left(page.offsets, end, key=page.key_at) if end else None]
-        sizes = page.record_sizes(offsets)
-        if len(offsets) <= draws:
-            yield from (Sample(page.key_at(offset), size, weight) for offset, size in zip(offsets, sizes, strict=True))
+    def _of_leaf(self, page: Page, start: bytes, end: bytes, draws: int, weight: float) -> Iterator[Sample]:
+        indexes = range(page.first_from(start), page.first_from(end) if end else page.count)
+        sizes = _record_sizes(page, indexes)
+        if len(indexes) <= draws:
+            yield from (Sample(page.key(index), size, weight) for index, size in zip(indexes, sizes, strict=True))
             return
         ends = list(accumulate(sizes))
         stride, shift = ends[-1] / draws, self._rng.random()
         for turn in range(draws):
             index = bisect_left(ends, (turn + shift) * stride, hi=len(ends) - 1)
-            yield Sample(page.key_at(offsets[index]), sizes[index], weight * stride / sizes[index])
+            yield Sample(page.key(indexes[index]), sizes[index], weight * stride / sizes[index])

@@ -5,67 +5,26 @@ When these pages are loaded, the next walk gets one level further. Like `state.r
 sides of a missing key, and one record beyond each end of a scan.
 
 The result is only advice. So a page that makes no sense, because it is damaged or has been reused, ends the walk.
-`layout` describes the layout.
 """
 
 from __future__ import annotations
 
-from struct import Struct
 from struct import error as StructError
 from typing import Final
 
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.io.page_cache import MAX_EXTENT_BYTES, CachedFile, Extent
-from elastickv.storage.pages.layout import BRANCH, LEAF, PAGE_HEADER_BYTES, Database
+from elastickv.storage.pages.layout import MALFORMED, MAX_DEPTH, PAGE_HEADER_BYTES, Database, Page
 from elastickv.thresholds import THRESHOLDS
 
 WHOLE_SCAN: Final = 1 << 60
 """The number of records of a walk that has reached the end of its range."""
 
-_NODE_BYTES: Final = 8
-_PAGE_NUMBER: Final = Struct("=Q")
-_MAX_DEPTH: Final = 32
 _KEPT_HEIGHT: Final = 3
 _KEPT_PAGES: Final = 256
 """This many pages from `_KEPT_HEIGHT` up are kept. So many reads use them that they stay in the page cache."""
 _MAX_EXTENTS: Final = 32
-_NONSENSE: Final = (IndexError, OSError, OverflowError, StructError, ValueError)
-
-
-def _u16(page: bytes, at: int) -> int:
-    return page[at] | page[at + 1] << 8
-
-
-def _node_count(page: bytes) -> int:
-    return (_u16(page, 12) - PAGE_HEADER_BYTES) >> 1
-
-
-def _node_at(page: bytes, index: int) -> int:
-    return _u16(page, PAGE_HEADER_BYTES + 2 * index)
-
-
-def _key_of(page: bytes, node: int) -> bytes:
-    return page[node + _NODE_BYTES : node + _NODE_BYTES + _u16(page, node + 6)]
-
-
-def _size_of(page: bytes, node: int) -> int:
-    return _u16(page, node) | _u16(page, node + 2) << 16
-
-
-def _child_of(page: bytes, node: int) -> int:
-    return _size_of(page, node) | _u16(page, node + 4) << 32
-
-
-def _first_from(page: bytes, low: int, key: bytes) -> int:
-    """Return the index of the first node from `low` on whose key is not below `key`."""
-    high = _node_count(page)
-    while low < high:
-        middle = (low + high) >> 1
-        if _key_of(page, _node_at(page, middle)) < key:
-            low = middle + 1
-        else:
-            high = middle
-    return low
+_NONSENSE: Final = (*MALFORMED, OSError)
 
 
 class _Walk:
@@ -104,9 +63,9 @@ class ColdPages:
         self._file = file
         self._deleted = deleted
         self._page_bytes = page_bytes
-        self._depth: int = tree.depth if tree.depth <= _MAX_DEPTH else 0
+        self._depth: int = tree.depth if tree.depth <= MAX_DEPTH else 0
         self._root: int = tree.root
-        self._kept: dict[int, bytes] = {}
+        self._kept: dict[int, Page] = {}
 
     def of_key(self, key: bytes) -> list[Extent]:
         """Return the next parts of the file that must be loaded to look up this key; nothing if all are cached."""
@@ -144,11 +103,11 @@ class ColdPages:
                 page = self._page(walk, number, height)
                 if page is None:
                     break
-                draw, index = divmod(draw, _node_count(page))
+                draw, index = divmod(draw, page.count)
                 if height > 1:
-                    number = _child_of(page, _node_at(page, index))
+                    number = page.child(index)
                 else:
-                    self._visit_value(walk, page, _node_at(page, index))
+                    self._visit_value(walk, page, index)
         except _NONSENSE:
             return True
         return not walk.extents
@@ -171,40 +130,37 @@ class ColdPages:
         else:
             self._visit_branch(walk, page, height, key)
 
-    def _visit_branch(self, walk: _Walk, page: bytes, height: int, key: bytes) -> None:
-        count = _node_count(page)
-        # The key of a node is the lowest one that its child may have. The first node has no key.
-        index = _first_from(page, 1, key + b"\0") - 1 if key else 0 if walk.step > 0 else count - 1
-        while 0 <= index < count and walk.goes_on():
-            self._visit(walk, _child_of(page, _node_at(page, index)), height - 1, key)
+    def _visit_branch(self, walk: _Walk, page: Page, height: int, key: bytes) -> None:
+        index = page.node_for(key) if key else 0 if walk.step > 0 else page.count - 1
+        while 0 <= index < page.count and walk.goes_on():
+            self._visit(walk, page.child(index), height - 1, key)
             key = b""
             border = index + 1 if walk.step > 0 else index
-            if walk.stop and 0 < border < count and walk.is_beyond(_key_of(page, _node_at(page, border))):
+            if walk.stop and 0 < border < page.count and walk.is_beyond(page.key(border)):
                 walk.records_left = min(walk.records_left, 1)
             index += walk.step
 
-    def _visit_leaf(self, walk: _Walk, page: bytes, key: bytes) -> None:
-        count = walk.leaf_records = _node_count(page)
-        index = _first_from(page, 0, key) if key else 0 if walk.step > 0 else count
+    def _visit_leaf(self, walk: _Walk, page: Page, key: bytes) -> None:
+        walk.leaf_records = page.count
+        index = page.first_from(key) if key else 0 if walk.step > 0 else page.count
         if walk.step < 0:
             index -= 1
-        while 0 <= index < count and walk.goes_on():
-            node = _node_at(page, index)
-            self._visit_value(walk, page, node)
-            walk.last_key = _key_of(page, node)
+        while 0 <= index < page.count and walk.goes_on():
+            self._visit_value(walk, page, index)
+            walk.last_key = page.key(index)
             walk.records += 1
             walk.records_left -= 1
             if walk.is_beyond(walk.last_key):
                 walk.records, walk.records_left = WHOLE_SCAN, 0
             index += walk.step
 
-    def _visit_value(self, walk: _Walk, page: bytes, node: int) -> None:
+    def _visit_value(self, walk: _Walk, page: Page, index: int) -> None:
         """Visit the pages of a value that is too large for its leaf."""
-        if not page[node + 4] & 1:
+        first_page = page.overflow_page(index)
+        if first_page is None:
             return
-        size = _size_of(page, node)
+        size, offset = page.value_bytes(index), first_page * self._page_bytes
         walk.bytes_left -= size
-        offset: int = _PAGE_NUMBER.unpack_from(page, node + _NODE_BYTES + _u16(page, node + 6))[0] * self._page_bytes
         end = offset + PAGE_HEADER_BYTES + size
         while offset < end and len(walk.extents) < _MAX_EXTENTS and self._file.contains(end):
             size = min(MAX_EXTENT_BYTES, end - offset)
@@ -212,7 +168,7 @@ class ColdPages:
                 walk.extents.append(Extent(self._file, offset, size))
             offset += size
 
-    def _page(self, walk: _Walk, number: int, height: int) -> bytes | None:
+    def _page(self, walk: _Walk, number: int, height: int) -> Page | None:
         """Return a page of the tree, or add it to the extents of the walk. Raises one of `_NONSENSE`."""
         if height >= _KEPT_HEIGHT and number in self._kept:
             return self._kept[number]
@@ -220,9 +176,7 @@ class ColdPages:
         if not self._file.has(offset, self._page_bytes):
             walk.extents.append(Extent(self._file, offset, self._page_bytes))
             return None
-        page = self._file.read(offset, self._page_bytes)
-        if _u16(page, 10) != (LEAF if height == 1 else BRANCH) or _node_count(page) < 1:
-            raise ValueError(f"page {number} is not at this place of the tree")
+        page = Page(self._file.read(offset, self._page_bytes), number).at_height(height)
         if height >= _KEPT_HEIGHT and len(self._kept) < _KEPT_PAGES:
             self._kept[number] = page
         return page

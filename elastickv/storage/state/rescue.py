@@ -5,17 +5,16 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from pathlib import Path
-from struct import error as StructError
 from typing import Final
 
 from elastickv.storage.checksums import checked, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.deleted_ranges import DeletedRanges, split_deleted
 from elastickv.storage.pages.checking import APPLIED_KEY, DATA, MARK
-from elastickv.storage.pages.layout import LEAF, PAGE_HEADER_BYTES, Database, Node, newest_meta, nodes_of
+from elastickv.storage.pages.layout import MALFORMED, PAGE_HEADER_BYTES, Database, Page, newest_meta
 from elastickv.storage.state.environment import DATA_FILE
 
-_UNREADABLE: Final = (OSError, OverflowError, StructError, ValueError)
+_UNREADABLE: Final = (OSError, *MALFORMED)
 
 Pair = tuple[bytes, bytes]
 
@@ -88,33 +87,31 @@ class Rescue:
 
     def _walk(self, number: int, start: bytes, branches: set[int]) -> Iterator[Pair | None]:
         try:
-            page = self._read(number * self._page_bytes, self._page_bytes)
-            kind, nodes = nodes_of(page, number)
+            page = Page(self._read(number * self._page_bytes, self._page_bytes), number)
         except _UNREADABLE:
             yield None
             return
         if number in branches:
             yield None
-        elif kind == LEAF:
-            yield from (self._record(page, node) for node in nodes)
-        else:
+            return
+        if not page.is_leaf:
             branches.add(number)  # damage may have created a cycle
-            for position, node in enumerate(nodes):
-                if start and position + 2 < len(nodes) and nodes[position + 2].key <= start:
+        for index in range(page.count):
+            try:
+                if page.is_leaf:
+                    yield self._record(page, index)
+                elif start and index + 2 < page.count and page.key(index + 2) <= start:
                     yield None
                 else:
                     # The upper bits are 0 below 16 TB, so damage to them need not hide the child.
-                    yield from self._walk(node.child & 0xFFFFFFFF, start, branches)
+                    yield from self._walk(page.child(index) & 0xFFFFFFFF, start, branches)
+            except _UNREADABLE:
+                yield None
 
-    def _record(self, page: bytes, node: Node) -> Pair | None:
-        try:
-            if (first := node.overflow_page(page)) is None:
-                value = page[node.end : node.end + node.value_bytes]
-            else:
-                value = self._read(first * self._page_bytes + PAGE_HEADER_BYTES, node.value_bytes)
-        except _UNREADABLE:
-            return None
-        return (node.key, value) if node.key and len(value) == node.value_bytes else None
+    def _record(self, page: Page, index: int) -> Pair | None:
+        key, size, first = page.key(index), page.value_bytes(index), page.overflow_page(index)
+        value = page.stored(index) if first is None else self._read(first * self._page_bytes + PAGE_HEADER_BYTES, size)
+        return (key, value) if key and len(value) == size else None
 
     def _read(self, offset: int, size: int) -> bytes:
         return os.pread(self._file.fileno(), size, offset) if offset + size <= self._size else b""
