@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from functools import partial
 from typing import TypeVar
 
 from elastickv.errors import Fault, KvError, NotServing
@@ -16,6 +15,7 @@ from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.fixed_view import SnapshotView
 from elastickv.kv.views.view import View
 from elastickv.process.budget import Budget
+from elastickv.runtime.disk.growth import Growth
 from elastickv.runtime.group import Group
 from elastickv.runtime.states import Condition
 
@@ -88,7 +88,8 @@ class GroupStore:
         if self._replica.condition is Condition.UNCERTAIN:
             raise KvError(Fault.SHUTTING_DOWN)
         view = SnapshotView(self._view, self._replica.snapshot(), pause, committed=True)
-        return view, partial(self._group.reserve.needs_space, self._replica.engine.size_bytes())
+        growth = Growth(self._replica, self._group.reserve)
+        return view, lambda: bool(growth.lack())
 
     def _follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
         if not self._may_read() or self._replica.condition is Condition.UNCERTAIN:

@@ -360,7 +360,7 @@ async def test_the_archive_continues_when_the_time_is_set_back(new_backup, tmp_p
 
 
 async def test_the_log_is_kept_for_the_archive_up_to_a_limit(tmp_path, monkeypatch):
-    monkeypatch.setattr("elastickv.runtime.disk.truncation.MOST_ENTRIES", 40)
+    monkeypatch.setattr("elastickv.runtime.disk.truncation.MAX_KEPT_ENTRIES", 40)
     cluster = GroupCluster(tmp_path, changes=SHORT_LOG)
     await cluster.start()
 

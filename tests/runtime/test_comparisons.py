@@ -259,7 +259,7 @@ async def test_the_growth_of_the_file(
         await node.group.flushing.flush()
 
     def steps(state: PastState, **options):
-        state.pauses = 0
+        state.throttle.core_share = 1.0
         for step in unwatched(state, **options):
             if any(int(key[1:]) % 20 == 0 for key, _ in step if key.startswith(b"k")):
                 asyncio.run_coroutine_threadsafe(overwrite(), loop).result()

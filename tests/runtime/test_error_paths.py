@@ -11,6 +11,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.problems import Code
 from elastickv.raft.types import Entry, EntryKind, Kind, Message
+from elastickv.runtime.disk.growth import Growth
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
 
@@ -203,7 +204,9 @@ async def test_data_are_refused_while_the_free_space_cannot_be_measured(tmp_path
             with pytest.raises(KvError, match=os.strerror(number)) as refused:
                 await node.store.execute(add_a_key)
             assert refused.value.fault is Fault.DISK_FULL
-            assert reserve.needs_space(size_before=-(1 << 30)), "a backup that makes the state grow must end"
+            growth = Growth(node.group.replica, reserve)
+            growth.size_before = -(1 << 30)
+            assert growth.lack(), "a backup that makes the state grow must end"
         await eventually(lambda: not reserve.problem)
         await node.store.execute(increment)
         assert [node.group.replica.view.get(key) for key in (b"counter", b"new")] == [b"1", None]

@@ -12,6 +12,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import FormatRange
+from elastickv.runtime.disk.growth import Growth
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.io.bulk import BulkReader
@@ -258,6 +259,7 @@ async def test_a_stalled_backup_does_not_let_the_file_grow(
     leader = await n3_needs_a_snapshot(three)
     engine, digest = leader.group.replica.engine, await leader.control.digest(timeout=60)
     size_before, parts = engine.size_bytes(), leader.control.backup()
+    growth = Growth(leader.group.replica, leader.group.reserve)
     closed, close = [], LmdbSnapshot.close
     monkeypatch.setattr(LmdbSnapshot, "close", lambda snapshot: closed.append(close(snapshot)))
     content = await anext(parts)
@@ -265,7 +267,7 @@ async def test_a_stalled_backup_does_not_let_the_file_grow(
     for number in range(100):
         await three.put(b"busy", bytes([number]) * (MIB // 8))
         await leader.group.flushing.flush()
-        if leader.group.reserve.has_grown_much(size_before):
+        if growth.is_large:
             await eventually(lambda: closed)  # the test writes faster than the node sorts
     content += b"".join([part async for part in parts])
     reader = BackupReader(io.BytesIO(content), "the backup")

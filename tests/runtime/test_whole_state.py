@@ -110,7 +110,7 @@ def test_a_file_of_lmdb_1_is_scanned(tmp_path, whole_state):
 def test_a_reader_rests_before_it_goes_on(engine, whole_state, limits, monkeypatch):
     with thresholds(**limits), whole_state(engine) as (state, right):
         steps, waits = state.steps(), []
-        monkeypatch.setattr(state._pace.stop, "wait", waits.append)
+        monkeypatch.setattr(state._throttle.stop, "wait", waits.append)
         monkeypatch.setattr(state._work, "advance", lambda _: state.rest(7))
         assert data_of(steps) == right
     assert waits.count(7) > 5
@@ -119,8 +119,8 @@ def test_a_reader_rests_before_it_goes_on(engine, whole_state, limits, monkeypat
 async def test_a_reader_rests_while_requests_wait_long_but_not_all_the_time():
     waits, rests, loop = Durations(), [], asyncio.get_running_loop()
     view = SimpleNamespace(cold=SimpleNamespace(fetcher=SimpleNamespace(waits=waits)))
-    reserve, whole = SimpleNamespace(size_of_state=int), SimpleNamespace(rest=rests.append)
-    guard = _Guard(SimpleNamespace(view=view, loop=loop), reserve, None, whole, Kind.BACKUP)
+    whole = SimpleNamespace(rest=rests.append)
+    guard = _Guard(SimpleNamespace(view=view, loop=loop), None, None, whole, Kind.BACKUP)
 
     def rests_in_a_minute(wait_ms):
         rests.clear()

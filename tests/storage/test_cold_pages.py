@@ -15,7 +15,7 @@ import pytest
 
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.io import file_systems, page_cache
-from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.io.bulk import BulkReader, BulkThrottle
 from elastickv.storage.io.page_cache import CachedFile
 from elastickv.storage.pages.uncached import WHOLE_SCAN, ColdPages
 from elastickv.storage.state.lmdb_engine import LmdbEngine
@@ -187,5 +187,5 @@ def test_a_useless_answer_of_the_kernel_is_logged_at_once(state, monkeypatch, ca
         assert cold.engine.page_cache_warning().endswith(reason)
         assert caplog.messages == [cold.engine.page_cache_warning()]
         assert cold.pages.of_key(KEYS[5]) == []
-        with closing(BulkReader(cold.path, Pace(threading.Event()))) as reader:
+        with closing(BulkReader(cold.path, BulkThrottle(threading.Event()))) as reader:
             assert reader.cold_percent() == 100

@@ -12,7 +12,7 @@ from elastickv.long_work import Kind, Work
 from elastickv.raft.types import ConfState
 from elastickv.storage.deleted_ranges import DeletedRanges
 from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
-from elastickv.storage.io.bulk import Pace
+from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.storage.state.rescue import Rescue
 from tests.kit.clusters.machines import drop_from_cache
@@ -84,7 +84,7 @@ def test_all_readers_see_the_deletions_as_complete(tmp_path, seed):
             assert list(engine.scan(*wanted, reverse=True)) == pairs[::-1]
             with closing(engine.snapshot()) as snapshot, snapshot.tree_in_file() as tree:
                 assert list(snapshot.everything(look_up=True)) == list(model.items())
-                in_file = tree.records(Pace(threading.Event()), Work(Kind.VERIFY))
+                in_file = tree.records(BulkThrottle(threading.Event()), Work(Kind.VERIFY))
                 assert sorted(pair for pairs in in_file for pair in pairs) == list(model.items())
             with closing(engine.copy()) as copy:
                 copy.check(threading.Event(), Work(Kind.VERIFY), tmp_path)

@@ -17,7 +17,7 @@ from elastickv.runtime.copies.sorted_records import SortedRecords
 from elastickv.storage.backup_file import encode_pairs
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.io.bulk import BulkReader, Pace, Scratch
+from elastickv.storage.io.bulk import BulkReader, BulkThrottle, Scratch
 from elastickv.storage.io.sorting import Sorter
 from elastickv.storage.pages.arriving import ArrivingFile
 from elastickv.storage.pages.checking import check_compact_file
@@ -43,7 +43,7 @@ def receive(content: bytes, file: Path, rng: Random) -> Applied:
 
 
 def sorted_records(snapshot: LmdbSnapshot) -> bytes:
-    with closing(SortedRecords(Pace(GO))) as records:
+    with closing(SortedRecords(BulkThrottle(GO))) as records:
         with snapshot.tree_in_file() as tree:
             records.read(tree, b"", Work(Kind.BACKUP))
         return b"".join([step.data for step in records.steps([])])
@@ -142,7 +142,7 @@ def test_pages_that_a_new_environment_has_used_again_are_not_taken_for_damage(tm
 
         def read_pages():
             with engine.snapshot().tree_in_file() as tree:
-                yield from tree.records(Pace(GO), Work(Kind.BACKUP))
+                yield from tree.records(BulkThrottle(GO), Work(Kind.BACKUP))
 
         pages = read_pages()
         next(pages)
@@ -172,7 +172,7 @@ def test_the_merge_reads_the_blocks_ahead_that_it_needs_next(tmp_path, monkeypat
     added = Random(1).sample(pairs, len(pairs)) if is_shuffled else pairs
     readers, pread = [], os.pread
     monkeypatch.setattr(os, "pread", lambda *place: readers.append(threading.current_thread()) or pread(*place))
-    with thresholds(**SMALL), closing(Scratch(tmp_path, Pace(GO))) as scratch:
+    with thresholds(**SMALL), closing(Scratch(tmp_path, BulkThrottle(GO))) as scratch:
         sorter = Sorter(scratch, 500_000)
         for pair in added:
             sorter.add([pair])

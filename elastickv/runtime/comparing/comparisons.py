@@ -33,8 +33,10 @@ from elastickv.runtime.comparing.records import (
     encode_digest,
     majority_digest,
 )
-from elastickv.runtime.copies.past_state import USUAL_PAUSES, PastState
+from elastickv.runtime.copies.past_state import PastState
+from elastickv.runtime.disk.growth import Growth
 from elastickv.runtime.group import Group
+from elastickv.storage.io.bulk import USUAL_CORE_SHARE
 
 keep_moved_names(globals())
 
@@ -79,7 +81,7 @@ class Comparisons:
         """The digest of the present state. A digest from before a repair must not be judged."""
         self._task: asyncio.Task[None] | None = None
         self._state: PastState | None = None
-        self._size_before = 0
+        self._growth = Growth(group.replica, group.reserve)
         self._work: Work | None = None
         self._shown = (0, 0)
         """The comparison that `_work` is about, and the bytes that it has been told of."""
@@ -127,7 +129,7 @@ class Comparisons:
         replica, wanted, self._wanted = self._replica, self._wanted, None
         if wanted is not None and not replica.stopping:
             with suppress(KvError, OSError):  # a restart applies an old entry again, or the state is not in use
-                self._size_before = replica.engine.size_bytes()
+                self._growth = Growth(replica, self._group.reserve)
                 self._state = PastState(replica, self._group.flushing, wanted[1])
                 self._task = replica.loop.create_task(self._read(wanted[0], self._state), name="comparison")
 
@@ -136,7 +138,7 @@ class Comparisons:
         # The progress of ranges is that of all members (`_show_progress`).
         work = Work(Kind.COMPARISON) if wanted.size_bytes else replica.long_work.begin(Kind.COMPARISON)
         try:
-            work.begin_step("comparing", self._size_before - self._group.reserve.reclaimable_bytes)
+            work.begin_step("comparing", self._growth.size_before - self._group.reserve.reclaimable_bytes)
             reading = await read_range(replica, state, wanted, work.advance)
             if wanted.start or reading.next_key:  # a scan of the whole state has counted the records itself
                 await self._count_records(wanted.start, reading.next_key, state)
@@ -160,12 +162,11 @@ class Comparisons:
                 await on_thread(state.stop, replica.engine.count_records, start, end)
 
     def _watch(self, state: PastState) -> None:
-        """Speed up or stop the reading if space is short. While the old state is read, the file grows by everything
-        that is written."""
-        if self._group.reserve.needs_space(self._size_before):
+        """Speed up or stop the reading if space is short."""
+        if self._growth.lack():
             state.stop.set()
-        elif self._replica.engine.size_bytes() > 1.25 * self._size_before:
-            state.pauses = USUAL_PAUSES
+        elif self._growth.is_large:
+            state.throttle.core_share = USUAL_CORE_SHARE
 
     # the result
 

@@ -18,12 +18,11 @@ from elastickv.runtime.comparing.records import Range, Reading
 from elastickv.runtime.copies.digests import digest_of_pairs
 from elastickv.runtime.copies.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
+from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.pages.read_ahead import WINDOW_BYTES
 
-_CORE_SHARE: Final = 10
-"""A comparison uses about a tenth of a core."""
-_PAUSES: Final = 2 * _CORE_SHARE
-"""The value for `PastState.pauses` that achieves this when the whole state is one range."""
+_CORE_SHARE: Final = 0.1
+_DISK_SHARE: Final = 0.5
 _SHORTER_STEPS: Final = 8
 """The factor by which a comparison shortens the steps of `PastState`. A request that arrives during a step must wait,
 because the step holds the interpreter lock."""
@@ -35,8 +34,6 @@ async def read_range(replica: Replica, state: PastState, wanted: Range, advance:
     """Calculate the digest, and close the state. `advance` gets the size of each step, on another thread.
     Raises the errors of `PastState`."""
     state.step_pairs = 1 + state.step_pairs // _SHORTER_STEPS
-    if not wanted.size_bytes:
-        state.pauses = _PAUSES
     reader = _Reader(state, wanted, advance)
     try:
         await on_disk(replica, state.index)
@@ -57,14 +54,15 @@ class _Reader:
 
     def read_and_rest(self) -> Reading:
         self.has_begun = True
-        began, cpu_before = time.perf_counter(), time.thread_time()
-        with closing(self._state) as state:
+        state, began = self._state, time.perf_counter()
+        # The leader begins the next range when it has all digests, so the slowest member sets the speed.
+        overall = BulkThrottle(state.stop, _CORE_SHARE, _DISK_SHARE)
+        state.throttle = BulkThrottle(state.stop) if self._wanted.size_bytes else overall
+        with closing(state):
             digest = digest_of_pairs(state.index, self._steps()).value
         if self._next_key:
-            # The leader begins the next range when it has all digests, so the slowest member sets the pace. A pause
-            # as long as the reading leaves at least half of the disk's time to the clients.
-            seconds = time.perf_counter() - began
-            state.stop.wait(max(seconds, _CORE_SHARE * (time.thread_time() - cpu_before) - seconds))
+            overall.used_disk(began)
+            overall.pause()
         return Reading(self._wanted.name, digest, self._size_bytes, self._next_key)
 
     def _steps(self) -> Iterator[list[Pair]]:

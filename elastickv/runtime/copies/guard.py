@@ -14,7 +14,8 @@ from elastickv.marks import reached
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.whole_state import WholeState
-from elastickv.runtime.disk.reserve import Reader, Reserve
+from elastickv.runtime.disk.growth import Growth
+from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.thresholds import THRESHOLDS
 
@@ -29,9 +30,10 @@ async def reading_all(replica: Replica, reserve: Reserve, state: PastState, kind
     state. Raises KvError(DISK_FULL) if the node needs the space."""
     with replica.long_work.begin(kind) as work:
         step = "sending" if kind is Kind.BACKUP else "hashing"
-        whole = WholeState(state, work, step, may_sort=reserve.has_room_to_sort())
-        guard = _Guard(replica, reserve, state, whole, kind)
-        task = replica.loop.create_task(guard.run(), name=f"{kind} guard")
+        growth, used_bytes = Growth(replica, reserve), reserve.state_bytes - reserve.reclaimable_bytes
+        whole = WholeState(state, work, step, may_sort=growth.can_set_aside(used_bytes))
+        guard = _Guard(replica, growth, state, whole, kind)
+        task = replica.loop.create_task(guard.run(used_bytes), name=f"{kind} guard")
         try:
             yield whole
         except KvError:
@@ -49,26 +51,25 @@ async def reading_all(replica: Replica, reserve: Reserve, state: PastState, kind
 class _Guard:
     """Runs as a task of its own, so that it also works while the receiver is stalled."""
 
-    def __init__(self, replica: Replica, reserve: Reserve, state: PastState, whole: WholeState, kind: Kind) -> None:
+    def __init__(self, replica: Replica, growth: Growth, state: PastState, whole: WholeState, kind: Kind) -> None:
         self.failure: KvError | None = None
         self._replica = replica
-        self._reserve = reserve
+        self._growth = growth
         self._state = state
         self._whole = whole
         self._kind = kind
-        self._size_before = reserve.size_of_state()
         self._waits_before = self._waits_for_disk()
         self._next_rest_at = 0.0
 
-    async def run(self) -> None:
-        replica, reserve, whole = self._replica, self._reserve, self._whole
+    async def run(self, used_bytes: int) -> None:
+        replica, growth, whole = self._replica, self._growth, self._whole
         sorting: asyncio.Task[None] | None = None
         try:
-            while not reserve.why_reader_must_end(Reader.COPY, self._size_before, whole.scratch_bytes):
+            while not growth.lack(whole.scratch_bytes):
                 await asyncio.sleep(_GUARD_SECONDS)
                 self._yield_to_clients()
                 is_scanning = sorting is None and not whole.has_begun_to_sort
-                if is_scanning and reserve.has_grown_much(self._size_before) and reserve.has_room_to_sort():
+                if is_scanning and growth.is_large and growth.can_set_aside(used_bytes):
                     sorting = replica.loop.create_task(self._sort(), name="sorting")
             reason = (
                 f"{replica.settings.node_id} has ended the {self._kind}, because it needs the disk space that the "

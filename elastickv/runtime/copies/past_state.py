@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import threading
-import time
 from collections.abc import Iterator
 from itertools import islice
 from typing import Final
@@ -27,13 +26,13 @@ from elastickv.runtime.copies.encoded import take_step
 from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.states import Condition
+from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.log.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.storage.pages.read_ahead import WINDOW_BYTES
 from elastickv.thresholds import THRESHOLDS
 
 _POLL_SECONDS: Final = 0.005
-USUAL_PAUSES: Final = 2
 
 
 async def on_disk(replica: Replica, index: int) -> None:
@@ -64,12 +63,10 @@ class PastState:
                 code=Code.INDEX_TOO_OLD,
             )
         self.index = index
-        self.pauses = USUAL_PAUSES
-        """The length of a pause, as a multiple of the time for reading a step. The caller needs about as long to
-        process a step as it took to read."""
         self.step_pairs = THRESHOLDS.past_step_pairs
         self.stop = threading.Event()
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""
+        self.throttle = BulkThrottle(self.stop)
         self.flushed = replica.engine.snapshot()
         """The state on disk, which lacks the `changes`."""
         self._log = replica.log
@@ -83,7 +80,7 @@ class PastState:
     def read_log(self) -> Layer:
         """Return the changes that are newer than the write buffer."""
         if self._logged is None:
-            self._logged = _changes(self._log, self._first, self.index, self.stop)
+            self._logged = _changes(self._log, self._first, self.index, BulkThrottle(self.stop))
         return self._logged
 
     def changes(self) -> Iterator[tuple[Puts, list[tuple[bytes, bytes]]]]:
@@ -104,18 +101,12 @@ class PastState:
         flushed = self.flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
         pairs = merged([self.read_log()], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
         while True:
-            # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
-            began = time.thread_time()
             with self.flushed.in_use:
                 step = take_step(pairs, self.step_pairs)
-            used = time.thread_time() - began
+            self.throttle.pause()  # also raises if the state was closed before its end
             if not step:
-                break
+                return
             yield step
-            if self.stop.wait(self.pauses * used):
-                raise KvError(Fault.SHUTTING_DOWN)
-        if self.stop.is_set():  # the state may have been closed before its end
-            raise KvError(Fault.SHUTTING_DOWN)
 
     def close(self) -> None:
         with self.flushed.in_use:
@@ -124,11 +115,10 @@ class PastState:
         self._logged = None
 
 
-def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Layer:
+def _changes(log: DiskLog, first: int, last: int, throttle: BulkThrottle) -> Layer:
     """Return the changes of the log entries from `first` to `last`."""
     changes = Layer()
     while first <= last:
-        began = time.perf_counter()
         try:
             entries = log.entries(first, last + 1, THRESHOLDS.past_step_bytes)
         except StorageError as error:
@@ -138,6 +128,5 @@ def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Laye
         merge_entries(changes, entries)
         first += len(entries)
         changes.keys()  # sorts the new keys; sorting all of them at the end would block the event loop
-        if stop.wait(time.perf_counter() - began):
-            raise KvError(Fault.SHUTTING_DOWN)
+        throttle.pause()
     return changes

@@ -10,7 +10,7 @@ from elastickv.kv.views.layers import Layer, Puts
 from elastickv.kv.views.merging import Pair, merged
 from elastickv.long_work import Work
 from elastickv.runtime.copies.encoded import Encoded, encode, take_step
-from elastickv.storage.io.bulk import Pace, Scratch
+from elastickv.storage.io.bulk import BulkThrottle, Scratch
 from elastickv.storage.io.sorting import Sorter
 from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
@@ -37,8 +37,8 @@ class Sorting(Protocol):
 class SortedRecords:
     """Implements `Sorting` on the caller's thread."""
 
-    def __init__(self, pace: Pace) -> None:
-        self._pace = pace
+    def __init__(self, throttle: BulkThrottle) -> None:
+        self._throttle = throttle
         self._scratch: Scratch | None = None
         self._start = b""
         self._pairs: Iterator[Pair] = iter(())
@@ -48,9 +48,9 @@ class SortedRecords:
         return 0 if self._scratch is None else self._scratch.size_bytes
 
     def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
-        self._scratch, self._start = Scratch(tree.file.parent, self._pace), start
+        self._scratch, self._start = Scratch(tree.file.parent, self._throttle), start
         sorter = Sorter(self._scratch, tree.used_bytes)
-        with closing(tree.records(self._pace, work)) as pages:
+        with closing(tree.records(self._throttle, work)) as pages:
             for pairs in pages:
                 sorter.add([pair for pair in pairs if pair[0] >= start] if start else pairs)
         self._pairs = sorter.sorted()
@@ -59,7 +59,7 @@ class SortedRecords:
     def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
         newer = Layer()
         for puts, ranges in changes:
-            self._pace.pause()
+            self._throttle.pause()
             newer.merge_parts(puts, ranges)
             newer.keys()  # sorts the new keys; sorting all of them at the end would block the event loop
         return self._encoded(merged([newer], self._pairs, self._start, b"", lambda _: None, reverse=False))
@@ -67,7 +67,7 @@ class SortedRecords:
     def _encoded(self, pairs: Iterator[Pair]) -> Iterator[Encoded]:
         while step := take_step(pairs, THRESHOLDS.past_step_pairs):
             yield encode(step)
-            self._pace.pause()
+            self._throttle.pause()
 
     def close(self) -> None:
         self._pairs = iter(())

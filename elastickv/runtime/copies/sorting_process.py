@@ -34,7 +34,7 @@ from elastickv.process import allocator
 from elastickv.runtime.copies.encoded import Encoded, joined
 from elastickv.runtime.copies.sorted_records import Changes, SortedRecords
 from elastickv.storage.codec import Corruption
-from elastickv.storage.io.bulk import Pace, Stopped
+from elastickv.storage.io.bulk import BulkThrottle, Stopped
 from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
 
@@ -105,10 +105,10 @@ class _Channel:
 class SortingProcess:
     """Implements `Sorting`."""
 
-    def __init__(self, pace: Pace) -> None:
+    def __init__(self, throttle: BulkThrottle) -> None:
         """Raises OSError."""
         self.scratch_bytes = 0
-        self._pace = pace
+        self._throttle = throttle
         own_end, other_end = socket.socketpair()
         with other_end:
             try:
@@ -121,14 +121,14 @@ class SortingProcess:
             except OSError:
                 own_end.close()
                 raise
-        self._channel = _Channel(own_end, pace.stop)
+        self._channel = _Channel(own_end, throttle.stop)
 
     def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
         self._send((asdict(THRESHOLDS), tree, start))
         while isinstance(message := self._receive(), _Progress):
             work.advance(message.further_bytes)
             self.scratch_bytes = message.scratch_bytes
-            self._pace.pause()
+            self._throttle.pause()
             self._send(None)
         return int(message)
 
@@ -210,7 +210,7 @@ def _sort(channel: _Channel) -> None:
     thresholds, tree, start = channel.receive()
     for name, value in thresholds.items():
         setattr(THRESHOLDS, name, value)
-    with closing(SortedRecords(Pace(threading.Event(), shares_interpreter=False))) as records:
+    with closing(SortedRecords(BulkThrottle(threading.Event(), core_share=1.0))) as records:
         work = _ReportedWork(channel, records)
         size_bytes = records.read(tree, start, work)
         work.report()

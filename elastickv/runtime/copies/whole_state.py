@@ -18,7 +18,6 @@ from elastickv.runtime.copies.encoded import Encoded, encode
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.sorted_records import SortedRecords, Sorting
 from elastickv.runtime.copies.sorting_process import SortingProcess
-from elastickv.storage.io.bulk import Pace
 from elastickv.storage.io.durable import disk_faults
 from elastickv.thresholds import THRESHOLDS
 
@@ -36,7 +35,7 @@ class WholeState:
         self._work = work
         self._step = step
         self._may_sort = may_sort
-        self._pace = Pace(state.stop)
+        self._throttle = state.throttle
         self._lock = threading.Lock()
         self._scan: Iterator[list[Pair]] | None = None
         self._sorting: Sorting | None = None
@@ -44,7 +43,6 @@ class WholeState:
         self._sorted: Iterator[Encoded] | None = None
         self._next_key = b""
         self._returned_bytes = 0
-        state.pauses = 0  # `_pace` makes them
 
     @property
     def scratch_bytes(self) -> int:
@@ -52,21 +50,23 @@ class WholeState:
 
     def rest(self, seconds: float) -> None:
         """Leave the disk and the processor to the clients for this time. May also be called on the event loop."""
-        self._pace.rest_seconds = seconds
+        self._throttle.rest_seconds = seconds
 
     def steps(self) -> Iterator[Encoded]:
         """Yield the records, some at a time. The first step takes long if they must be sorted. Call this after
         `on_disk`."""
         self._state.read_log()  # before the log is truncated
         with disk_faults("to read the state"):
-            is_cold = self._may_sort and self._state.flushed.cold_percent(self._pace) >= THRESHOLDS.cold_state_percent
+            is_cold = (
+                self._may_sort and self._state.flushed.cold_percent(self._throttle) >= THRESHOLDS.cold_state_percent
+            )
         if is_cold:
             self.sort_the_rest()
         yield from iter(self._next_step, None)
 
     def _next_step(self) -> Encoded | None:
         with self._lock, disk_faults("to read a temporary file"):
-            self._pace.pause()
+            self._throttle.pause()
             step = self._next_sorted(self._sorting) if self._sorting and self._has_read_all else self._next_scanned()
             if step is not None:
                 self._returned_bytes += step.record_bytes
@@ -93,7 +93,7 @@ class WholeState:
         """Read the records that have not been returned yet, and end the transaction."""
         snapshot, self.has_begun_to_sort = self._state.flushed, True
         with self._lock, disk_faults("to sort the records in a temporary file"):
-            self._pace.pause()
+            self._throttle.pause()
             if self._sorting is not None or not snapshot.has_file_order():
                 return
             if self._next_key:
@@ -111,10 +111,10 @@ class WholeState:
         if used_bytes >= THRESHOLDS.sorting_process_bytes:
             reached("a child process sorts the records")
             try:
-                return SortingProcess(self._pace)
+                return SortingProcess(self._throttle)
             except OSError as error:
                 _log.warning("the node sorts the records itself, because it cannot start a process: %s", error)
-        return SortedRecords(self._pace)
+        return SortedRecords(self._throttle)
 
     def close(self) -> None:
         self._state.stop.set()

@@ -7,6 +7,7 @@ erasing          removes the records of deleted ranges between flushes
 truncation       decides up to which entry the log is truncated
 space            measures the free space
 reserve          decides what the node gives up when the space runs out
+growth           bounds what the readers of an old state add to its file
 faults           notices a disk that completes no writes
 old_records      gives checksums to the records of older releases
 defragmentation  returns free pages to the file system

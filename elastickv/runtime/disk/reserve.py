@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import logging
 from contextlib import suppress
-from enum import Enum
 from typing import Final
 
 from elastickv.errors import Fault, KvError
@@ -32,26 +31,12 @@ from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.io.durable import shows_broken_disk
-from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
-_GROWTH_BYTES: Final = 1 << 20
-"""A reader of an old state does no harm while the file of the state has grown by less than this."""
-_SCRATCH_RESERVES: Final = 3
-"""A scratch file must leave this many times the reserve free, so that it does not make the space scarce."""
 _LAST_BYTES: Final = 8 << 20
 """A file system may refuse writes while it still reports this many bytes as free."""
 _MAX_HALVINGS: Final = 8
-
-
-class Reader(Enum):
-    """A kind of reader of an old state. The value is the multiple of the reserve that must stay free while it reads."""
-
-    COPY = 2.0
-    """A backup, an RDB file or a comparison. It can be repeated later, or at another node."""
-    SNAPSHOT = 1.25
-    """A snapshot, without which a member cannot catch up, and which only the leader can send."""
 
 
 class Reserve:
@@ -178,55 +163,6 @@ class Reserve:
             self._set_problem(self.problem)
 
     # readers of an old state
-
-    def size_of_state(self) -> int:
-        """Return the present size of the file of the state, or its last known size while it cannot be measured."""
-        with suppress(OSError):
-            if not self._replica.paused:
-                return self._replica.engine.size_bytes()
-        return self.state_bytes
-
-    def has_grown(self, size_before: int) -> bool:
-        replica = self._replica
-        try:
-            return not replica.paused and replica.engine.size_bytes() > size_before + _GROWTH_BYTES
-        except OSError:
-            return True
-
-    def has_grown_much(self, size_before: int) -> bool:
-        """Whether a reader should move what it still needs to a scratch file, and let the state reuse its pages."""
-        allowed = max(THRESHOLDS.reader_growth_bytes, size_before * THRESHOLDS.reader_growth_percent // 100)
-        return self.size_of_state() > size_before + allowed
-
-    def has_room_for_scratch(self, size_bytes: int) -> bool:
-        """Whether a scratch file of this size fits beside the state, with a quarter more for the writes meanwhile."""
-        try:
-            room = unallocated(self._replica)
-        except OSError:
-            return False
-        return not self.scarce and room.free - size_bytes * 5 // 4 >= _SCRATCH_RESERVES * room.reserve
-
-    def has_room_to_sort(self) -> bool:
-        return self.has_room_for_scratch(self.state_bytes - self.reclaimable_bytes)
-
-    def why_reader_must_end(self, reader: Reader, size_before: int, scratch_bytes: int = 0) -> str:
-        """Return a description of the lacking space if a reader must end; empty if it may go on. `size_before` is the
-        size of the state when the reader began, and `scratch_bytes` that of the reader's scratch file.
-
-        The pages that a reader holds cannot be used again, so the file grows by all that is written meanwhile.
-        `measure` counts these pages as free, so only the space outside of the file shows the shortage."""
-        if not scratch_bytes and not self.has_grown(size_before):
-            return ""
-        try:
-            room = unallocated(self._replica)
-        except OSError as error:
-            return f"the free space cannot be determined: {error}"
-        short = room.free < reader.value * room.reserve or (reader is Reader.COPY and self.scarce)
-        return str(room) if short else ""
-
-    def needs_space(self, size_before: int) -> bool:
-        """Whether a backup, an RDB file or a comparison must end."""
-        return bool(self.why_reader_must_end(Reader.COPY, size_before))
 
     def after_commit(self, batch: WriteBatch) -> None:
         """End the long reads before the next commit, if their pages may have made the file grow into the reserve."""

@@ -25,7 +25,7 @@ PAGE_BYTES = 4096
 
 
 @dataclass(frozen=True, slots=True)
-class Room:
+class Volume:
     """The space for one part of the data directory, in bytes."""
 
     path: Path
@@ -39,7 +39,7 @@ class Room:
 
 @dataclass(frozen=True, slots=True)
 class DiskSpace:
-    rooms: tuple[Room, ...]
+    rooms: tuple[Volume, ...]
     """The space for the parts of the data directory. The first item is the space for the state."""
     scarce: bool
     """Less than twice the reserve is free, or less than the reserve for the log."""
@@ -55,7 +55,7 @@ class DiskSpace:
     """How many bytes may wait for a flush while the space is `scarce`. They take space in the log, and then new pages
     in the state, because LMDB never overwrites a page that is in use."""
 
-    log_room: Room
+    log_room: Volume
     """The space for the log. On a shared file system, it may be more or less than that for the state."""
     reusable_bytes: int = 0
     """The free pages that count as space for the state."""
@@ -91,7 +91,7 @@ class DiskSpace:
         return all(room.free >= room.reserve + room.reserve // 4 for room in self.rooms)
 
     @property
-    def tightest(self) -> Room:
+    def tightest(self) -> Volume:
         """The room that has less than its reserve, or else the smallest free share of its file system."""
         return min(self.rooms, key=lambda room: (room.free >= room.reserve, room.free / max(room.total, 1)))
 
@@ -101,13 +101,13 @@ def reserve_of(setting: int, total: int) -> int:
     return min(setting, total // 4)
 
 
-def unallocated(replica: Replica) -> Room:
+def unallocated(replica: Replica) -> Volume:
     """Return the space outside of all files on the file system of the state. Raises OSError."""
     directory = replica.data_dir
     free, total = directory.space_of(directory.state_dir)
     free += allocated_ahead(directory.state_dir)
     reserve = reserve_of(replica.settings.disk_reserve_bytes, total)
-    return Room(directory.file_system_of(directory.state_dir), free, total, reserve)
+    return Volume(directory.file_system_of(directory.state_dir), free, total, reserve)
 
 
 def snapshot_reserve(directory: DataDirectory, setting: int) -> int:
@@ -135,8 +135,8 @@ def measure(replica: Replica, fitting_bytes: int | None = None) -> DiskSpace:
     free[state_disk] += ahead
     free[log_disk] += allocated_ahead(log_dir)
 
-    def room(disk: Path, further: int) -> Room:
-        return Room(
+    def room(disk: Path, further: int) -> Volume:
+        return Volume(
             disk, free[disk] + further, total[disk], reserve_of(replica.settings.disk_reserve_bytes, total[disk])
         )
 
@@ -165,7 +165,7 @@ def measure(replica: Replica, fitting_bytes: int | None = None) -> DiskSpace:
     is_locked = is_lacking and outside.free + unused - unflushed >= 2 * outside.reserve
     if directory.path not in (state_disk, log_disk):
         disk = directory.path
-        rooms.append(Room(disk, free[disk], total[disk], min(state_room.reserve, _SMALL_FILES_BYTES)))
+        rooms.append(Volume(disk, free[disk], total[disk], min(state_room.reserve, _SMALL_FILES_BYTES)))
     pages_are_wasted = not in_place or (log_disk == state_disk and log_room.free < log_room.reserve // 2)
     worth_compacting = pages_are_wasted and unused > max(used, state_room.reserve // 4) and 2 * used < free[state_disk]
     only_deletions_fit = log_lacks_room or state_room.free < state_room.reserve // _LOG_SHARE

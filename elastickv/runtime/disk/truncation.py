@@ -24,8 +24,8 @@ from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
-MOST_BYTES = 4 << 30
-MOST_ENTRIES = 2_000_000
+MAX_KEPT_BYTES = 4 << 30
+MAX_KEPT_ENTRIES = 2_000_000
 """The limits for what is kept for absent members and archives, because a node reads the whole log when it starts."""
 ARCHIVE_SHARE = 0.1
 """The log keeps entries for an archive while it has at most this share of its disk."""
@@ -60,7 +60,7 @@ class Truncation:
             settings.least_log_retain_bytes if settings.log_retain_bytes is None else settings.log_retain_bytes,
         )
         """What stays in the log even if no member needs it, unless the disk space is scarce."""
-        self.most = Amount(MOST_ENTRIES, MOST_BYTES)
+        self.most = Amount(MAX_KEPT_ENTRIES, MAX_KEPT_BYTES)
         """What stays in the log for a member that lacks it."""
         self._space: DiskSpace | None = None
 
@@ -70,9 +70,9 @@ class Truncation:
         entries, size_bytes = replica.settings.log_retain, replica.settings.log_retain_bytes
         self._space = space
         self.most = Amount(
-            MOST_ENTRIES if entries is None else min(entries, MOST_ENTRIES),
+            MAX_KEPT_ENTRIES if entries is None else min(entries, MAX_KEPT_ENTRIES),
             min(
-                MOST_BYTES if size_bytes is None else min(size_bytes, MOST_BYTES),
+                MAX_KEPT_BYTES if size_bytes is None else min(size_bytes, MAX_KEPT_BYTES),
                 replica.engine.used_bytes() // _STATE_SHARE,
                 0 if space.scarce else max(space.spare_for_log + replica.log.used_bytes(), 0) // _DISK_SHARE,
             ),
@@ -169,8 +169,8 @@ class Truncation:
         if not needed:
             return index
         disk_bytes = replica.data_dir.space_of(replica.data_dir.log_dir)[1]
-        too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, MOST_BYTES)
-        if not (self._reserve.scarce or too_large or log.last_index() - min(needed) > MOST_ENTRIES):
+        too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, MAX_KEPT_BYTES)
+        if not (self._reserve.scarce or too_large or log.last_index() - min(needed) > MAX_KEPT_ENTRIES):
             return min(needed) - 1
         _log.warning(
             "the log entries from %d on are no longer kept for the archive: they need too much space", min(needed)

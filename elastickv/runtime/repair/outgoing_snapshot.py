@@ -19,7 +19,7 @@ from elastickv.formats import Since
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.raft.types import SnapshotMeta
-from elastickv.storage.io.bulk import Pace, Place, Scratch
+from elastickv.storage.io.bulk import BulkThrottle, Place, Scratch
 from elastickv.storage.snapshot_file import MANIFEST, Snapshot, SnapshotPart, encode_manifest
 from elastickv.storage.state.copy import BLOCK_BYTES
 from elastickv.storage.state.environment import DATA_FILE
@@ -53,7 +53,7 @@ class OutgoingSnapshot:
         if self._copy.is_in_file_order:
             self._records.close()
         self._lock = threading.Lock()
-        self._scratch = Scratch(engine.directory, Pace(threading.Event()))
+        self._scratch = Scratch(engine.directory, BulkThrottle(threading.Event()))
         self._set_aside: dict[int, Place] = {}
         """The blocks in the scratch file, by their numbers."""
 

@@ -2,9 +2,8 @@
 
 A snapshot is a compact copy of the engine at one applied index. It is only taken when a follower needs it, because a
 restart uses the engine itself. It is read from the engine while it is sent (`outgoing_snapshot`). Meanwhile the file of
-the state grows by what is written. Before it has grown much, the rest of the snapshot is set aside in a scratch file.
-Without room for that, a transfer is ended when it stalls. It is always ended before it uses the reserve.
-Transfers that have failed are repeated after longer and longer pauses.
+the state grows (`disk.growth`). A transfer that cannot be set aside is ended when it stalls. Transfers that have failed
+are repeated after longer and longer pauses.
 
 To install a snapshot, the group pauses, waits for the flusher, replaces the state atomically and restarts the log after
 the snapshot. `Replica` completes this after a crash.
@@ -28,7 +27,8 @@ from elastickv.process.retrying import pause_after
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk.flushing import Flusher
-from elastickv.runtime.disk.reserve import Reader, Reserve
+from elastickv.runtime.disk.growth import Growth, Reader
+from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
@@ -77,8 +77,7 @@ class _Taken:
     """A snapshot that has not been sent completely."""
 
     snapshot: OutgoingSnapshot
-    state_bytes: int
-    """The size of the state when the snapshot was taken."""
+    growth: Growth
     taken_at: float
     closed: bool = False
     setting_aside: asyncio.Future[bool] | None = None
@@ -88,6 +87,15 @@ class _Taken:
     def holds_pages(self) -> bool:
         """Whether the state goes on growing because of this snapshot."""
         return self.setting_aside is None or (self.setting_aside.done() and not self.setting_aside.result())
+
+    @property
+    def should_set_aside(self) -> bool:
+        """While the receiver only checks the records, any growth is a reason."""
+        size_bytes, growth = self.snapshot.bytes_to_set_aside, self.growth
+        if not size_bytes or self.setting_aside is not None:
+            return False
+        is_sent = self.snapshot.work.progress().step == "checking"
+        return (growth.is_large or (is_sent and growth.is_noticeable)) and growth.can_set_aside(size_bytes)
 
     @property
     def idle_seconds(self) -> float:
@@ -152,7 +160,7 @@ class Snapshots:
         for taken in self._sending.values():
             if not taken.closed and (reason := self._reason_to_end(taken)):
                 self._close(taken, reason)
-            elif not taken.closed and self._should_set_aside(taken):
+            elif not taken.closed and taken.should_set_aside:
                 taken.setting_aside = self._replica.loop.run_in_executor(None, taken.snapshot.set_aside)
         if self._delivered:
             seconds = 0 if self._reserve.problem else _KEEP_SECONDS  # the kept entries would use up the reserve
@@ -162,28 +170,18 @@ class Snapshots:
             self._keep_entries()
 
     def _reason_to_end(self, taken: _Taken) -> str:
-        replica, reserve = self._replica, self._reserve
+        replica = self._replica
         if replica.node.role is not Role.LEADER or replica.paused or replica.damage:
             return f"{replica.settings.node_id} is no longer the leader"
-        if lack := reserve.why_reader_must_end(Reader.SNAPSHOT, taken.state_bytes, taken.snapshot.scratch_bytes):
+        if lack := taken.growth.lack(taken.snapshot.scratch_bytes):
             self._outgrown = True
             return f"the writes during the transfer need more space than the leader has: {lack}"
         is_harmful = taken.holds_pages and taken.idle_seconds > _STALL_SECONDS
-        if is_harmful and reserve.has_grown_much(taken.state_bytes) and not self._should_set_aside(taken):
+        if is_harmful and taken.growth.is_large and not taken.should_set_aside:
             return f"the member has taken nothing of it for {_STALL_SECONDS:g} s"
         if taken.idle_seconds > _KEEP_SECONDS and self._truncation.is_too_long_after(taken.snapshot.meta.index):
             return f"the member has taken nothing of it for {_KEEP_SECONDS:g} s, and the log after it is too long"
         return ""
-
-    def _should_set_aside(self, taken: _Taken) -> bool:
-        """Whether the rest of a snapshot should move to a scratch file: if the state has grown much, or if it grows at
-        all while the receiver only checks the records."""
-        reserve, size_bytes = self._reserve, taken.snapshot.bytes_to_set_aside
-        if not size_bytes or taken.setting_aside is not None:
-            return False
-        is_sent = taken.snapshot.work.progress().step == "checking"
-        has_grown = reserve.has_grown_much(taken.state_bytes) or (is_sent and reserve.has_grown(taken.state_bytes))
-        return has_grown and reserve.has_room_for_scratch(size_bytes)
 
     def _close(self, taken: _Taken, reason: str = "the snapshot is no longer needed") -> None:
         taken.snapshot.work.end()
@@ -284,11 +282,10 @@ class Snapshots:
         await self._flushing.flush()
         async with self._flushing.held():
             self._withdraw()
-            size = replica.engine.size_bytes()
             self._taken_count += 1
             name = f"{replica.data_dir.instance}-{replica.node.term}-{self._taken_count}"
             snapshot = OutgoingSnapshot(replica.engine, replica.data_dir.cluster_id, name)
-            self._offer(_Taken(snapshot, size, replica.clock.monotonic()))
+            self._offer(_Taken(snapshot, Growth(replica, self._reserve, Reader.SNAPSHOT), replica.clock.monotonic()))
         meta = self.meta = snapshot.meta
         _log.info("created a snapshot", extra={"index": meta.index, "term": meta.term})
 

@@ -29,7 +29,7 @@ from elastickv.thresholds import THRESHOLDS
 _ALIGNMENT: Final = 4096
 _UNSYNCED_BYTES: Final = 2 << 20
 """A sync of the Raft log may have to wait for all that the disk has not written yet."""
-_DISK_SHARE: Final = 0.8
+USUAL_CORE_SHARE: Final = 0.5
 _SHORTEST_PAUSE_SECONDS: Final = 0.001
 _CREDIT_SECONDS: Final = 0.02
 """So much of a wait for something else, such as the interpreter lock, counts for later pauses."""
@@ -45,15 +45,16 @@ class Stopped(KvError):
         super().__init__(Fault.SHUTTING_DOWN, "reading the state was stopped")
 
 
-class Pace:
-    """Makes a thread pause, so that it uses at most four fifths of the disk's time, and half of the interpreter's."""
+class BulkThrottle:
+    """Makes a thread pause, so that it uses at most these shares of the time of a core and of the disk."""
 
-    def __init__(self, stop: threading.Event, *, shares_interpreter: bool = True) -> None:
+    def __init__(self, stop: threading.Event, core_share: float = USUAL_CORE_SHARE, disk_share: float = 0.8) -> None:
         self.stop = stop
         """Setting this, on any thread, makes `pause` raise Stopped."""
         self.rest_seconds = 0.0
         """Setting this, on any thread, makes the next `pause` so much longer."""
-        self._processor_factor = 2 if shares_interpreter else 0
+        self.core_share = core_share
+        self._disk_share = disk_share
         self._has_ended = False
         self._disk_seconds = 0.0
         self._began = time.perf_counter()
@@ -75,7 +76,7 @@ class Pace:
             if self.stop.wait(seconds):
                 raise Stopped
         processor_seconds = time.thread_time() - self._processor_began if self._thread == threading.get_ident() else 0
-        due = max(self._disk_seconds / _DISK_SHARE, self._processor_factor * processor_seconds)
+        due = max(self._disk_seconds / self._disk_share, processor_seconds / self.core_share)
         if due < _SHORTEST_PAUSE_SECONDS:
             return
         if (seconds := due - (time.perf_counter() - self._began)) > 0 and self.stop.wait(seconds):
@@ -88,8 +89,8 @@ class Pace:
 class BulkReader:
     """Reads a file on one thread at a time. The methods raise OSError and Stopped."""
 
-    def __init__(self, path: Path, pace: Pace) -> None:
-        self.pace = pace
+    def __init__(self, path: Path, throttle: BulkThrottle) -> None:
+        self.throttle = throttle
         self._file = path.open("rb", buffering=0)
         system_calls.advise(self._file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
         self._cache = CachedFile(path)
@@ -124,12 +125,12 @@ class BulkReader:
         return b"".join([self._request(at, min(step, end - at)) for at in range(offset, end, step)])
 
     def _request(self, offset: int, size: int) -> bytes:
-        self.pace.pause()
+        self.throttle.pause()
         if self._is_cached(offset, size):
             return os.pread(self._file.fileno(), size, offset)
         began = time.perf_counter()
         data = self._read_directly(offset, size) or os.pread(self._file.fileno(), size, offset)
-        self.pace.used_disk(began)
+        self.throttle.used_disk(began)
         return data
 
     def _read_directly(self, offset: int, size: int) -> bytes:
@@ -185,17 +186,17 @@ class Scratch:
     """Blocks that do not fit in memory. The file is created with the first block, and has no name, so a crash leaves
     nothing behind. The methods raise OSError and Stopped."""
 
-    def __init__(self, directory: Path, pace: Pace) -> None:
+    def __init__(self, directory: Path, throttle: BulkThrottle) -> None:
         self.size_bytes = 0
         self._directory = directory
-        self._pace = pace
+        self._throttle = throttle
         self._descriptor = -1
         self._synced_bytes = self._reads = 0
         self._reading_thread = ThreadPoolExecutor(1, "scratch")
         self._ahead: dict[Place, Future[bytes]] = {}
 
     def append(self, block: bytes) -> Place:
-        self._pace.pause()
+        self._throttle.pause()
         if self._descriptor < 0:
             with tempfile.TemporaryFile(dir=self._directory, suffix=".draft") as file:
                 self._descriptor = os.dup(file.fileno())
@@ -208,7 +209,7 @@ class Scratch:
         if self.size_bytes - self._synced_bytes >= _UNSYNCED_BYTES:
             began = time.perf_counter()
             os.fdatasync(self._descriptor)
-            self._pace.used_disk(began)
+            self._throttle.used_disk(began)
             system_calls.advise(self._descriptor, self._synced_bytes, 0, os.POSIX_FADV_DONTNEED)
             self._synced_bytes = self.size_bytes
         return place
@@ -219,13 +220,13 @@ class Scratch:
             self._ahead[place] = self._reading_thread.submit(self._load, place)
 
     def read(self, place: Place) -> bytes:
-        self._pace.pause()
+        self._throttle.pause()
         return self._ahead.pop(place).result() if place in self._ahead else self._load(place)
 
     def _load(self, place: Place) -> bytes:
         began = time.perf_counter()
         block = os.pread(self._descriptor, place.size, place.offset)
-        self._pace.used_disk(began)
+        self._throttle.used_disk(began)
         self._reads += 1
         if self._synced_bytes and not self._reads % _READS_BETWEEN_EVICTIONS:
             system_calls.advise(self._descriptor, 0, self._synced_bytes, os.POSIX_FADV_DONTNEED)

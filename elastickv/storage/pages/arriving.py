@@ -8,7 +8,7 @@ from pathlib import Path
 
 from elastickv.storage.checksums import ALL_KEYS
 from elastickv.storage.codec import Corruption
-from elastickv.storage.io.bulk import Pace, Scratch
+from elastickv.storage.io.bulk import BulkThrottle, Scratch
 from elastickv.storage.pages.checking import APPLIED_KEY
 from elastickv.storage.pages.file_order import CheckedLeaves, PageList, read_leaf
 from elastickv.storage.pages.layout import LEAF, MALFORMED, OVERFLOW, kind_of, newest_meta, overflow_pages
@@ -18,7 +18,7 @@ class ArrivingFile:
     """This only saves work: a leaf that is missed here, or seems wrong, is read from the disk and judged then."""
 
     def __init__(self, scratch_directory: Path) -> None:
-        self._scratch = Scratch(scratch_directory, Pace(threading.Event()))
+        self._scratch = Scratch(scratch_directory, BulkThrottle(threading.Event()))
         self.checked = CheckedLeaves(PageList(self._scratch), PageList(self._scratch))
         self._offset = 0
         """Where the next data must begin; -1 after a gap or an error, when the pages can no longer be told apart."""

@@ -13,7 +13,7 @@ from elastickv.storage.checksums import NO_KEYS, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.deleted_ranges import split_deleted
 from elastickv.storage.engine import Applied
-from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.io.bulk import BulkReader, BulkThrottle
 from elastickv.storage.pages.file_order import CheckedLeaves, FileOrder
 from elastickv.storage.pages.layout import (
     DATABASE_BYTES,
@@ -73,7 +73,7 @@ def check(
 
 def check_compact_file(file: Path, stop: threading.Event, work: Work, known: CheckedLeaves | None = None) -> Applied:
     """Like `check`, for a file that `CompactPages` has produced, and that LMDB has not opened yet."""
-    with closing(BulkReader(file, Pace(stop))) as reader:
+    with closing(BulkReader(file, BulkThrottle(stop))) as reader:
         with parsing():
             page_bytes = newest_meta(reader.read).page_bytes
             metas = reader.read(0, 2 * page_bytes)

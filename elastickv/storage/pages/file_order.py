@@ -113,7 +113,7 @@ class FileOrder:
     def records(self, scratch_directory: Path, known: CheckedLeaves | None = None) -> Iterator[list[Pair]]:
         """Yield all keys and values, some at a time, but not those in `known` leaves. Raises Corruption, OSError and
         Stopped."""
-        scratch = Scratch(scratch_directory, self._reader.pace)
+        scratch = Scratch(scratch_directory, self._reader.throttle)
         try:
             yield from self._read(PageList(scratch), known or CheckedLeaves(PageList(scratch), PageList(scratch)))
         except MALFORMED as error:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Work
 from elastickv.storage.deleted_ranges import DeletedRanges, Range
-from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.io.bulk import BulkReader, BulkThrottle
 from elastickv.storage.pages.file_order import FileOrder, Pair
 from elastickv.storage.pages.layout import Database
 
@@ -28,9 +28,9 @@ class TreeInFile(NamedTuple):
     def used_bytes(self) -> int:
         return self.page_bytes * self.database.pages
 
-    def records(self, pace: Pace, work: Work) -> Generator[list[Pair], None, None]:
+    def records(self, throttle: BulkThrottle, work: Work) -> Generator[list[Pair], None, None]:
         """See `FileOrder.records`. Also raises KvError if the file has been replaced."""
-        with closing(BulkReader(self.file, pace)) as reader:
+        with closing(BulkReader(self.file, throttle)) as reader:
             if reader.inode() != self.inode:
                 raise KvError(Fault.OVERLOAD, "the database is being replaced; repeat the request")
             deleted = DeletedRanges(self.deleted)

@@ -56,7 +56,7 @@ class LmdbCopy:
         self._transaction_id = self._transaction.id()
         record = self._transaction.get(lmdb_file.DATA)
         is_foreign = record is None or len(record) != DATABASE_BYTES
-        self._piped = PipedCopy(environment, self._transaction, reader.pace) if is_foreign else None
+        self._piped = PipedCopy(environment, self._transaction, reader.throttle) if is_foreign else None
         self._pages: CompactPages | None = None
         self._damage = damage
         self._closed = closed
@@ -111,8 +111,8 @@ class LmdbCopy:
     def _reading(self, stop: threading.Event) -> Iterator[None]:
         try:
             with self._lock:
-                self._reader.pace.stop = stop
-                self._reader.pace.pause()
+                self._reader.throttle.stop = stop
+                self._reader.throttle.pause()
                 yield
         except Stopped:
             raise KvError(Fault.OVERLOAD, self._why_closed or "the copy of the state was stopped") from None
@@ -122,7 +122,7 @@ class LmdbCopy:
     def close(self, why: str = "the copy of the state is closed") -> None:
         """End the transaction. `why` is the message of later reads."""
         self._why_closed = self._why_closed or why
-        self._reader.pace.end()  # a check has the lock for as long as it runs
+        self._reader.throttle.end()  # a check has the lock for as long as it runs
         with self._lock:
             if self._piped is not None:
                 self._piped.close()

@@ -35,7 +35,7 @@ from elastickv.files import sync_path
 from elastickv.process import system_calls
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
-from elastickv.storage.io.bulk import BulkReader, Pace
+from elastickv.storage.io.bulk import BulkReader, BulkThrottle
 from elastickv.storage.io.durable import (
     DISK_ERRORS,
     disk_error,
@@ -200,9 +200,9 @@ class LmdbEnvironment:
         file = self._cached_file
         return "" if file is None else file.warning
 
-    def bulk_reader(self, pace: Pace) -> BulkReader:
+    def bulk_reader(self, throttle: BulkThrottle) -> BulkReader:
         """Open the file of the present environment. Raises OSError, and KvError if it has been replaced."""
-        reader = BulkReader(self.directory / DATA_FILE, pace)
+        reader = BulkReader(self.directory / DATA_FILE, throttle)
         if reader.inode() != self.inode:
             reader.close()
             raise KvError(Fault.OVERLOAD, "the database is being replaced; repeat the request")
@@ -212,7 +212,7 @@ class LmdbEnvironment:
         """Return a compact copy of the latest state. It ends when the environment is closed or replaced."""
         with self._replacing, disk_faults("to read the database"), ExitStack() as stack:
             self._ensure_open()
-            reader = stack.enter_context(closing(self.bulk_reader(Pace(threading.Event()))))
+            reader = stack.enter_context(closing(self.bulk_reader(BulkThrottle(threading.Event()))))
             try:
                 copy = LmdbCopy(self._environment, reader, self._copies.discard, self.damage)
             except lmdb.Error as error:

@@ -17,7 +17,7 @@ import lmdb
 from elastickv.errors import Fault, KvError
 from elastickv.long_work import Work
 from elastickv.storage.codec import Corruption
-from elastickv.storage.io.bulk import Pace
+from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.pages.layout import DATABASE_BYTES, Database
 from elastickv.storage.pages.read_ahead import WINDOW_BYTES
 from elastickv.storage.pages.tree_in_file import TreeInFile
@@ -118,8 +118,8 @@ class LmdbSnapshot:
 
     # Reading without LMDB, on any thread but the event loop's, and without `in_use`. The methods also raise OSError.
 
-    def cold_percent(self, pace: Pace) -> int:
-        with closing(self._environment.bulk_reader(pace)) as reader:
+    def cold_percent(self, throttle: BulkThrottle) -> int:
+        with closing(self._environment.bulk_reader(throttle)) as reader:
             return reader.cold_percent()
 
     def has_file_order(self) -> bool:

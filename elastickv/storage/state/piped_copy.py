@@ -10,7 +10,7 @@ from typing import Final
 
 import lmdb
 
-from elastickv.storage.io.bulk import Pace
+from elastickv.storage.io.bulk import BulkThrottle
 
 _PIPE_BYTES: Final = 1 << 20
 
@@ -52,10 +52,12 @@ class _Pass:
 
 
 class PipedCopy:
-    def __init__(self, environment: lmdb.Environment, transaction: lmdb.Transaction[bytes], pace: Pace) -> None:
+    def __init__(
+        self, environment: lmdb.Environment, transaction: lmdb.Transaction[bytes], throttle: BulkThrottle
+    ) -> None:
         self._environment = environment
         self._transaction = transaction
-        self._pace = pace
+        self._throttle = throttle
         self._pass: _Pass | None = None
 
     def read(self, offset: int, size: int) -> bytes:
@@ -65,7 +67,7 @@ class PipedCopy:
             self.close()
             self._pass = _Pass(self._environment, self._transaction)
         while gap := offset - self._pass.position:
-            self._pace.pause()
+            self._throttle.pause()
             if not self._pass.read(min(gap, _PIPE_BYTES)):
                 return b""
         return self._pass.read(size)
