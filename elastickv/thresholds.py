@@ -19,7 +19,7 @@ class Thresholds:
 
     slice_ns: int = _threshold(4_000_000, least=0)
     """How long a job, or the commands of one client, may run before the other work of the node continues."""
-    steps_between_pauses: int = _threshold(64, least=1)
+    units_between_pauses: int = _threshold(64, least=1)
     """After this many reads and writes, a request checks whether its slice is over."""
     turn_ns: int = _threshold(16_000_000, least=0)
     """How long all clients together may take before the event loop runs its timers and reads from the other nodes."""
@@ -28,14 +28,14 @@ class Thresholds:
     gather_ns: int = _threshold(250_000, least=0)
     """How long replies may wait for those to other clients, so that they are sent together."""
     many_elements: int = _threshold(4096, least=0)
-    """A command that takes more steps, or more than a slice, starts again as a job. A record or element is a step."""
-    bytes_per_step: int = _threshold(1024, least=1)
-    """The number of bytes that count as one step."""
+    """A command that takes more units, or more than a slice, starts again as a job. A record or element is a unit."""
+    bytes_per_unit: int = _threshold(1024, least=1)
+    """The number of bytes that count as one unit."""
     many_arguments: int = _threshold(1024, least=1)
     """A command with more words is a job. Each of them may change several records."""
     reading_jobs: int = _threshold(2, least=1)
     """How many jobs of an API have a snapshot at the same time."""
-    first_attempt_ns: int = _threshold(20_000_000, least=0)
+    first_place_ns: int = _threshold(20_000_000, least=0)
     """A read that has taken longer gives its snapshot up for a new read, if all places are taken."""
     half_closed_ns: int = _threshold(1_000_000_000, least=10_000_000)
     """A read is cancelled this long after its client has closed its side of the connection. Clients can notice this."""
@@ -130,7 +130,7 @@ class Thresholds:
     fetched_scan_records: int = _threshold(128, least=1)
     """The most records of a scan that are fetched together. A scan begins with `first_window` records."""
     disk_waits: int = _threshold(16, least=1)
-    """A request that was interrupted this often to wait for the disk continues as a job, or waits on the event loop."""
+    """After this many waits for the disk in vain, work becomes a job or reads on the event loop (`kv.disk_waits`)."""
     cold_ns: int = _threshold(10_000_000_000, least=0)
     """For this long after a read has needed the disk, the state does not count as cached."""
 

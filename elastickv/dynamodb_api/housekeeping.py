@@ -2,7 +2,7 @@
 restored tables, and deletes expired items and backups, and old records of streams and versions of items.
 
 Each kind of work is a chore of `kv.background.scheduler`. The steps are short, because other requests wait during a
-step, and end at records that are not in the page cache (`kv.background.atomic_steps`).
+step, and end at records that are not in the page cache (`kv.background.steps`).
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from elastickv.dynamodb_api.items.expiry import Expiry
 from elastickv.dynamodb_api.items.versions import Trim
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.dynamodb_api.tables.tables import Purge
-from elastickv.kv.background import atomic_steps
 from elastickv.kv.background.chores import WHEN_WOKEN, Chore, NoRoom, Space
 from elastickv.kv.background.scheduler import Scheduler, is_temporary
+from elastickv.kv.background.steps import attempt, is_cut_short, limits_of
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.ports import Store
 from elastickv.kv.views.view import View
@@ -78,7 +78,7 @@ class Housekeeping:
         if not self._store.serving:
             return WHEN_WOKEN
         try:
-            return await self._scheduler.execute(partial(atomic_steps.attempt, work=step)) or 0
+            return await self._scheduler.execute(partial(attempt, work=step)) or 0
         except NoRoom:
             return THRESHOLDS.room_retry_ns / 1e9
         except Exception as error:
@@ -123,7 +123,7 @@ class Housekeeping:
     def _trim_streams(self, view: View) -> float:
         deleted = streams.trim(view, THRESHOLDS.housekeeping_records)
         self._streams.report_removed(deleted)
-        return TRIM_SECONDS if deleted < THRESHOLDS.housekeeping_records and not _is_cut_short(view) else 0
+        return TRIM_SECONDS if deleted < THRESHOLDS.housekeeping_records and not is_cut_short(view) else 0
 
     def _trim_versions(self, view: View) -> float:
         is_finished, deleted = self._versions.step(view, THRESHOLDS.housekeeping_records)
@@ -144,14 +144,10 @@ class Housekeeping:
     def _pause_of_search(self, view: View) -> float:
         """Return the pause after a step that has found little to do. Even if the step was cut short, the scheduler must
         not hurry: the search would use up the disk, and writers would run up a debt that no deletion repays."""
-        limits = view.step_limits
+        limits = limits_of(view)
         if limits is None or not limits.is_cut_short:
             return self._idle_seconds
         limits.is_cut_short = False
-        if limits.wanted:
-            view.cold.fetch(view.flushed, limits.wanted, lambda: None, is_own=True)
+        if limits.waits.wanted:
+            limits.waits.start(lambda: None)
         return self._idle_seconds / _SHORT_PAUSE_DIVISOR
-
-
-def _is_cut_short(view: View) -> bool:
-    return view.step_limits is not None and view.step_limits.is_cut_short

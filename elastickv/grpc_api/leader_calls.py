@@ -18,11 +18,11 @@ from google.protobuf.message_factory import GetMessageClass
 from elastickv.errors import Fault, KvError
 from elastickv.formats import needs_finalize
 from elastickv.grpc_api.calls import SMALL_RESPONSE_BYTES, is_forwarded, time_limit
-from elastickv.grpc_api.disk_waits import DiskWaits
+from elastickv.grpc_api.disk_waits import wait_within
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.kv.background.scheduler import Scheduler
-from elastickv.kv.cold.fetching import Span
+from elastickv.kv.disk_waits import DiskWaits
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.long_requests.jobs import NO_MEMORY
 from elastickv.kv.ports import Leader, Store
@@ -111,31 +111,31 @@ class LeaderCalls:
         """Return the function that has the leader execute a request of this method."""
         parse = _parser(method)
 
-        async def execute_later(incoming: IncomingRequest, waits: DiskWaits, wanted: list[bytes | Span]) -> None:
+        async def execute_later(incoming: IncomingRequest, waits: DiskWaits, disk_seconds: float) -> None:
             try:
-                if wanted:
-                    await waits.wait_for(self._store.view, wanted)
+                if waits.wanted:
+                    disk_seconds = await wait_within(waits, disk_seconds)
                 if method.write and self._scheduler.writes_wait:
                     await self._wait_for_turn(self._timeout)
             except KvError as error:
                 incoming.refuse(error)
             else:
-                incoming.continue_later(partial(execute_now, incoming, waits))
+                incoming.continue_later(partial(execute_now, incoming, waits, disk_seconds))
 
         def execute(incoming: IncomingRequest) -> None:
-            waits = _disk_waits(self._timeout, method.write)
+            waits, disk_seconds = DiskWaits(self._store.view), _disk_seconds(self._timeout, method.write)
             if method.write and self._scheduler.writes_wait:
-                self._start(incoming, execute_later(incoming, waits, []))
+                self._start(incoming, execute_later(incoming, waits, disk_seconds))
             else:
-                execute_now(incoming, waits)
+                execute_now(incoming, waits, disk_seconds)
 
-        def execute_now(incoming: IncomingRequest, waits: DiskWaits) -> None:
+        def execute_now(incoming: IncomingRequest, waits: DiskWaits, disk_seconds: float) -> None:
             request = parse(incoming.body)
             try:
-                response = self._store.view.atomically(partial(waits.attempt, lambda view: body(view, request)))
-            except Cold as cold:
+                response = self._store.view.atomically(lambda view: waits.attempt(partial(body, view, request)))
+            except Cold:
                 self._store.view.dependency = None
-                self._start(incoming, execute_later(incoming, waits, cold.wanted))
+                self._start(incoming, execute_later(incoming, waits, disk_seconds))
             except KvError as error:  # the error depends on data that were read, so it waits like a read
                 incoming.fail(error, self._store.settle())
             else:
@@ -166,7 +166,7 @@ class LeaderCalls:
     async def execute_here(self, body: Callable[[View], T], timeout: float, *, write: bool) -> T:
         """Like `Store.execute`, but `body` waits for its turn, and is called again if it has needed the disk."""
         loop, store = asyncio.get_running_loop(), self._store
-        waits = _disk_waits(timeout, write)
+        waits, disk_seconds = DiskWaits(store.view), _disk_seconds(timeout, write)
         while True:
             if write and self._scheduler.writes_wait:
                 timeout = await self._wait_for_turn(timeout)
@@ -176,10 +176,10 @@ class LeaderCalls:
                 timeout = await self._before_write(timeout)
             try:
                 return await store.execute(partial(self._attempt, waits, body), timeout=timeout)
-            except Cold as cold:
-                store.view.dependency, wanted = None, cold.wanted
+            except Cold:
+                store.view.dependency = None
             deadline = loop.time() + timeout
-            await waits.wait_for(store.view, wanted)
+            disk_seconds = await wait_within(waits, disk_seconds)
             timeout = deadline - loop.time()
 
     async def _before_write(self, timeout: float) -> float:
@@ -199,7 +199,7 @@ class LeaderCalls:
 
     def _attempt(self, waits: DiskWaits, body: Callable[[View], T], view: View) -> T:
         try:
-            return waits.attempt(body, view)
+            return waits.attempt(partial(body, view))
         finally:
             self._store.turns.worked_until(view.cold.stopwatch_ns())
 
@@ -296,9 +296,9 @@ class LeaderCalls:
                 task.cancel()
 
 
-def _disk_waits(timeout: float, write: bool) -> DiskWaits:
-    """A write needs half of its time for the commit."""
-    return DiskWaits(timeout / 2 if write else timeout)
+def _disk_seconds(timeout: float, write: bool) -> float:
+    """How long the waits of a call may take together. A write needs half of its time for the commit."""
+    return timeout / 2 if write else timeout
 
 
 def _parser(method: Method) -> Callable[[bytes], Message]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from elastickv.kv.background import atomic_steps
 from elastickv.kv.background.chores import Chore, Space
 from elastickv.kv.background.scheduler import Scheduler
+from elastickv.kv.background.steps import attempt, is_cut_short
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.ports import Store
 from elastickv.kv.raw_kv import transactions
@@ -58,9 +58,9 @@ class RawPurge:
             partial(raw.purge, before_ts=earliest(view.steady_ms - history_ms), limit=self.step),
             partial(transactions.purge, retention_ms=self._retention_ms, limit=self.step),
         )
-        removed = sum(atomic_steps.attempt(view, purge) or 0 for purge in purges)
+        removed = sum(attempt(view, purge) or 0 for purge in purges)
         self._chore.report_removed(removed)
-        if removed >= self.step or (view.step_limits is not None and view.step_limits.is_cut_short):
+        if removed >= self.step or is_cut_short(view):
             return 0
         if room.shortage and not is_cutting:
             return 0 if self._weigh_some(view) else self.idle_seconds
@@ -69,7 +69,7 @@ class RawPurge:
 
     def _weigh_some(self, view: View) -> bool:
         """Return whether there was further history."""
-        weighed = atomic_steps.attempt(view, partial(raw.weigh_history, after=self._weighed_until, limit=self.step))
+        weighed = attempt(view, partial(raw.weigh_history, after=self._weighed_until, limit=self.step))
         if weighed is None:
             return True
         self._weighed_until, size_bytes = weighed

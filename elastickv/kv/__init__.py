@@ -8,5 +8,5 @@ long_requests  requests that run in slices, as jobs
 background     the background work of the leader, such as expiry
 raw_kv         the data of RawKV and TransactionalKV
 
-`ports` has the interfaces through which the APIs reach all this.
+`disk_waits` has the rule for work that meets a cold record. `ports` has the interfaces that the APIs use.
 """

@@ -5,12 +5,16 @@ from collections.abc import Callable
 from elastickv.kv.cold.fetching import Span
 
 
-class TooLong(BaseException):
-    """Interrupts a request that is executed at once and has changed nothing. It starts again as a job (`jobs`)."""
+class Interruption(BaseException):
+    """Ends an attempt that has changed nothing."""
+
+
+class TooLong(Interruption):
+    """The request starts again as a job (`jobs`)."""
 
 
 class Aborted(BaseException):
-    """Unwinds a job. Like TooLong it is not derived from Exception, so that it cannot become the error reply of a
+    """Unwinds a job. Like Interruption it is not derived from Exception, so that it cannot become the error reply of a
     single command."""
 
 
@@ -23,7 +27,7 @@ class NotReady(TooLong):
         self.is_ready = is_ready
 
 
-class Cold(TooLong):
+class Cold(Interruption):
     """The request needs records that are not in the page cache. It starts again when they are fetched."""
 
     def __init__(self, wanted: list[bytes | Span]) -> None:

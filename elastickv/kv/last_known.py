@@ -1,4 +1,4 @@
-"""Figures for monitoring, which must not wait for the disk (`cold.detection`).
+"""Figures for monitoring, which must not wait for the disk (`disk_waits`).
 
 If a figure needs a record that is not in the page cache, its last value stands in. The records are then fetched, and
 the figure is read again in the background, so that the next caller gets a newer value.
@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any, Final, TypeVar
 
 from elastickv.errors import KvError
+from elastickv.kv.disk_waits import DiskWaits
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.views.view import View
 
@@ -19,8 +20,6 @@ T = TypeVar("T")
 
 MAX_AGE_SECONDS: Final = 150.0
 """An older value does not stand in. Monitoring usually asks at least once a minute."""
-_MAX_FETCHES: Final = 256
-"""The limit for reading one figure in the background. The sum over all search indexes needs two for each index."""
 
 
 class LastKnown:
@@ -40,27 +39,26 @@ class LastKnown:
         """Return the result of `read`, or its last result if it needs the disk; None if there is no recent one.
 
         `read` must change nothing, and may be called again later. No reply waits for the writes that it has seen."""
-        self._read(name, read, 0 if name in self._fetching else _MAX_FETCHES)
+        self._read(name, read, DiskWaits(self._view, is_own=True))
         if name not in self._values or self._monotonic() - self._values[name][0] > MAX_AGE_SECONDS:
             return None
         value: T = self._values[name][1]
         return value
 
-    def _read(self, name: str, read: Callable[[], object], fetches_left: int) -> None:
+    def _read(self, name: str, read: Callable[[], object], waits: DiskWaits) -> None:
         view = self._view
         try:
-            value = view.peek(lambda _: view.repeatably(read))
-        except Cold as cold:
-            if fetches_left:
+            value = view.peek(lambda _: waits.attempt(partial(view.repeatably, read)))
+        except Cold:
+            if name not in self._fetching:
                 self._fetching.add(name)
-                again = partial(self._read_again, name, read, fetches_left - 1)
-                view.cold.fetch(view.flushed, cold.wanted, again, is_own=True)
+                waits.start(partial(self._read_again, name, read, waits))
         else:
             self._values[name] = self._monotonic(), value
 
-    def _read_again(self, name: str, read: Callable[[], object], fetches_left: int) -> None:
+    def _read_again(self, name: str, read: Callable[[], object], waits: DiskWaits) -> None:
         self._fetching.remove(name)
-        if self._is_in_job():
+        if self._is_in_job() or waits.is_exhausted:
             return
         with suppress(KvError):  # the state was closed meanwhile
-            self._read(name, read, fetches_left)
+            self._read(name, read, waits)

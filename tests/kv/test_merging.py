@@ -8,6 +8,7 @@ import pytest
 
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.merging import merged
+from elastickv.kv.views.view import Reader
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
 
@@ -155,7 +156,7 @@ def test_a_scan_sees_a_gap_change_while_it_is_suspended() -> None:
 def test_a_walk_over_deleted_keys_offers_pauses() -> None:
     view, pauses = FakeStore().view, []
     view.applied.merge_parts(dict.fromkeys(b"z%05d" % number for number in range(4000)), [])
-    view.pause_with(lambda: pauses.append(None))
+    view.read_as(Reader(lambda: pauses.append(None)))
     assert not list(view.scan(b"z", b""))
     assert len(pauses) >= 6
 

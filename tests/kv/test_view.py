@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer
-from elastickv.kv.views.view import NO_ATTEMPT, WRITE_ATTEMPT, View
+from elastickv.kv.views.view import NO_ATTEMPT, WRITE_ATTEMPT, Reader, View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
@@ -157,11 +157,11 @@ def test_a_full_cache_keeps_its_records_until_it_has_refused_many_others(engine_
 
 def test_a_write_caches_only_the_records_that_most_requests_read(engine_reads):
     view, read = engine_reads
-    view.attempt = WRITE_ATTEMPT
+    view.reader.attempt = WRITE_ATTEMPT
     assert read([1, 1]) == 2
     assert read([2, 2], view.get_often) == 1
-    assert view.attempt == WRITE_ATTEMPT
-    view.attempt = NO_ATTEMPT
+    assert view.reader.attempt == WRITE_ATTEMPT
+    view.reader.attempt = NO_ATTEMPT
     assert read([2]) == 0
 
 
@@ -238,11 +238,11 @@ def test_undo_keeps_the_timestamp_and_the_dependency() -> None:
 def test_reads_and_writes_of_a_long_request_pause() -> None:
     view, _ = new_view()
     pauses: list[None] = []
-    view.pause_with(lambda: pauses.append(None))
-    for _ in range(2 * THRESHOLDS.steps_between_pauses):
+    view.read_as(Reader(lambda: pauses.append(None)))
+    for _ in range(2 * THRESHOLDS.units_between_pauses):
         view.get(b"k")
     assert len(pauses) == 2
-    for _ in range(2 * THRESHOLDS.steps_between_pauses):
+    for _ in range(2 * THRESHOLDS.units_between_pauses):
         view.put(b"k", b"v")
     assert len(pauses) == 4
 
@@ -431,7 +431,7 @@ def test_a_scan_that_can_pause_sorts_many_new_keys_in_steps() -> None:
             view.frozen, view.applied = view.applied, Layer()
             view.applied.puts[b"k:"] = b"new"
 
-    view.pause_with(pause)
+    view.read_as(Reader(pause))
     scan = view.scan(b"k:", b"k;")
     assert next(scan) == (b"k:", b"new")
     assert len(pauses) >= 4

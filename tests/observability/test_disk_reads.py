@@ -40,7 +40,7 @@ async def test_the_metrics_show_a_read_while_it_lasts_and_afterwards(store, disk
 
     disk.evict()
     with disk.held():
-        store.view.cold.fetch(store.view.flushed, [b"first", b"second"], lambda: None)
+        disk.fetcher.start(store.view.flushed, [b"first", b"second"], lambda: None)
         await disk.until_reading(2)
         assert [values()[name] for name in ("cold", "read_waiters", "reads_in_progress", "reads_total")] == [1, 1, 2, 0]
     await eventually(lambda: not values()["read_waiters"])

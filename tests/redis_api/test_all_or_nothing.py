@@ -93,7 +93,7 @@ async def test_a_job_that_is_aborted_inside_of_pfadd_leaves_no_element_in_the_ca
     client.run("PFADD", "h", "first")
     client.run("MULTI")
     client.run("PFADD", "h", *range(40))
-    THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 1
+    THRESHOLDS.slice_ns, THRESHOLDS.units_between_pauses = 0, 1
     client.send("EXEC")
     for _ in range(turns):
         await asyncio.sleep(0)
@@ -143,7 +143,7 @@ async def test_a_former_leader_answers_no_reads_itself_until_its_job_is_discarde
 
 
 async def test_a_job_takes_effect_although_nobody_waits_for_it(client):
-    THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 1
+    THRESHOLDS.slice_ns, THRESHOLDS.units_between_pauses = 0, 1
     client.run("MULTI")
     client.run("INCR", "a")
     job = client.router.execute(client.call, [b"EXEC"]).job

@@ -22,7 +22,7 @@ def format_version(request):
 
 @pytest.fixture(autouse=True)
 def three_keys_are_many():
-    set_thresholds(watched_singly=2, many_arguments=2, slice_ns=0, steps_between_pauses=1)
+    set_thresholds(watched_singly=2, many_arguments=2, slice_ns=0, units_between_pauses=1)
 
 
 @pytest.fixture(params=["n1", "n2"])

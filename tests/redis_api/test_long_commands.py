@@ -29,7 +29,7 @@ RULES = {
 @pytest.fixture(autouse=True)
 def small_steps():
     set_thresholds(step_command_words=STEP_WORDS, step_command_bytes=STEP_BYTES, step_rules=STEP_RULES)
-    set_thresholds(watched_singly=20, many_arguments=20, piece_bytes=1000, slice_ns=0, steps_between_pauses=1)
+    set_thresholds(watched_singly=20, many_arguments=20, piece_bytes=1000, slice_ns=0, units_between_pauses=1)
 
 
 @pytest.fixture

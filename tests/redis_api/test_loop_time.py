@@ -162,7 +162,7 @@ def encoded(words: Words) -> bytes:
 @pytest.fixture(autouse=True)
 def count_few_elements_as_many() -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
-    set_thresholds(many_elements=100, chunk_elements=4, largest_window=32, steps_between_pauses=32)
+    set_thresholds(many_elements=100, chunk_elements=4, largest_window=32, units_between_pauses=32)
     set_thresholds(sorted_at_once=250, step_writes=250, waiting_members=50, whole_reservoir=250, trimmed_singly=250)
     set_thresholds(idle_index_ns=3600 * 10**9, open_block_ns=3600 * 10**9)  # no timer starts a new segment
     gc.disable()

@@ -10,6 +10,7 @@ from unittest import mock
 
 import pytest
 
+from elastickv.kv.views.view import Reader
 from elastickv.process import allocator
 from elastickv.redis_api.acl import lines
 from elastickv.redis_api.codecs.pieces import pieces
@@ -167,7 +168,7 @@ def test_sorting_in_runs_keeps_the_order_of_equal_items(monkeypatch: pytest.Monk
     monkeypatch.setattr(THRESHOLDS, "sorted_at_once", 50)
     rng, view, pauses = random.Random(1), FakeStore().view, []
     items = [(rng.randrange(9), number) for number in range(640)]
-    view.pause_with(lambda: pauses.append(None))
+    view.read_as(Reader(lambda: pauses.append(None)))
     found = paced_sorting.paced_sorted(view, items, itemgetter(0), reverse)
     assert found == sorted(items, key=itemgetter(0), reverse=reverse)
     assert len(pauses) == 20

@@ -12,7 +12,7 @@ from elastickv.errors import KvError
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.replication.executor import Executor
-from elastickv.kv.views.view import View
+from elastickv.kv.views.view import Reader, View
 from elastickv.redis_api.client import pauses
 from elastickv.redis_api.client.relay_service import RemoteClient
 from elastickv.redis_api.execution import dispatch
@@ -74,7 +74,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
                 raise
             while view.depth:
                 view.undo()
-            view.pause_with(None)
+            view.read_as(Reader())
             raise KvError(job.fault.fault) from None
 
     monkeypatch.setattr(Job, "suspend", suspend)

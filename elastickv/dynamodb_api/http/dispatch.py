@@ -38,7 +38,7 @@ from elastickv.dynamodb_api.model.registry import Call, Operation
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.tables.unsupported import unknown_operation
 from elastickv.errors import KvError
-from elastickv.kv.cold.fetching import Span
+from elastickv.kv.disk_waits import DiskWaits
 from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import AccessKey
 from elastickv.observability.durations import Durations
@@ -99,7 +99,7 @@ class Exchange:
         "route",
         "started",
         "ticket",
-        "wanted",
+        "waits",
     )
 
     def __init__(self, request: Request) -> None:
@@ -116,7 +116,7 @@ class Exchange:
         """The response must wait until this ticket is released."""
         self.forwarding = False
         """The request is being forwarded to the leader, or waits until this follower may execute it."""
-        self.wanted: list[bytes | Span] | None = None
+        self.waits: DiskWaits | None = None
         """The records from the disk for which the request was interrupted."""
 
     def finished(self) -> None:

@@ -3,7 +3,7 @@
 DynamoDB writes wait while a job that may write is suspended, and while background work is behind
 (`kv.background.scheduler`). Reads, the other APIs and Raft continue.
 
-A request that needs a record from the disk (`kv.cold.detection`) is undone, and starts again when the record is
+A request that needs a record from the disk (`kv.disk_waits`) is undone, and starts again when the record is
 fetched. So it holds up neither other writers nor the places of reading jobs. Only a long read, and a request that was
 interrupted very often, sleep within their jobs.
 
@@ -22,15 +22,15 @@ from elastickv.dynamodb_api.http.dispatch import UNPARSED, Exchange, Router
 from elastickv.dynamodb_api.model.pacing import PACE, Pace
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.background.scheduler import Scheduler
-from elastickv.kv.cold.fetching import Fetch, PagedState, Span
-from elastickv.kv.interruptions import Cold, TooLong
+from elastickv.kv.cold.fetching import PagedState, Span
+from elastickv.kv.disk_waits import DiskWaits
+from elastickv.kv.interruptions import Cold, Interruption
 from elastickv.kv.long_requests.jobs import NO_MEMORY, Job, Jobs
 from elastickv.kv.ports import Store
 from elastickv.kv.replication.local_reads import LocalReads
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
-from elastickv.thresholds import THRESHOLDS
 
 _FETCH_BYTES: Final = 2048
 _WANTED_BYTES: Final = 256
@@ -86,17 +86,20 @@ class LongRequests:
         token = PACE.set(self._at_once)
         try:
             if view.cold.is_active:
-                return view.repeatably(partial(self._execute_undoably, exchange, parsed, view))
+                return self.waits_of(exchange).attempt(partial(self._execute_undoably, exchange, parsed, view))
             return self.router.execute(exchange, parsed, view)
-        except (TooLong, NotServing) as error:
+        except (Interruption, NotServing) as error:
             if isinstance(error, NotServing) and view.writable:
                 raise  # on a damaged leader the settling fails, too, and the next leader gets the request
-            if isinstance(error, Cold):
-                exchange.wanted = error.wanted
             view.dependency = dependency
             return None
         finally:
             PACE.reset(token)
+
+    def waits_of(self, exchange: Exchange) -> DiskWaits:
+        if exchange.waits is None:
+            exchange.waits = DiskWaits(self.jobs.view, has_job=True)
+        return exchange.waits
 
     def _execute_undoably(self, exchange: Exchange, parsed: dict[str, Any], view: View) -> bytes:
         """Give a layer even to a write of one item, which may meet a cold record after its first change."""
@@ -141,7 +144,7 @@ class LongRequests:
 
     def waits_for_disk(self, caller: Caller) -> bool:
         request = self._begun.get(caller)
-        return request is not None and request.disk_waits > 0
+        return request is not None and request.has_waited
 
     def abandon(self, caller: Caller) -> None:
         """Drop the reads from the disk for a caller that is not waiting any more."""
@@ -165,24 +168,22 @@ class _Postponed:
         self.caller = caller
         self.leading = leading
         self.line = line
-        self.disk_waits = 0
+        self.waits = requests.waits_of(exchange)
+        self.has_waited = False
         self.job: _Request | None = None
-        self._fetch: Fetch | None = None
         self._held_bytes = 0
 
     def proceed(self) -> None:
         """Wait for the records that the request has lacked, or else run it as a job."""
         requests = self.requests
-        wanted, self.exchange.wanted = self.exchange.wanted, None
-        if wanted is None or self.disk_waits >= THRESHOLDS.disk_waits:
+        if not self.waits.wanted:
             self.job = job = _Request(self)
             requests.jobs.add(job)
             return
         reached("a DynamoDB request waits for the disk")
-        self.disk_waits += 1
-        view = requests.jobs.view
-        self._fetch = view.cold.fetch(view.flushed, wanted, self._fetched)
-        self._held_bytes = _FETCH_BYTES + _WANTED_BYTES * len(wanted)
+        self.has_waited = True
+        self._held_bytes = _FETCH_BYTES + _WANTED_BYTES * len(self.waits.wanted)
+        self.waits.start(self._fetched)
         if self.line is None:  # a connection counts the bodies of its own requests
             self._held_bytes += len(self.exchange.request.encoded_body)
         requests.fetching[self] = None
@@ -190,10 +191,9 @@ class _Postponed:
 
     def _stop_fetching(self) -> bool:
         """Return whether the request was waiting for the disk."""
-        fetch, self._fetch, self._held_bytes = self._fetch, None, 0
-        if fetch is None:
+        self._held_bytes = 0
+        if not self.waits.cancel():
             return False
-        self.requests.jobs.view.cold.cancel(fetch)
         del self.requests.fetching[self]
         return True
 
@@ -275,9 +275,9 @@ class _Request(Job):
 
     def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
         postponed = self._postponed
-        if postponed.disk_waits < THRESHOLDS.disk_waits and (self.writes or not (self.slices or postponed.disk_waits)):
+        if not postponed.waits.is_exhausted and (self.writes or not (self.slices or postponed.has_waited)):
             raise Cold(wanted)
-        postponed.disk_waits += 1
+        postponed.has_waited = True
         token = PACE.set(None)  # the callbacks of the fetch inherit the context, and must not pause this job
         try:
             super().wait_for(state, wanted)
@@ -332,7 +332,7 @@ class _Request(Job):
             postponed.leading = True
             postponed.proceed()
         elif isinstance(result, list):
-            self.jobs.view.dependency, self._exchange.wanted = None, result
+            self.jobs.view.dependency, postponed.waits.wanted = None, result
             postponed.proceed()
         else:
             assert isinstance(result, (bytes, Exception))

@@ -16,8 +16,7 @@ from elastickv.dynamodb_api.items import deadlines, items, records
 from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.errors import Fault, KvError
-from elastickv.kv.background import atomic_steps
-from elastickv.kv.background.steps import Step
+from elastickv.kv.background.steps import Step, each
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
@@ -102,7 +101,7 @@ class Expiry:
         start = self._start(table.deadlines, table.deadlines + u64(max(0, now - OLDEST_SECONDS)))
         entries, ended = steps.read_batch(view, start, table.deadlines + u64(now + 1), _most_deletions(table, limit), 1)
         size = done = 0
-        for _, record_bytes in atomic_steps.each(
+        for _, record_bytes in each(
             view,
             [deadlines.item_key(table, entry) for entry, _ in entries],
             lambda engine_key: self._remove_if_expired(view, table, engine_key, view.get(engine_key)),
@@ -123,7 +122,7 @@ class Expiry:
         now = view.now_ms // 1000
         due = [pair for pair in found if now - OLDEST_SECONDS <= deadlines.possible_deadline(table, pair[1]) <= now]
         expired, size, done = self.expired, 0, 0
-        for (engine_key, _), record_bytes in atomic_steps.each(
+        for (engine_key, _), record_bytes in each(
             view,
             due,
             lambda pair: self._remove_if_expired(view, table, *pair),

@@ -8,7 +8,7 @@ indexes, and reads from an index return the present item. The projection of the 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from elastickv._moved import add_former_names
@@ -40,9 +40,10 @@ def keys_read_by_write(table: Table, engine_key: bytes) -> list[bytes]:
     return [engine_key, versions.first_needed(kept, engine_key[len(table.prefix) :])]
 
 
-def expect_writes(view: View, written: list[tuple[Table, bytes]]) -> None:
+def expect_writes(view: View, written: Iterable[tuple[Table, bytes]]) -> None:
     """Announce the tables and engine keys of the items that a request writes (`View.expect`)."""
-    view.expect([key for table, engine_key in written for key in keys_read_by_write(table, engine_key)])
+    if view.cold.is_active:  # compiled, the keys would be computed at once
+        view.expect([key for table, engine_key in written for key in keys_read_by_write(table, engine_key)])
 
 
 def key_of(table: Table, item: Item) -> Key:

@@ -20,8 +20,7 @@ from typing import Final
 
 from elastickv.dynamodb_api.tables import backups, steps
 from elastickv.dynamodb_api.tables.tables import Table, Versions, data_prefix
-from elastickv.kv.background import atomic_steps
-from elastickv.kv.background.steps import Step
+from elastickv.kv.background.steps import Step, attempt
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
@@ -74,7 +73,7 @@ def read_past(
     known = b""
     replaced_later = u64(timestamp + 1)
     step = Step(view)
-    for seen, (position, record) in enumerate(atomic_steps.scan(step, iter(both)), 1):
+    for seen, (position, record) in enumerate(step.at_least_one(iter(both)), 1):
         item = position[:-_STAMP_BYTES]
         size += len(record)
         if item != known and position[-_STAMP_BYTES:] >= replaced_later:
@@ -114,7 +113,7 @@ class Trim:
         """Check up to `limit` versions. Returns whether all are checked, and how many were deleted. After the last one,
         the next step begins again."""
         if not self._left:
-            sources = atomic_steps.attempt(view, _remaining_sources)
+            sources = attempt(view, _remaining_sources)
             if sources is None:
                 return False, 0
             random.shuffle(sources)  # so that every table has its turn, also if the leader changes often
@@ -122,7 +121,7 @@ class Trim:
             self.fed_by = tuple([data_prefix(source.versions_id) for source in sources])
         step, bytes_left, deleted = Step(view), THRESHOLDS.housekeeping_read_bytes, 0
         while self._left:
-            batch = atomic_steps.attempt(view, partial(self._read_batch, limit, bytes_left))
+            batch = attempt(view, partial(self._read_batch, limit, bytes_left))
             if batch is None:
                 return False, deleted
             timestamps, horizon, pairs, ended = batch

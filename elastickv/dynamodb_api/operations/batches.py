@@ -76,8 +76,7 @@ def batch_get_item(call: Call) -> dict[str, Any]:
         for key in block["Keys"]:
             item_checks.check_key(found[name], key)
         projections[name].check_keys(found[name])
-    if call.view.cold.is_active:
-        call.view.expect(item_key(found[name], key) for name, block in blocks.items() for key in block["Keys"])
+    call.view.expect(item_key(found[name], key) for name, block in blocks.items() for key in block["Keys"])
     responses: dict[str, list[Any]] = {}
     unprocessed: dict[str, dict[str, Any]] = {}
     consumed = []
@@ -192,9 +191,8 @@ def batch_write_item(call: Call) -> dict[str, Any]:
     seen: set[bytes] = set()  # of all tables, because a request can have both the name and the ARN of a table
     for name, write_requests in requests.items():
         _check_table(found[name], write_requests, seen)
-    if call.view.cold.is_active:
-        keyed = [(found[name], _item_of(request)) for name in requests for request in requests[name]]
-        expect_writes(call.view, [(table, item_key(table, item)) for table, item in keyed])
+    keyed = ((found[name], _item_of(request)) for name in requests for request in requests[name])
+    expect_writes(call.view, ((table, item_key(table, item)) for table, item in keyed))
     response: dict[str, Any] = {"UnprocessedItems": {}}
     mode = capacity_mode(call.request)
     metrics: dict[str, list[Any]] = {}

@@ -245,8 +245,7 @@ def execute_transaction(call: Call) -> dict[str, Any]:
         with _fetching_together(call, requests):
             return _read(call, reads)
     plans = _each(call, writing, plan)
-    if call.view.cold.is_active:
-        expect_writes(call.view, [(planned.table, planned.engine_key) for planned in plans])
+    expect_writes(call.view, ((planned.table, planned.engine_key) for planned in plans))
     transactions.check_items(call.view, (planned.engine_key for planned in plans))
     if token and transactions.was_executed(call.view, token, digest, call.view.steady_ms):
         return _response(call, [], transactions.repeated_capacity(call.view, token))

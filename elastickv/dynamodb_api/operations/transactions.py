@@ -99,8 +99,7 @@ def transact_get_items(call: Call) -> dict[str, Any]:
         except ValidationException as error:
             raise transactions.cancelled(position, len(gets), error) from None
     engine_keys = [item_key(table, get["Key"]) for get, table in zip(gets, found, strict=True)]
-    if call.view.cold.is_active:
-        call.view.expect(engine_keys)
+    call.view.expect(engine_keys)
     transactions.check_items(call.view, engine_keys)
     stored = [call.view.get(engine_key) for engine_key in engine_keys]
     sizes = [records.size(record) if record is not None else 0 for record in stored]
@@ -302,8 +301,7 @@ def execute(view: View, actions: list[Action]) -> None:
             raise
         except ValidationException as error:
             raise transactions.cancelled(position, len(actions), error) from None
-    if view.cold.is_active:
-        expect_writes(view, [(action.table, item_key(action.table, action.key)) for action in actions])
+    expect_writes(view, ((action.table, item_key(action.table, action.key)) for action in actions))
     transactions.check_items(view, (item_key(action.table, action.key) for action in actions))
     time_limit = TimeLimit(transactions.MAX_SECONDS)
     errors = []

@@ -159,8 +159,7 @@ class SelectPage:
         number, after = self._parse_token(len(ranges))
         page = Page(self.source, self.request, self.statement.paths, self.item_filter, (), shape=row_of)
         reached = [number]
-        if self.source.view.cold.is_active:
-            self.source.view.expect(engine_keys.start for engine_keys in ranges[number + 1 :])
+        self.source.view.expect(engine_keys.start for engine_keys in ranges[number + 1 :])
         # The ranges can contain items that do not meet the key condition. The filter removes them.
         page.read(self._walk(ranges, number, after, reached))
         response: dict[str, Any] = {"Items": page.items}

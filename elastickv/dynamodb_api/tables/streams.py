@@ -224,8 +224,7 @@ def trim(view: View, limit: int) -> int:
     removed = size = 0
     end = horizon(view)
     step, all_streams = Step(view), list(streams_of(view, "", None))
-    if view.cold.is_active:
-        view.expect(stream.prefix for stream in all_streams)
+    view.expect(stream.prefix for stream in all_streams)
     for stream in all_streams:
         if removed and step.is_over():
             break

@@ -3,6 +3,5 @@
 scheduler        runs it, and slows writers down when it falls behind
 chores           one kind of such work, with its backlog
 steps            one step of a chore
-atomic_steps     steps that cannot name the records which they will read
 search_priority  lets a search go before a bulk load
 """

@@ -22,9 +22,9 @@ _NEW_PEAKS: Final = 9
 _WAIT_PER_WRITE: Final = 1.5
 """Writers may wait this many times as long as the write has taken that has caused the debt."""
 _LACK_RETRIES: Final = 3
-"""Work that has not asked for room in the time of so many attempts no longer waits for it."""
+"""Work that has not asked for room in the time of so many retries no longer waits for it."""
 _LASTING_RETRIES: Final = 10
-"""The next flush often makes room, so work is only reported after so many attempts."""
+"""The next flush often makes room, so work is only reported after so many retries."""
 
 
 class Space(Enum):
@@ -79,8 +79,6 @@ class Chore:
         """Since when each step has left more work, by the clock of the event loop."""
         self.stepped_at = 0.0
         self.debt = 0
-        self.last_backlog: float = 0
-        """The last result of `backlog`, which stands in while a new one would need the disk."""
         self.claims: dict[str, Claim] = {}
         """The claims for the present backlog, by the name of the limit."""
         self._lack = ""
@@ -160,7 +158,7 @@ class Chore:
 
     @property
     def lack(self) -> str:
-        """Why the chore has been waiting for room for several attempts; empty if it has not."""
+        """Why the chore has been waiting for room for several retries; empty if it has not."""
         is_lasting = (self._lacked_at - self._lacks_since) * 1e9 >= _LASTING_RETRIES * THRESHOLDS.room_retry_ns
         return self._lack if is_lasting and self.is_lacking else ""
 

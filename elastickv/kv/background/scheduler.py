@@ -32,12 +32,11 @@ from weakref import WeakKeyDictionary
 from elastickv.errors import Fault, KvError
 from elastickv.kv.background.chores import WHEN_WOKEN, Chore, Space
 from elastickv.kv.background.search_priority import ReadPriority
-from elastickv.kv.background.steps import RecentMisses
-from elastickv.kv.cold.fetching import Span
-from elastickv.kv.interruptions import Cold
+from elastickv.kv.background.steps import StepLimits, limits_of
+from elastickv.kv.last_known import LastKnown
 from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.ports import Store
-from elastickv.kv.views.view import StepLimits, View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
 from elastickv.process.tasks import cancel
@@ -103,9 +102,9 @@ class Scheduler:
         """One future for each step that waits for a job or for the log."""
         self._lagging: dict[Chore, None] = {}
         """The chores for which writers run up a debt."""
-        self._unfinished: WeakKeyDictionary[asyncio.Task[Any], list[bytes | Span]] = WeakKeyDictionary()
-        """The tasks whose last step was cut short, with the records that their next step needs from the disk."""
-        self._misses: WeakKeyDictionary[asyncio.Task[Any], RecentMisses] = WeakKeyDictionary()
+        self._unfinished: WeakKeyDictionary[asyncio.Task[Any], StepLimits] = WeakKeyDictionary()
+        """The last step of each task, if it was cut short."""
+        self._backlogs = LastKnown(store.view, lambda: jobs.stopwatch_ns() / 1e9, lambda: jobs.writer is not None)
         self._gate = _Gate(self._update_writes_wait)
         self._precedence = ReadPriority(self._load_changed)
         self.slice_divisor = 1
@@ -139,26 +138,26 @@ class Scheduler:
     async def execute(self, body: Callable[[View], T]) -> T:
         """Like `Store.execute`, for a step (`kv.background.steps`). First wait for the records that the last step of
         this task lacked, and for a turn."""
-        task, view = asyncio.current_task(), self._store.view
+        task = asyncio.current_task()
         assert task is not None
-        if wanted := self._unfinished.pop(task, None):
-            await view.cold.wait_for(view.flushed, wanted, is_own=True)
+        if (last := self._unfinished.get(task)) is not None:
+            await last.waits.wait()
         await self.turn()
         step = partial(self._within_limits, task, body)
         return await self._store.execute(partial(self._without_debt, step) if self._lagging else step)
 
     def _within_limits(self, task: asyncio.Task[Any], body: Callable[[View], T], view: View) -> T:
-        view.step_limits = limits = StepLimits(self._jobs.stopwatch_ns() + THRESHOLDS.background_step_ns)
-        misses = self._misses.pop(task, None) or RecentMisses()
-        limits.may_block = misses.lets_step_block()
+        last = self._unfinished.pop(task, None)
+        limits = StepLimits(view, None if last is None else last.waits)
+        former = view.read_as(limits)
         try:
             result = body(view)
         finally:
-            view.step_limits = None
+            view.reader = former
         if limits.is_cut_short:
-            misses.note(limits.wanted, has_written=bool(view.forming.puts or view.forming.ranges))
-            self._misses[task] = misses
-            self._unfinished[task] = limits.wanted
+            if view.forming.puts or view.forming.ranges or not limits.waits.wanted:
+                limits.waits.note_progress()
+            self._unfinished[task] = limits
             view.cold.notice_faults()
         return result
 
@@ -247,8 +246,8 @@ class Scheduler:
         if any(job.snapshot is not None for job in self._jobs.running):  # it would be ended if the file had to grow
             disk = disk._replace(size_bytes=disk.size_bytes - view.room.free_page_bytes)
         step_bytes = chore.claim(disk, view.room.memory(), size_bytes)
-        if view.step_limits is not None:
-            view.step_limits.full_at = view.forming.size_bytes + step_bytes
+        if (limits := limits_of(view)) is not None:
+            limits.full_at = view.forming.size_bytes + step_bytes
         return step_bytes
 
     def _is_urgent(self, chore: Chore) -> bool:
@@ -329,19 +328,11 @@ class Scheduler:
     # backlogs
 
     def backlog_of(self, chore: Chore) -> float:
-        """Return the chore's backlog; 0 on a node that is not the leader, or whose state cannot be read.
-
-        Monitoring must not wait for the disk, so a backlog that needs it is measured again at the next call."""
-        view = self._store.view
-        if not self._store.serving:
-            return 0
+        """Return the chore's last known backlog; 0 on a node that is not the leader, or whose state cannot be read."""
         try:
-            chore.last_backlog = view.peek(lambda _: view.repeatably(chore.backlog))
-        except Cold as cold:
-            view.cold.fetch(view.flushed, cold.wanted, lambda: None, is_own=True)
+            return (self._store.serving and self._backlogs.get(chore.name, chore.backlog)) or 0
         except KvError:
             return 0
-        return chore.last_backlog
 
     def sample_backlogs(self) -> None:
         for chore in self.chores:

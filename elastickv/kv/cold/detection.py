@@ -1,41 +1,27 @@
 """Keeps the event loop from waiting for the disk when a part of the state is not in the page cache.
 
 While the whole state is cached, reads go straight to the engine. Otherwise this object `is_active`, and the view asks
-before each read of the engine whether its pages are cached. If they are not, they are fetched (`fetching`) while
+before each read of the engine whether its pages are cached. If they are not, they are fetched (`fetching`) while the
+view's reader sleeps or is interrupted (`disk_waits`). A reader that can do neither waits on the event loop.
 
-- a job is suspended (`jobs`);
-- a request that can be repeated is interrupted by `Cold`, and waits outside of the view.
-
-Any other read waits for the disk on the event loop, so its request must have fetched its records beforehand.
-
-Decision: docs/decisions/0036-jobs.md#cold-records
+Decision: docs/decisions/0133-cold-reads.md
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Callable
 from random import Random
-from typing import Final, Protocol
+from typing import Final
 
-from elastickv.kv.cold.fetching import Fetch, Fetcher, PagedState, Span
+from elastickv._moved import keep_moved_names
+from elastickv.kv.cold.fetching import Fetcher, PagedState, Span
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 _SAMPLES_WHEN_CACHED: Final = 2
 _SAMPLES_TO_END: Final = 64
 """So many random records in a row must be cached before the state counts as cached."""
-
-
-class Sleeper(Protocol):
-    """A job, which can wait for the disk."""
-
-    expected: Iterator[bytes] | None
-    """See `View.expect`."""
-
-    def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
-        """Suspend the job until these records are fetched. Raises Aborted."""
 
 
 class ColdReads:
@@ -91,20 +77,14 @@ class ColdReads:
 
     def lacks(self, state: PagedState, key: bytes) -> bool:
         """Whether a read of this key would wait for the disk."""
-        assert self.fetcher is not None
-        if key in self.fetcher.fetched:
-            self.fetcher.fetched.remove(key)
+        if key in self.fetches.fetched:
+            self.fetches.fetched.remove(key)
             return False
         finder = state.cold_pages()
         if finder is None or not finder.of_key(key):
             return False
         self._note_miss()
         return True
-
-    def note_fetched(self, key: bytes) -> None:
-        """Let the next read of this key go ahead in any case, so that a job that has waited makes progress."""
-        assert self.fetcher is not None
-        self.fetcher.fetched.add(key)
 
     def cached_records(self, state: PagedState, span: Span) -> int:
         """Return how many records a scan may read without the disk; 0 if the span must be fetched first."""
@@ -119,27 +99,18 @@ class ColdReads:
 
     # waiting
 
-    def fetch(
-        self, state: PagedState, wanted: list[bytes | Span], on_done: Callable[[], None], *, is_own: bool = False
-    ) -> Fetch:
-        """See `Fetcher.start`. The node's own work `is_own`, and has a queue of its own."""
+    @property
+    def fetches(self) -> Fetcher:
+        """For those who have met a cold record, which needs `start`."""
         assert self.fetcher is not None
-        return self.fetcher.start(state, wanted, on_done, is_own=is_own)
+        return self.fetcher
 
-    def cancel(self, fetch: Fetch) -> None:
-        assert self.fetcher is not None
-        self.fetcher.cancel(fetch)
-
-    async def wait_for(self, state: PagedState, wanted: list[bytes | Span], *, is_own: bool = False) -> None:
-        """Like `fetch`, for a task. If the task is cancelled, the reads are dropped."""
+    def wait_for(self, state: PagedState, wanted: list[bytes | Span], *, is_own: bool = False) -> asyncio.Future[None]:
+        """Like `Fetcher.start`. If the future is cancelled, the reads are dropped."""
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        fetch = self.fetches.start(state, wanted, lambda: None if done.done() else done.set_result(None), is_own=is_own)
+        done.add_done_callback(lambda _: self.fetches.cancel(fetch))
+        return done
 
-        def wake() -> None:
-            with suppress(asyncio.InvalidStateError):
-                done.set_result(None)
 
-        fetch = self.fetch(state, wanted, wake, is_own=is_own)
-        try:
-            await done
-        finally:
-            self.cancel(fetch)
+keep_moved_names(globals())

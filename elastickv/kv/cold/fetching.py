@@ -14,16 +14,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable
-from typing import Final, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.storage.io.page_cache import Extent
 from elastickv.storage.io.page_loaders import PageLoaders
 from elastickv.thresholds import THRESHOLDS
-
-_MAX_ROUNDS: Final = 16
-"""A key or a span is given up after this many rounds of reads, because the kernel drops its pages as fast."""
 
 
 class Span(NamedTuple):
@@ -69,7 +66,8 @@ class _Lookup:
     def __init__(self, fetch: Fetch, wanted: bytes | Span) -> None:
         self.fetch = fetch
         self.wanted = wanted
-        self.rounds = 0
+        self.missed: list[Extent] = []
+        """The first extent of each round of reads. One that comes again was loaded in vain (`disk_waits`)."""
         self.awaited_reads = 0
 
 
@@ -182,8 +180,8 @@ class Fetcher:
         on_done = fetch.on_done
         if on_done is None:
             return
-        lookup.rounds += 1
-        finder = fetch.state.cold_pages() if lookup.rounds <= _MAX_ROUNDS else None
+        missed, most = lookup.missed, THRESHOLDS.disk_waits
+        finder = fetch.state.cold_pages() if len(missed) <= most or len(missed) - len(set(missed)) < most else None
         extents = (
             []
             if finder is None
@@ -199,6 +197,7 @@ class Fetcher:
                 self._waiting_for[extent] = [lookup]
                 self._unread.append(extent)
         if extents:
+            missed.append(extents[0])
             return
         if isinstance(wanted, bytes):
             if len(self.fetched) >= 2 * THRESHOLDS.fetched_ahead_keys:

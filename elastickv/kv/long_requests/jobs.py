@@ -13,7 +13,7 @@ place. So does a job for which a thread calls a library (`library_calls`).
 An aborted job is unwound by `Aborted`, and its layer is discarded whatever it does then.
 
 A job counts against the budget of the clients (`process.budget`) with what the process grows during its slices. So no
-command has to estimate its memory, unless it takes much of it in one step (`Job.will_hold`).
+command has to estimate its memory, unless it takes much of it at once (`Job.will_hold`).
 
 Decision: docs/decisions/0036-jobs.md
 """
@@ -24,7 +24,7 @@ import asyncio
 import logging
 from abc import abstractmethod
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any, Final
 
 from greenlet import getcurrent, greenlet
@@ -32,13 +32,13 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
-from elastickv.kv.cold.fetching import Fetch, PagedState, Span
+from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.long_requests.reader_places import Places
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.fixed_view import SnapshotView
-from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, Reader, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -53,9 +53,10 @@ _OLDEST_SHARE: Final = 4
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
-class Job:
+class Job(Reader):
     def __init__(self, jobs: Jobs, writes: bool, leading: bool = True) -> None:
         """Without `leading`, the job reads what this node has applied, and needs no leadership."""
+        super().__init__(None, True)
         self.jobs = jobs
         self.writes = writes
         self.leading = leading
@@ -64,9 +65,9 @@ class Job:
         self.restartable = False
         """Whether this read may be unwound and begun again, when a shorter one needs its place."""
         self.number = 0
-        self.attempt_ns = 0
+        self.place_ns = 0
         self.longest_ns = 0
-        """See `reader_places.Reader`."""
+        """See `reader_places.PlacedJob`."""
         self.result: object = None
         """What `work` has returned or raised."""
         self.fault: KvError | None = None
@@ -81,13 +82,10 @@ class Job:
         self.snapshot: SnapshotView | None = None
         self.ticket: Ticket | None = None
         """Confirms the data in the job's snapshot. The job does not end while this ticket is pending."""
-        self.fetch: Fetch | None = None
-        """The records from the disk that the job waits for."""
         self.awaited: asyncio.Future[Any] | None = None
-        """The result of a thread that the job waits for."""
+        """The fetch, or the result of a thread, that the job waits for."""
         self.has_slept = False
         self._measure_at_bytes = jobs.view.most_bytes
-        self.expected: Iterator[bytes] | None = None
         self.expected_bytes = 0
         self.grown_bytes = 0
         self.least_resident = 0
@@ -119,19 +117,19 @@ class Job:
         """Let the job end without any effect."""
         if (self.fault is None or self.fault is _RESTART) and not (self.done and self.writes):
             self.fault = fault
-            self._wake()
+            if self.awaited is not None:
+                self.jobs.work_soon()
             self.jobs.end_soon(self)
 
     def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
         """Sleep until these records are fetched. Raises Aborted."""
         reached("a job waits for the disk")
-        cold, self.has_slept = self.jobs.view.cold, True
-        self.fetch = fetch = cold.fetch(state, wanted, self._wake, is_own=self.writes)
+        fetches, fetched = self.jobs.view.cold.fetches, asyncio.get_running_loop().create_future()
+        fetch = fetches.start(state, wanted, lambda: fetched.set_result(None), is_own=self.writes)
         try:
-            self.suspend()
+            self.sleep_until(fetched)
         finally:
-            self.fetch = None
-            cold.cancel(fetch)
+            fetches.cancel(fetch)  # at once, because the snapshot is about to be closed
 
     def sleep_until(self, future: asyncio.Future[Any]) -> None:
         """Sleep until the future is done. Raises Aborted, and then cancels the future."""
@@ -142,18 +140,11 @@ class Job:
         finally:
             self.awaited = None
             future.cancel()
-        self.attempt_ns += self.jobs.stopwatch_ns() - began_ns
+        self.place_ns += self.jobs.stopwatch_ns() - began_ns  # a shorter read may need its place
 
     @property
     def is_asleep(self) -> bool:
-        return self.fetch is not None or (self.awaited is not None and self.fault is None and not self.awaited.done())
-
-    def _wake(self) -> None:
-        fetch, self.fetch = self.fetch, None
-        if fetch is not None:
-            # This time counts for its place, which a shorter read may need.
-            self.attempt_ns += self.jobs.stopwatch_ns() - fetch.began_ns
-            self.jobs.work_soon()
+        return self.awaited is not None and self.fault is None and not self.awaited.done()
 
     def will_hold(self, size: int) -> None:
         """Announce that the job needs `size` bytes in total. Raises Aborted if the budget does not allow that."""
@@ -454,7 +445,7 @@ class Jobs:
         del self.running[job]
         self.run_slice(job)
         job.done, job.result, job.worker, job.expected = False, None, None, None
-        job.slices = job.attempt_ns = job.expected_bytes = job.grown_bytes = job.least_resident = 0
+        job.slices = job.place_ns = job.expected_bytes = job.grown_bytes = job.least_resident = 0
         job.restarted()
         places.add(job)
         if job.fault is _RESTART:
@@ -487,9 +478,7 @@ class Jobs:
             view.take_up(job.layers)
             self.writer = job
         job.enter()
-        if job.writes:
-            view.pause_with(job.pause)
-            view.sleeper = job
+        reader = view.read_as(job) if job.writes else view.reader
         outer, self.current = self.current, job
         try:
             if job.slices:  # most jobs have only one, in which they cannot take much
@@ -498,8 +487,7 @@ class Jobs:
                 self._switch(job)
         finally:
             self.current = outer
-            view.pause_with(None)
-            view.sleeper = None
+            view.reader = reader
         job.slices += 1
         if job.done:
             self._end(job)
@@ -510,8 +498,8 @@ class Jobs:
         job.leave()
         spent = self.stopwatch_ns() - started
         job.spent_ns += spent
-        job.attempt_ns += spent
-        job.longest_ns = max(job.longest_ns, job.attempt_ns)
+        job.place_ns += spent
+        job.longest_ns = max(job.longest_ns, job.place_ns)
 
     def _switch_and_measure(self, job: Job) -> None:
         before = self.budget.resident()
@@ -547,7 +535,7 @@ class Jobs:
             log.exception("a request could not get a snapshot of the data")
             job.abort(KvError(Fault.INTERNAL))
             return
-        job.snapshot.sleeper = job
+        job.snapshot.reader = job
         job.ticket = ticket = store.settle() if job.leading else None
         if ticket is not None:
             ticket.wait(job)

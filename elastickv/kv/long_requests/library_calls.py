@@ -24,9 +24,9 @@ _THREADS: Final = ThreadPoolExecutor(2, "library call")
 def call_off_loop(view: View, call: Callable[[], T]) -> T:
     """Return or raise what `call` does. A read that is executed at once starts again as a job. Any other work that is
     no job makes the call on the event loop."""
-    if view.attempt == READ_ATTEMPT:
+    if view.reader.attempt == READ_ATTEMPT:
         raise TooLong
-    job = view.sleeper
+    job = view.reader
     if not isinstance(job, Job):
         return call()
     reached("a job sleeps while a thread calls a library")

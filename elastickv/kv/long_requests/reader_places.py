@@ -16,18 +16,18 @@ _RESTART_FACTOR: Final = 4
 that restarts waste is about as much as the job itself."""
 
 
-class Reader(Protocol):
+class PlacedJob(Protocol):
     number: int
     """Jobs are numbered in the order of their arrival."""
-    attempt_ns: int
+    place_ns: int
     """The total time of the job's slices since it got its place."""
     longest_ns: int
-    """The longest `attempt_ns` so far. The job needs at least that."""
+    """The longest `place_ns` so far. The job needs at least that."""
 
     def can_restart(self) -> bool: ...
 
 
-R = TypeVar("R", bound=Reader)
+R = TypeVar("R", bound=PlacedJob)
 
 
 class Places(Generic[R]):
@@ -74,7 +74,7 @@ class Places(Generic[R]):
 
     def holder_to_restart(self, waiting: R) -> R | None:
         """Return the job that must give its place to a waiting one, if any."""
-        least_ns = max(THRESHOLDS.first_attempt_ns, _RESTART_FACTOR * waiting.longest_ns)
+        least_ns = max(THRESHOLDS.first_place_ns, _RESTART_FACTOR * waiting.longest_ns)
         younger = sorted(self.holders, key=lambda job: job.number)[1:]
-        longer = [job for job in younger if job.attempt_ns > least_ns and job.can_restart()]
-        return min(longer, key=lambda job: job.attempt_ns, default=None)
+        longer = [job for job in younger if job.place_ns > least_ns and job.can_restart()]
+        return min(longer, key=lambda job: job.place_ns, default=None)

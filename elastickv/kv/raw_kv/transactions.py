@@ -30,8 +30,7 @@ from xxhash import xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since, needs_finalize
-from elastickv.kv.background import atomic_steps
-from elastickv.kv.background.steps import Step
+from elastickv.kv.background.steps import Step, each
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import META, TRANSACTION, prefix_end, read_u64, u32, u64
 from elastickv.kv.raw_kv import versions as raw
@@ -222,8 +221,8 @@ def purge(view: View, retention_ms: int, limit: int) -> int:
     """Remove old transactions, until `limit` records and mutations are removed. Returns their number."""
     low, high = RECORD + u64(_horizon(view) + 1), RECORD + u64(earliest(view.steady_ms - retention_ms - GRACE_MS))
     removed = 0
-    batch = list(islice(atomic_steps.scan(Step(view), view.scan(low, high)), limit)) if low < high else []
-    for _, records in atomic_steps.each(view, batch, partial(_remove, view), lambda _: ()):
+    batch = list(islice(Step(view).at_least_one(view.scan(low, high)), limit)) if low < high else []
+    for _, records in each(view, batch, partial(_remove, view), lambda _: ()):
         removed += records
         if removed >= limit:
             break
@@ -340,8 +339,7 @@ def _why_locked(view: View, holder: int) -> str:
 
 def _expect(view: View, keys: Iterable[bytes], *prefixes: bytes) -> None:
     """Announce the records with these prefixes of all keys (`View.expect`)."""
-    if view.cold.is_active:
-        view.expect(prefix + key for key in keys for prefix in prefixes)
+    view.expect(prefix + key for key in keys for prefix in prefixes)
 
 
 def _release_all(view: View, start_ts: int) -> None:

@@ -41,8 +41,7 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.background import atomic_steps
-from elastickv.kv.background.steps import Step
+from elastickv.kv.background.steps import Step, each
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, prefix_end, read_u64, u32, u64
@@ -466,8 +465,8 @@ def purge(view: View, before_ts: int, limit: int) -> int:
         return 0
     # There are no entries before the horizon. Starting there saves the engine from skipping over deleted ones.
     entries = view.scan(PURGE + u64(horizon(view)), PURGE + u64(min(before_ts + 1, _LAST)))
-    batch = list(islice(atomic_steps.scan(Step(view), entries), limit))
-    removed = list(atomic_steps.each(view, batch, partial(_purge_entry, view), partial(_read_by_purge, view)))
+    batch = list(islice(Step(view).at_least_one(entries), limit))
+    removed = list(each(view, batch, partial(_purge_entry, view), partial(_read_by_purge, view)))
     if removed:
         view.put(HORIZON, u64(removed[-1][1]))
     return len(removed)
@@ -477,7 +476,7 @@ def weigh_history(view: View, after: bytes, limit: int) -> tuple[bytes, int]:
     """Read at most `limit` entries of the purge index after this key (b"": from the first). Return the last key, and
     the size of what a purge of these entries would remove, which is 0 at the end."""
     entries = view.scan(max(after + b"\0", PURGE + u64(horizon(view))), prefix_end(PURGE))
-    batch = list(islice(atomic_steps.scan(Step(view), entries), limit))
+    batch = list(islice(Step(view).at_least_one(entries), limit))
 
     def records_of(pair: tuple[bytes, bytes]) -> list[bytes]:
         return [version_key(pair[1][8:], read_u64(pair[1]))]
@@ -486,7 +485,7 @@ def weigh_history(view: View, after: bytes, limit: int) -> tuple[bytes, int]:
         [key] = records_of(pair)
         return len(pair[0]) + len(pair[1]) + len(key) + len(view.get(key) or b"")
 
-    sizes = list(atomic_steps.each(view, batch, size_of, records_of))
+    sizes = list(each(view, batch, size_of, records_of))
     return sizes[-1][0][0] if sizes else after, sum([size for _, size in sizes])
 
 

@@ -10,7 +10,7 @@ from typing import Protocol
 
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.layers import Layer
-from elastickv.kv.views.view import FlushedState, View
+from elastickv.kv.views.view import FlushedState, Reader, View
 
 
 class FlushedSnapshot(FlushedState, Protocol):
@@ -20,7 +20,7 @@ class FlushedSnapshot(FlushedState, Protocol):
 
 
 class SnapshotView(View):
-    """Calls `pause` every few dozen steps. The owner must `close` the view. With
+    """Calls `pause` every few dozen units. The owner must `close` the view. With
     `committed`, it lacks the writes that are not committed yet."""
 
     __slots__ = ("_flushed",)
@@ -30,7 +30,7 @@ class SnapshotView(View):
     ) -> None:
         super().__init__(flushed, view.hybrid_clock, view.cold)
         self._flushed = flushed
-        self.pause_with(pause)
+        self.read_as(Reader(pause))
         view.write_out()
         for batch in [] if committed else [*view.inflight, view.forming]:
             if batch.puts or batch.ranges:
@@ -58,6 +58,5 @@ class SnapshotView(View):
         self.buffer.close()
         self._flushed.close()
         # Objects that refer to each other keep this view until the garbage collector runs.
-        self.pause_with(None)
-        self.sleeper = None
+        self.reader = Reader()
         self.inflight, self.applied, self.frozen = [], Layer(), None

@@ -19,7 +19,7 @@ Only a serving leader proposes its forming batch, so all other nodes refuse writ
 
 `begin`, `keep` and `undo` add a temporary layer, so that a request that fails does not leave some of its writes.
 
-The view counts the records and bytes that a request handles, as *steps*, and looks at the clock every few dozen steps.
+The view counts the records and bytes that its `reader` handles, as *units*, and looks at the clock every few dozen.
 When the slice is over, a read that is executed at once is interrupted, and a job (`jobs`) is suspended. The same
 happens before a read of the engine that would wait for the disk (`cold.detection`).
 """
@@ -33,9 +33,9 @@ from typing import Final, Protocol, TypeVar
 
 from mypy_extensions import mypyc_attr
 
-from elastickv._moved import add_former_names
+from elastickv._moved import add_former_names, keep_moved_names
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.cold.detection import ColdReads, Sleeper
+from elastickv.kv.cold.detection import ColdReads
 from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.free_space import Room
 from elastickv.kv.hybrid_clock import HybridClock
@@ -60,7 +60,7 @@ _REMEMBERED_RANGES: Final = 256
 
 NO_ATTEMPT: Final = 0
 READ_ATTEMPT: Final = 1
-"""The attempt may be interrupted at any step."""
+"""The attempt may be interrupted at any read."""
 WRITE_ATTEMPT: Final = 2
 """The attempt has no layer, so only `before_change` may interrupt it."""
 REPEATABLE: Final = 3
@@ -71,18 +71,28 @@ class FlushedState(EngineReader, PagedState, Protocol):
     """The engine, or a snapshot of it."""
 
 
-class StepLimits:
-    """The state of a step of background work (`steps`)."""
+@mypyc_attr(allow_interpreted_subclasses=True)
+class Reader:
+    """Whoever uses the view now. This class is for requests; jobs and steps of background work derive from it."""
 
-    def __init__(self, end_ns: int) -> None:
-        self.end_ns = end_ns
-        self.full_at = MAX_BUFFERED
-        """The step also ends when the forming batch is larger than this (`Scheduler.claim`)."""
-        self.may_block = False
-        """The step goes on at a cold record, and ends only with its time."""
-        self.is_cut_short = False
-        self.wanted: list[bytes | Span] = []
-        """What must be fetched before the next step."""
+    def __init__(self, pause: Callable[[], None] | None = None, suspends: bool = False) -> None:
+        """A reader that `suspends` overrides both methods."""
+        self._pause = pause
+        self.pauses = suspends or pause is not None
+        self.sleeps = suspends
+        self.attempt = NO_ATTEMPT
+        """An *attempt* is a run of work that may be interrupted, and then begins again. This says by what."""
+        self.expected: Iterator[bytes] | None = None
+
+    def pause(self) -> None:
+        """Let the event loop continue if the slice is over."""
+        assert self._pause is not None
+        self._pause()
+
+    def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
+        """Return when these records are fetched, or raise Cold."""
+        reached("a request is interrupted at a cold record")
+        raise Cold(wanted)
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -95,14 +105,11 @@ class View:
 
     __slots__ = (
         "_attempt_end_ns",
-        "_expected",
         "_flushed_get",
-        "_later_steps",
-        "_pause",
+        "_later_units",
         "_range_bytes",
         "_removed_bytes",
         "applied",
-        "attempt",
         "buffer",
         "cache_bytes",
         "cold",
@@ -123,12 +130,11 @@ class View:
         "now_ms",
         "overloaded",
         "pinned",
+        "reader",
         "reserve_is_low",
         "room",
-        "sleeper",
         "spare_bytes",
-        "step_limits",
-        "steps_left",
+        "units_left",
         "writable",
     )
 
@@ -169,21 +175,14 @@ class View:
         """All replies must wait until this batch is committed (see `pin`)."""
         self.depth = 0
         """The number of temporary layers."""
-        self.attempt = NO_ATTEMPT
-        """What may interrupt the request that is being executed at once. Set by `begin_attempt`."""
-        self.steps_left = 0
-        """The steps until the next look at the clock."""
-        self._later_steps = 0
-        """The steps that an attempt may take after `steps_left`."""
+        self.reader = Reader()
+        self.units_left = 0
+        """The units until the next look at the clock."""
+        self._later_units = 0
+        """The units that an attempt may take after `units_left`."""
         self._attempt_end_ns = 0
         """When the slice of an attempt is over; 0 before its first look at the clock."""
-        self._pause: Callable[[], None] | None = None
         self.cold = ColdReads(hybrid_clock.stopwatch_ns) if cold is None else cold
-        self.sleeper: Sleeper | None = None
-        """The job that uses this view."""
-        self._expected: Iterator[bytes] | None = None
-        self.step_limits: StepLimits | None = None
-        """Set during a step of background work."""
         self.now_ms = 0
         self.corrections = Corrections()
         self.hash_seed = 0
@@ -233,12 +232,13 @@ class View:
                 return self.get(key)  # the layers may have changed meanwhile
             else:
                 value = self.buffer.get(key) if self.buffer.key_count else self._flushed_get(key)
-                if self.attempt != WRITE_ATTEMPT and self.cache_bytes:  # a write usually replaces what it has read
+                # A write usually replaces what it has read.
+                if self.reader.attempt != WRITE_ATTEMPT and self.cache_bytes:
                     layer.remember_beneath(key, value, self.cache_bytes)
-        if self.attempt == READ_ATTEMPT or self._pause is not None:
-            self.steps_left -= 1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_step
-            if self.steps_left < 0:
-                self.step(0)
+        if self.reader.attempt == READ_ATTEMPT or self.reader.pauses:
+            self.units_left -= 1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_unit
+            if self.units_left < 0:
+                self.count(0)
         return value
 
     def _batch_with(self, key: bytes) -> Batch | None:
@@ -251,13 +251,13 @@ class View:
 
     def get_often(self, key: bytes) -> bytes | None:
         """Like `get`, for a record that most requests read and few change. It is cached even if a write reads it."""
-        attempt = self.attempt
+        attempt = self.reader.attempt
         if attempt != REPEATABLE:
-            self.attempt = NO_ATTEMPT
+            self.reader.attempt = NO_ATTEMPT
         try:
             return self.get(key)
         finally:
-            self.attempt = attempt
+            self.reader.attempt = attempt
 
     def depend(self, batch: Batch) -> None:
         """Let the replies of the present commands wait until `batch` is committed, and with it all earlier ones."""
@@ -300,9 +300,9 @@ class View:
         may wait for a batch that it did not need.
         """
         self.write_out()
-        for pair in self._scan(start, end, reverse, self._pause):
+        for pair in self._scan(start, end, reverse, self.reader.pause if self.reader.pauses else None):
             yield pair
-            self.step(1 + len(pair[1]) // THRESHOLDS.bytes_per_step)
+            self.count(1 + len(pair[1]) // THRESHOLDS.bytes_per_unit)
 
     def _scan(
         self, start: bytes, end: bytes, reverse: bool, pause: Callable[[], None] | None
@@ -413,19 +413,18 @@ class View:
 
     def expect(self, keys: Iterable[bytes]) -> None:
         """Announce keys that the request is going to read. If one of its reads needs the disk, they are fetched with
-        it. Only then is `keys` iterated, which must not read the view. Call this only if `cold.is_active`."""
-        if self.sleeper is not None:
-            self.sleeper.expected = iter(keys)
-        else:
-            self._expected = iter(keys)
+        it. Only then is `keys` iterated, which must not read the view."""
+        if self.cold.is_active:
+            self.reader.expected = iter(keys)
 
     def repeatably(self, read: Callable[[], T]) -> T:
         """Call `read`, which raises Cold instead of waiting for the disk. Its changes so far must be undone then."""
-        attempt, self.attempt, self._expected = self.attempt, REPEATABLE, None
+        reader = self.reader
+        attempt, reader.attempt, reader.expected = reader.attempt, REPEATABLE, None
         try:
             return read()
         finally:
-            self.attempt, self._expected = attempt, None
+            reader.attempt, reader.expected = attempt, None
 
     def is_in_memory(self, key: bytes) -> bool:
         """Whether a read of this key certainly needs no page of the engine."""
@@ -435,31 +434,25 @@ class View:
         return frozen is not None and (key in frozen.puts or key in frozen.beneath)
 
     def _may_wait(self) -> bool:
-        return self.sleeper is not None or self.attempt == READ_ATTEMPT or self.attempt == REPEATABLE
+        return self.reader.sleeps or self.reader.attempt == READ_ATTEMPT or self.reader.attempt == REPEATABLE
 
     def _has_waited_for(self, key: bytes) -> bool:
         if not self._may_wait() or self.buffer.holds(key) or not self.cold.lacks(self.flushed, key):
             return False
         self._wait_for(key)
-        self.cold.note_fetched(key)
+        self.cold.fetches.fetched.add(key)  # the next read goes ahead in any case, so that the job makes progress
         return True
 
     def _wait_for(self, first: bytes | Span) -> None:
         """Suspend the job until these records and the expected ones are fetched, or raise Cold."""
-        sleeper = self.sleeper
-        expected = self._expected if sleeper is None else sleeper.expected
+        keys = islice(self.reader.expected or (), THRESHOLDS.fetched_ahead_keys)
         wanted = [first]
-        if expected is not None:
-            keys = islice(expected, THRESHOLDS.fetched_ahead_keys)
-            wanted += [key for key in keys if key != first and not self.is_in_memory(key)]
-        if sleeper is None:
-            reached("a request is interrupted at a cold record")
-            raise Cold(wanted)
-        sleeper.wait_for(self.flushed, wanted)
+        wanted += [key for key in keys if key != first and not self.is_in_memory(key)]
+        self.reader.wait_for(self.flushed, wanted)
 
     def _scan_engine(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         # A job that only reads may scan for so long that the state stops being cached meanwhile.
-        if self.cold.is_active or (self.sleeper is not None and not self.depth):
+        if self.cold.is_active or (self.reader.sleeps and not self.depth):
             return self._scan_cached(start, end, reverse)
         return self.flushed.scan(start, end, reverse=reverse)
 
@@ -487,21 +480,22 @@ class View:
             records = self.cold.cached_records(self.flushed, span)
         return records or 1
 
-    # steps
+    # slices
 
     def begin_attempt(self, mode: int) -> None:
-        """Execute a request at once, until `attempt` is NO_ATTEMPT again."""
-        self.attempt = mode
+        """Execute a request at once, until `reader.attempt` is NO_ATTEMPT again."""
+        self.reader.attempt = mode
         if mode == READ_ATTEMPT:
-            self.steps_left = min(THRESHOLDS.steps_between_pauses, THRESHOLDS.many_elements)
-            self._later_steps = THRESHOLDS.many_elements - self.steps_left
+            self.units_left = min(THRESHOLDS.units_between_pauses, THRESHOLDS.many_elements)
+            self._later_units = THRESHOLDS.many_elements - self.units_left
             self._attempt_end_ns = 0
-        self._expected = None
+        if self.reader.expected is not None:
+            self.reader.expected = None
 
     def _continue_attempt(self) -> None:
         """Raise TooLong if the read has used up its slice. Most reads never get here, and so need no clock."""
-        steps = self.steps_left + self._later_steps
-        if steps < 0:
+        units = self.units_left + self._later_units
+        if units < 0:
             raise TooLong
         now = self.cold.stopwatch_ns()
         if not self._attempt_end_ns:
@@ -510,56 +504,56 @@ class View:
             reached("a read has used up its slice")
             self.cold.notice_faults()
             raise TooLong
-        self.steps_left = min(THRESHOLDS.steps_between_pauses, steps)
-        self._later_steps = steps - self.steps_left
+        self.units_left = min(THRESHOLDS.units_between_pauses, units)
+        self._later_units = units - self.units_left
 
-    def pause_with(self, pause: Callable[[], None] | None) -> None:
-        """Set the function that suspends the running job at the start of a slice; None at its end."""
-        self._pause = pause
-        self.steps_left = THRESHOLDS.steps_between_pauses - 1
+    def read_as(self, reader: Reader) -> Reader:
+        """Change the reader, as at the start and at the end of a slice, and return the former one."""
+        former, self.reader = self.reader, reader
+        self.units_left = THRESHOLDS.units_between_pauses - 1
+        return former
 
     @property
     def in_job(self) -> bool:
-        return self._pause is not None
+        return self.reader.pauses
 
-    def step(self, steps: int) -> None:
-        self.steps_left -= steps
-        if self.steps_left < 0:
-            if self.attempt == READ_ATTEMPT:
+    def count(self, units: int) -> None:
+        self.units_left -= units
+        if self.units_left < 0:
+            if self.reader.attempt == READ_ATTEMPT:
                 self._continue_attempt()
             else:
                 self.pause()
 
     def pause(self) -> None:
         """Suspend a job whose slice is over. Long computations that neither read nor write call this now and then."""
-        pause = self._pause
-        if pause is not None:
-            self.steps_left = THRESHOLDS.steps_between_pauses - 1
-            pause()
+        if self.reader.pauses:
+            self.units_left = THRESHOLDS.units_between_pauses - 1
+            self.reader.pause()
 
-    def paced(self, items: Iterable[T]) -> Iterator[T]:
-        """Iterate over items that are in memory. Each is a step."""
-        return self._paced(items) if self.attempt == READ_ATTEMPT or self._pause is not None else iter(items)
+    def counted(self, items: Iterable[T]) -> Iterator[T]:
+        """Iterate over items that are in memory. Each is a unit."""
+        return self._counted(items) if self.reader.attempt == READ_ATTEMPT or self.reader.pauses else iter(items)
 
-    def _paced(self, items: Iterable[T]) -> Iterator[T]:
+    def _counted(self, items: Iterable[T]) -> Iterator[T]:
         for item in items:
             yield item
-            self.step(1)
+            self.count(1)
 
-    def will_read(self, steps: int) -> None:
+    def will_read(self, units: int) -> None:
         """Announce work that the view cannot count, such as a computation, or that would be done in vain."""
-        if self.attempt == READ_ATTEMPT and steps > self.steps_left + self._later_steps:
+        if self.reader.attempt == READ_ATTEMPT and units > self.units_left + self._later_units:
             raise TooLong
 
     def before_draw(self) -> None:
         """Call this before a read chooses records at random. After `Cold` it would choose again until it meets cached
         records, and so would hardly ever return the others. A job keeps its choice while it waits for the disk."""
-        if self.attempt == READ_ATTEMPT and self.cold.is_active:
+        if self.reader.attempt == READ_ATTEMPT and self.cold.is_active:
             raise TooLong
 
-    def before_change(self, steps: int) -> None:
+    def before_change(self, units: int) -> None:
         """Like `will_read`, but also for a write that is executed at once. It must not have changed anything yet."""
-        if self.attempt and self.attempt != REPEATABLE and steps > THRESHOLDS.many_elements:
+        if self.reader.attempt and self.reader.attempt != REPEATABLE and units > THRESHOLDS.many_elements:
             raise TooLong
 
     # writing
@@ -579,8 +573,8 @@ class View:
         self.dependency = forming
         if forming.unwritten:
             forming.unwritten.pop(key, None)
-        if self._pause is not None:
-            self.step(1 + len(value) // THRESHOLDS.bytes_per_step)
+        if self.reader.pauses:
+            self.count(1 + len(value) // THRESHOLDS.bytes_per_unit)
 
     @property
     def batch_is_large(self) -> bool:
@@ -633,14 +627,15 @@ class View:
             self.dependency = dependency
 
     def _write_out(self, key: bytes) -> None:
-        attempt, self.attempt = self.attempt, NO_ATTEMPT  # an interruption would lose the writes of earlier requests
+        # An interruption would lose the writes of earlier requests.
+        attempt, self.reader.attempt = self.reader.attempt, NO_ATTEMPT
         try:
             self.put(key, self.forming.unwritten.pop(key).written())
         except Exception:
             self.spoil_all()  # the record may have their writes, too
             raise
         finally:
-            self.attempt = attempt
+            self.reader.attempt = attempt
 
     def delete(self, key: bytes) -> None:
         """Delete a key. If it does not exist, this still adds a deletion to the log entry, so check first if that is
@@ -653,8 +648,8 @@ class View:
         self.dependency = forming
         if forming.unwritten:
             forming.unwritten.pop(key, None)
-        if self._pause is not None:
-            self.step(1)
+        if self.reader.pauses:
+            self.count(1)
 
     def delete_range(self, start: bytes, end: bytes, size_bytes: int = 0) -> None:
         """Delete all keys with start <= key < end (end b"": no upper bound). The log entry only has the bounds.
@@ -789,4 +784,5 @@ def _overlaps(start: bytes, end: bytes, other_start: bytes, other_end: bytes) ->
     return (not other_end or start < other_end) and (not end or other_start < end)
 
 
+keep_moved_names(globals())
 add_former_names(globals())

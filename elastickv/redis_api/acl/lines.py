@@ -17,7 +17,7 @@ _PLAIN_BYTES: Final = bytes(byte for byte in range(32, 127) if byte not in b'"\\
 
 
 def format_user(user: User, paced: Callable[[Iterable[Selector]], Iterator[Selector]] = iter) -> bytes:
-    """Return the user's line for the stored record. A job passes `View.paced`."""
+    """Return the user's line for the stored record. A job passes `View.counted`."""
     passwords = [b"#" + digest for digest in user.passwords]
     selectors = [_quoted(b"(%b)" % _quoted_words(selector)) for selector in paced(user.selectors[1:])]
     return b" ".join([b"user", user.name, *user.flags(), *passwords, _quoted_words(user.root), *selectors])

@@ -314,7 +314,7 @@ class User:
 
     def changed(self, words: Iterable[bytes], paced: Callable[[Iterator[None]], Iterator[None]] = iter) -> User:
         """Return this user with these rules applied; raise RuleError if one is not valid. `merge_selectors` must have
-        joined the rules in parentheses. A job passes `View.paced`."""
+        joined the rules in parentheses. A job passes `View.counted`."""
         draft = Draft(self)
         for _ in paced(draft.apply_in_steps(words)):
             pass

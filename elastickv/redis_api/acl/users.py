@@ -92,10 +92,10 @@ class Users:
     def put(self, user: User) -> None:
         """Store a user. The leader uses the user that it parses from the line, so that it agrees with the followers."""
         view = self._store.view
-        line = lines.format_user(user, view.paced)
+        line = lines.format_user(user, view.counted)
         try:
             with suppress(RuleError):  # `_change_in_steps` reports it
-                for _ in view.paced(self._parse_in_steps(line, self._prepared)):
+                for _ in view.counted(self._parse_in_steps(line, self._prepared)):
                     pass
             self._write({**self._recorded_lines(), user.name: line})
         finally:

@@ -40,7 +40,7 @@ class ReadsBesideJob:
         return route.reads_keys or (route.local and Flag.FAST in route.command.flags)
 
     def attempt(self, call: Call, route: Route) -> object:
-        """Like `dispatch.attempt`. After TooLong, the command must wait for the job."""
+        """Like `dispatch.attempt`. After an Interruption, the command must wait for the job."""
         reached("a read passes a job that has waited for the disk")
         view, databases = call.view, self._databases
         live, db, dependency = call.databases, call.db, view.dependency

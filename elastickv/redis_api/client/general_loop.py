@@ -85,7 +85,11 @@ class GeneralLoop(Requester):
         session = self.session
         queue, failed = session.queue, session.queue_failed
         route = self._hub.router.get(argv)
-        reply = self._hub.router.execute(session.call, argv)
+        interrupted = session.call.interrupted
+        if interrupted is not None:  # the hot loop has met a cold record
+            session.call.interrupted = None
+        is_interrupted = interrupted is not None and interrupted.original is argv
+        reply = interrupted if is_interrupted else self._hub.router.execute(session.call, argv)
         session.last_command = argv
         is_exec = route is not None and route.name == "exec" and len(argv) == 1 and not failed
         self._transaction = Transaction(queue) if is_exec and queue is not None else None

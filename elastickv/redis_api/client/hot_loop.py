@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Final
 
 from elastickv.errors import NotServing
-from elastickv.kv.interruptions import TooLong
+from elastickv.kv.interruptions import Interruption
 from elastickv.kv.ports import Ticket
 from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT
 from elastickv.process.activity import ACTIVITY
@@ -92,8 +92,8 @@ class HotLoop(Recipient):
                 part = b"$%d\r\n%b\r\n" % (len(reply), reply)
             else:
                 part = encode(reply, call.protocol)
-        except TooLong:
-            return False  # `GeneralLoop` starts it again as a job
+        except Interruption:
+            return False  # `GeneralLoop` lets it wait for the disk, or starts it again as a job
         except Exception as error:
             part = encode(failure(state, self._session, route, argv, error))
         spent = state.stopwatch_ns() - before
@@ -177,11 +177,11 @@ class HotLoop(Recipient):
                     view.begin_attempt(current.attempt)
                     try:
                         reply = current.handler(call)
-                    except TooLong as interruption:
+                    except Interruption as interruption:
                         note_interruption(call, current, argv, interruption)
                         raise
                     finally:
-                        view.attempt = NO_ATTEMPT
+                        view.reader.attempt = NO_ATTEMPT
                         if databases.unindexed:
                             databases.update_indexes()
                 else:
@@ -190,8 +190,8 @@ class HotLoop(Recipient):
                     parts.append(b"$%d\r\n%b\r\n" % (len(reply), reply))
                 else:
                     parts.append(encoder_of[type(reply)](reply))
-            except (TooLong, NotServing):
-                break  # `GeneralLoop` starts it again as a job, or a follower forwards it
+            except (Interruption, NotServing):
+                break  # `GeneralLoop` lets it wait or makes it a job, or a follower forwards it
             except Exception as error:
                 parts.append(encode(failure(state, self._session, route, argv, error)))
             after = clock()

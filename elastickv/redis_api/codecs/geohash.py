@@ -223,7 +223,7 @@ class Polygon:
     """The inside of a polygon whose edges are straight lines in degrees; none of them crosses the 180th meridian.
 
     Its centre is the mean direction of the vertices, as in Valkey. `paced` iterates over a range and may yield to other
-    clients in between (`View.paced`).
+    clients in between (`View.counted`).
     """
 
     def __init__(self, vertices: Sequence[Point], paced: Callable[[range], Iterable[int]] = iter) -> None:

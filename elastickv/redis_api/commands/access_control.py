@@ -124,18 +124,18 @@ def _set_user(call: Call) -> Reply:
         added = sum(word.startswith(b"(") for word in words)
         if added and len(before.selectors) - 1 + added > _MAX_SELECTORS:
             raise RedisError(b"ERR a user can have at most %d selectors" % _MAX_SELECTORS)
-        if sum(len(word.split(maxsplit=_MAX_RULES)) for word in view.paced(words)) > _MAX_RULES:
+        if sum(len(word.split(maxsplit=_MAX_RULES)) for word in view.counted(words)) > _MAX_RULES:
             raise RedisError(b"ERR too many arguments; the limit is %d rules" % _MAX_RULES)
-        user = before.changed(words, view.paced)
+        user = before.changed(words, view.counted)
     except UnmatchedParenthesis as error:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:
         raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (error.word, error.reason)) from None
-    for rule, version in view.paced(_formats_of(user)) if view.format_version < SUPPORTED.newest else ():
+    for rule, version in view.counted(_formats_of(user)) if view.format_version < SUPPORTED.newest else ():
         if view.format_version < version:
             reason = needs_finalize("this rule", version).encode()
             raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (rule, reason))
-    others = [rule for rule in view.paced(call.argv[3:]) if rule[:1] not in (b">", b"<", b"#", b"!")]
+    others = [rule for rule in view.counted(call.argv[3:]) if rule[:1] not in (b">", b"<", b"#", b"!")]
     view.pause()
     users.acting = call.session
     try:

@@ -333,7 +333,7 @@ def _get(call: Call, operations: list[_Operation]) -> Reply:
         data = string_chunks.opened(call.view, record) if record.chunked else record.view
     return [
         bits.read_field(data, operation.offset, operation.width, operation.signed)
-        for operation in call.view.paced(operations)
+        for operation in call.view.counted(operations)
     ]
 
 
@@ -388,7 +388,7 @@ def _apply(call: Call, operations: list[_Operation], data: bits.Writable) -> tup
     """Return the replies, and whether a bit has changed."""
     changed = False
     replies: list[int | None] = []
-    for operation in call.view.paced(operations):
+    for operation in call.view.counted(operations):
         before = bits.read_field(data, operation.offset, operation.width, operation.signed)
         if operation.name == b"GET":
             replies.append(before)

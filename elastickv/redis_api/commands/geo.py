@@ -96,9 +96,13 @@ def geoadd(call: Call) -> Reply:
     words = argv[at:]
     if not words or len(words) % 3 or (flags & NX and flags & XX):
         raise SYNTAX
-    locations = [point(words[start], words[start + 1]) for start in call.view.paced(range(0, len(words), 3))]
+    locations = [point(words[start], words[start + 1]) for start in call.view.counted(range(0, len(words), 3))]
     return add_members(
-        call, argv[1], [float(geohash.encode(location)) for location in call.view.paced(locations)], words[2::3], flags
+        call,
+        argv[1],
+        [float(geohash.encode(location)) for location in call.view.counted(locations)],
+        words[2::3],
+        flags,
     )
 
 
@@ -131,8 +135,8 @@ def geodist(call: Call) -> Reply:
 @command("geohash", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geohash_(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
-    locations = [position_of(found, member) for member in call.view.paced(call.argv[2:])]
-    return [None if location is None else geohash.text(location) for location in call.view.paced(locations)]
+    locations = [position_of(found, member) for member in call.view.counted(call.argv[2:])]
+    return [None if location is None else geohash.text(location) for location in call.view.counted(locations)]
 
 
 @manual("""
@@ -145,8 +149,10 @@ def geohash_(call: Call) -> Reply:
 @command("geopos", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geopos(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
-    locations = [position_of(found, member) for member in call.view.paced(call.argv[2:])]
-    return [NULL_ARRAY if location is None else point_reply(call, location) for location in call.view.paced(locations)]
+    locations = [position_of(found, member) for member in call.view.counted(call.argv[2:])]
+    return [
+        NULL_ARRAY if location is None else point_reply(call, location) for location in call.view.counted(locations)
+    ]
 
 
 _VERTICES_PER_ELEMENT: Final = 16
@@ -227,7 +233,7 @@ def _set_polygon(call: Call, search: _Search, options: Options) -> None:
     if count < 3:
         raise _TOO_FEW_VERTICES
     words = options.take(2 * count, _TOO_FEW_VERTICES)
-    search.vertices = [point(words[start], words[start + 1]) for start in call.view.paced(range(0, len(words), 2))]
+    search.vertices = [point(words[start], words[start + 1]) for start in call.view.counted(range(0, len(words), 2))]
 
 
 def _set_centre(search: _Search, member: bytes) -> None:
@@ -287,16 +293,16 @@ def _reply(call: Call, search: _Search, *, geosearch: bool) -> Reply:
     if search.store_at is not None:
         entries = [
             score_key(hit.distance if search.store_distance else hit.score) + hit.member
-            for hit in call.view.paced(hits)
+            for hit in call.view.counted(hits)
         ]
         entries = paced_sorted(call.view, entries)
         return store_result(call, search.store_at, entries, b"geosearchstore" if geosearch else b"georadiusstore")
-    return [_shown(call, search, hit) for hit in call.view.paced(hits)]
+    return [_shown(call, search, hit) for hit in call.view.counted(hits)]
 
 
 def _area(call: Call, search: _Search) -> Area | Polygon:
     if search.vertices:
-        return Polygon(search.vertices, call.view.paced)
+        return Polygon(search.vertices, call.view.counted)
     assert search.centre is not None
     if search.radius is not None:
         radius = search.radius * search.metres
@@ -320,7 +326,7 @@ def _hits(call: Call, search: _Search, found: SortedSet) -> list[_Hit]:
             end = min(stop, start + _ENTRIES_PER_STEP) if enough else stop
             compared += end - start
             call.view.will_read(compared * (_ELEMENTS_PER_PLACE + len(search.vertices) // _VERTICES_PER_ELEMENT))
-            for entry in call.view.paced(found.slice(start, end)):
+            for entry in call.view.counted(found.slice(start, end)):
                 score = score_of(entry)
                 location = geohash.decode(score)
                 distance = area.contains(location)

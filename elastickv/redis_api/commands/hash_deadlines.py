@@ -39,7 +39,7 @@ _HSETEX_SYNTAX: Final = Syntax(f"{EXPIRY} | KEEPTTL", "NX | XX", "FNX | FXX")
 def _position_of_fields(call: Call, start: int) -> int:
     """The position of the word FIELDS, which ends the options."""
     argv = call.argv
-    for at in call.view.paced(range(start, len(argv) - 1)):
+    for at in call.view.counted(range(start, len(argv) - 1)):
         if argv[at].upper() == b"FIELDS":
             return at
     raise _WRONG_COUNT
@@ -62,7 +62,7 @@ def _deadline(call: Call, option: bytes, text: bytes) -> int:
 
 def _options(call: Call, syntax: Syntax, end: int) -> Options:
     options = Options(syntax, call.argv[:end], 2)
-    for _ in call.view.paced(iter(options.next, b"")):
+    for _ in call.view.counted(iter(options.next, b"")):
         pass
     return options
 
@@ -119,7 +119,7 @@ def _persist(call: Call, found: ExpiringHash, fields: Sequence[bytes]) -> list[i
 def _expire(option: bytes, call: Call) -> Reply:
     argv = call.argv
     at = _position_of_fields(call, 3)
-    conditions = expiry_conditions(call.view.paced(argv[3:at]))
+    conditions = expiry_conditions(call.view.counted(argv[3:at]))
     fields = _fields(argv, at)
     deadline = _deadline(call, option, argv[2])
     found = hashes.with_deadlines(call.db, argv[1])
@@ -308,7 +308,7 @@ def hsetex(call: Call) -> Reply:
     if found is None and deadline:
         found = hashes.new(db, key)
     if isinstance(found, ExpiringHash):
-        for name, value in call.view.paced(zip(fields, pairs[1::2], strict=True)):
+        for name, value in call.view.counted(zip(fields, pairs[1::2], strict=True)):
             found.set(name, value, found.deadline(name) or 0 if b"KEEPTTL" in given else deadline)
         found.save()
     elif found is None:

@@ -317,7 +317,7 @@ def hrandfield(call: Call) -> Reply:
         raise OUT_OF_RANGE
     call.view.will_read(min(count, len(found)) if count > 0 else -count)
     pairs = found.draw_distinct(count) if count > 0 else found.draw_many(-count)
-    call.will_reply(sum([len(field) + with_values * len(value) for field, value in call.view.paced(pairs)]))
+    call.will_reply(sum([len(field) + with_values * len(value) for field, value in call.view.counted(pairs)]))
     if not with_values:
         return [field for field, _ in pairs]
     if call.protocol == 3:

@@ -115,7 +115,7 @@ def pfadd(call: Call) -> Reply:
     most = call.databases.limits.hll_sparse_bytes
     changed = record is None
     try:
-        for hashed in call.view.paced(hashes):
+        for hashed in call.view.counted(hashes):
             changed |= sketch.add_hash(hashed, most)
     except Corrupted:
         # Elements that were added before the error stay, as in Redis.
@@ -250,7 +250,7 @@ def pfdebug(call: Call) -> Reply:
 def pfselftest(call: Call) -> Reply:
     sketch, dense = HyperLogLog(), HyperLogLog()
     dense.make_dense()
-    for number in call.view.paced(range(1, _SELFTEST_ELEMENTS + 1)):
+    for number in call.view.counted(range(1, _SELFTEST_ELEMENTS + 1)):
         element = b"%d" % number
         sketch.add(element, call.databases.limits.hll_sparse_bytes)
         dense.add(element, 0)

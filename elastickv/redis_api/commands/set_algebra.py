@@ -42,7 +42,7 @@ def _intersection(view: View, sources: Sequence[Set | None], limit: int = 0) -> 
     steps = len(others) // _MEMBERS_PER_STEP
     for member in smallest.members():
         if steps:
-            view.step(steps)
+            view.count(steps)
         if all(member in other for other in others):
             common.append(member)
             if len(common) == limit:
@@ -54,7 +54,7 @@ def _union(view: View, sources: Sequence[Set | None]) -> list[bytes]:
     united: dict[bytes, None] = {}
     for source in sources:
         if source is not None:
-            view.step(len(source) // _MEMBERS_PER_STEP)
+            view.count(len(source) // _MEMBERS_PER_STEP)
             united.update(dict.fromkeys(source.members()))
     return list(united)
 
@@ -75,14 +75,14 @@ def _difference(view: View, sources: Sequence[Set | None]) -> tuple[list[bytes],
         steps = len(existing) // _MEMBERS_PER_STEP
         for member in first.members():
             if steps:
-                view.step(steps)
+                view.count(steps)
             if not any(member in other for other in existing):
                 kept.append(member)
         return kept, kept
     initial = list(first.members())
     left = dict.fromkeys(initial)
     for other in existing:
-        view.step(len(other) // _MEMBERS_PER_STEP)
+        view.count(len(other) // _MEMBERS_PER_STEP)
         for member in other.members():
             left.pop(member, None)
     return list(left), initial

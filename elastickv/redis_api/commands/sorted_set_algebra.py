@@ -148,7 +148,7 @@ def _union(call: Call, request: _Request) -> Scores:
     result: dict[bytes, float] = {}
     aggregate = request.aggregate
     for source, weight in _by_size(request):
-        for member, score in call.view.paced(source.items()):
+        for member, score in call.view.counted(source.items()):
             product = _weighted(score, weight)
             result[member] = aggregate(result[member], product) if member in result else product
     return result
@@ -163,9 +163,9 @@ def _intersection(call: Call, request: _Request) -> Scores:
         call.view.will_read(first.size * len(ordered))
         if others and others[0][0].size <= _SCANNED_PER_LOOKUP * first.size:
             second = others[0][0]  # each member of the first is looked up there
-            second.loaded = dict(call.view.paced(second.items()))
+            second.loaded = dict(call.view.counted(second.items()))
     for member, score in first.items():
-        call.view.step(len(ordered))
+        call.view.count(len(ordered))
         total = _weighted(score, first_weight)
         for source, weight in others:
             other = source.score(member)
@@ -182,20 +182,20 @@ def _intersection(call: Call, request: _Request) -> Scores:
 def _difference(call: Call, request: _Request) -> Scores:
     first, others = request.sources[0], request.sources[1:]
     call.view.will_read(first.size + sum([min(first.size, other.size) for other in others]))
-    result = dict(call.view.paced(first.items()))
+    result = dict(call.view.counted(first.items()))
     for other in others:
         if other.size <= len(result):
-            for member, _ in call.view.paced(other.items()):
+            for member, _ in call.view.counted(other.items()):
                 result.pop(member, None)
         else:
-            for member in call.view.paced(list(result)):
+            for member in call.view.counted(list(result)):
                 if other.score(member) is not None:
                     del result[member]
     return result
 
 
 def _entries(call: Call, scores: Scores) -> list[bytes]:
-    return paced_sorted(call.view, [score_key(score) + member for member, score in call.view.paced(scores.items())])
+    return paced_sorted(call.view, [score_key(score) + member for member, score in call.view.counted(scores.items())])
 
 
 def _combined(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores], weighted: bool) -> Reply:

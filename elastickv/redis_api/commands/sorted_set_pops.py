@@ -128,7 +128,7 @@ def _pop_counted(call: Call, names: list[bytes], count: int, highest: bool) -> R
     if popped is None:
         return None
     name, entries = popped
-    return [name, [[member_of(entry), score_of(entry)] for entry in call.view.paced(entries)]]
+    return [name, [[member_of(entry), score_of(entry)] for entry in call.view.counted(entries)]]
 
 
 manual("""
@@ -185,11 +185,11 @@ def zrandmember(call: Call) -> Reply:
             ranks = paced_draws.choices(call.view, range(size), -count, rng)
         if 2 * len(ranks) >= size:  # reading all members costs less
             every = found.slice(0, size)
-            entries = [every[rank] for rank in call.view.paced(ranks)]
+            entries = [every[rank] for rank in call.view.counted(ranks)]
         else:
-            entries = [found.slice(rank, rank + 1)[0] for rank in call.view.paced(ranks)]
+            entries = [found.slice(rank, rank + 1)[0] for rank in call.view.counted(ranks)]
     call.will_reply(sum(map(len, entries)))
-    return reply_with_scores(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
+    return reply_with_scores(call, entries) if with_scores else list(map(member_of, call.view.counted(entries)))
 
 
 def _before_draw(call: Call, sorted_set: sorted_sets.SortedSet) -> None:
@@ -217,7 +217,7 @@ def zscan(call: Call) -> Reply:
     # Only here does Redis print the scores of skiplists with all digits.
     text = _all_digits if found.encoding == SKIPLIST else format_double
     words: list[bytes] = []
-    for entry in call.view.paced(entries):
+    for entry in call.view.counted(entries):
         member = member_of(entry)
         if options.matches is None or options.matches(member):
             words += (member,) if options.names_only else (member, text(score_of(entry)))

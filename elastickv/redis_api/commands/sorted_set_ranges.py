@@ -99,16 +99,16 @@ def _query(words: list[bytes], *, by: bytes = b"", reverse: bool | None = None, 
 def reply_with_scores(call: Call, entries: list[bytes]) -> Reply:
     """Members with their scores: an array of pairs in RESP3, a flat array in RESP2."""
     if call.protocol == 3:
-        return [[member_of(entry), score_of(entry)] for entry in call.view.paced(entries)]
+        return [[member_of(entry), score_of(entry)] for entry in call.view.counted(entries)]
     flat: list[object] = []
-    for entry in call.view.paced(entries):
+    for entry in call.view.counted(entries):
         flat.append(member_of(entry))
         flat.append(score_of(entry))
     return flat
 
 
 def members_of(call: Call, entries: list[bytes]) -> list[bytes]:
-    return [member_of(entry) for entry in call.view.paced(entries)]
+    return [member_of(entry) for entry in call.view.counted(entries)]
 
 
 def _range(by: bytes, reverse: bool | None, call: Call) -> Reply:

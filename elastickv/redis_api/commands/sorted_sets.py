@@ -66,7 +66,7 @@ def _add(call: Call, given: int) -> Reply:
         raise SYNTAX
     if flags:
         _check_options(flags, words)
-    scores = list(map(double, call.view.paced(argv[at::2])))
+    scores = list(map(double, call.view.counted(argv[at::2])))
     if flags & _INCR:
         return _increment(call, argv[1], scores[0], argv[at + 1], flags)
     return add_members(call, argv[1], scores, argv[at + 1 :: 2], flags)
@@ -107,7 +107,7 @@ def add_members(call: Call, name: bytes, scores: list[float], members: list[byte
             return 0
         found = sorted_sets.new(db, name)
     added = updated = 0
-    for at, member in enumerate(call.view.paced(members)):
+    for at, member in enumerate(call.view.counted(members)):
         new = score_key(scores[at])
         old = found.key_of(member)
         if old is None:

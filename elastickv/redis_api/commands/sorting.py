@@ -107,7 +107,7 @@ def _sorted(call: Call, record: Record | None, request: _Request) -> list[bytes]
 def _ordered(call: Call, elements: list[bytes], request: _Request) -> list[bytes]:
     by, alpha = request.by, request.alpha
     weights = elements if by is None else [_look_up(call, by, element) for element in elements]
-    view, pairs = call.view, call.view.paced(zip(weights, elements, strict=True))
+    view, pairs = call.view, call.view.counted(zip(weights, elements, strict=True))
     keyed: list[tuple[Any, bytes]]
     if not alpha:
         keyed = [(0.0 if weight is None else _number(weight), item) for weight, item in pairs]
@@ -118,7 +118,7 @@ def _ordered(call: Call, elements: list[bytes], request: _Request) -> list[bytes
         # Elements whose BY key does not exist come first.
         keyed = [(b"" if weight is None else b"+" + weight, item) for weight, item in pairs]
         keyed = paced_sorted(view, keyed, itemgetter(0), request.descending)
-    return [element for _, element in view.paced(keyed)]
+    return [element for _, element in view.counted(keyed)]
 
 
 def _number(text: bytes) -> float:

@@ -44,14 +44,14 @@ def _options(argv: list[bytes], at: int) -> tuple[bytes, list[bytes]]:
 
 def _delete(call: Call, stream: Stream, group: Group | None, on_references: bytes, words: list[bytes]) -> list[int]:
     """Delete entries; with a group, only those that are pending in it, which are acknowledged first."""
-    wanted = parsed_ids(call.view.paced(words))
+    wanted = parsed_ids(call.view.counted(words))
     references = None
     if on_references != b"KEEPREF":
         call.view.before_change(len(wanted) * stream.groups)
         references = References(stream, group)
     before = stream.count
     results = []
-    for id in call.view.paced(wanted):
+    for id in call.view.counted(wanted):
         if group is not None and not group.acknowledge(id):
             results.append(_MISSING)
         elif references is None or (references.remove if on_references == b"DELREF" else references.is_acknowledged)(

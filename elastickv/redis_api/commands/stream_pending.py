@@ -78,7 +78,7 @@ def xack(call: Call) -> Reply:
     if opened is None:
         return 0
     _, group = opened
-    acknowledged = sum(map(group.acknowledge, parsed_ids(call.view.paced(call.argv[3:]))))
+    acknowledged = sum(map(group.acknowledge, parsed_ids(call.view.counted(call.argv[3:]))))
     if acknowledged:
         group.save_with_consumers()
     return acknowledged
@@ -125,7 +125,7 @@ def xnack(call: Call) -> Reply:
     if retries is None and mode == b"FATAL":
         retries = INT64_MAX
     released = 0
-    for id in parsed_ids(call.view.paced(words)):
+    for id in parsed_ids(call.view.counted(words)):
         pending = group.find(id)
         if pending is not None:
             pending.count = max(pending.count - int(mode == b"SILENT"), 0) if retries is None else retries

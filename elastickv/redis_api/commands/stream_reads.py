@@ -173,7 +173,7 @@ def xread(call: Call) -> Reply:
         return _by_stream(found, call.protocol)
     if request.timeout_ms < 0:
         return NULL_ARRAY
-    given_and_last = call.view.paced(zip(request.ids, after, strict=True))
+    given_and_last = call.view.counted(zip(request.ids, after, strict=True))
     fixed = [text if text == b"+" else ids.text(last) for text, last in given_and_last]
     argv = [*call.argv[: request.first_id], *fixed]
     return call.block(request.keys, RecordType.STREAM, request.timeout_ms, argv=argv)

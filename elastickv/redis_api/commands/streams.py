@@ -350,7 +350,7 @@ def xdel(call: Call) -> Reply:
     stream = open_stream(call.db, argv[1])
     if stream is None:
         return 0
-    deleted = sum(map(stream.delete, parsed_ids(call.view.paced(argv[2:]))))
+    deleted = sum(map(stream.delete, parsed_ids(call.view.counted(argv[2:]))))
     if deleted:
         stream.save()
         call.db.notify(events.STREAM, b"xdel", argv[1])

@@ -158,7 +158,7 @@ def lcs_(call: Call) -> Reply:
     if not want_index:
         return b"".join([first[piece.first_start : piece.first_end + 1] for piece in reversed(pieces)])
     matches: list[Reply] = []
-    for piece in call.view.paced(pieces):
+    for piece in call.view.counted(pieces):
         if piece.length >= least:
             match: list[Reply] = [[piece.first_start, piece.first_end], [piece.second_start, piece.second_end]]
             if b"WITHMATCHLEN" in options.given:

@@ -20,7 +20,7 @@ _PAGE_COST: Final = 2048
 
 def will_take(call: Call, size: int) -> bool:
     """`View.before_change` for this many bytes. Returns whether the reply is to be made in pieces."""
-    call.view.before_change(size // THRESHOLDS.bytes_per_step)
+    call.view.before_change(size // THRESHOLDS.bytes_per_unit)
     return size > THRESHOLDS.piece_bytes and call.view.in_job and not call.session.in_exec
 
 

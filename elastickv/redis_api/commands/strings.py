@@ -331,7 +331,7 @@ def msetex(call: Call) -> Reply:
     deadline = options.deadline(call.view.now_ms)
     must_exist = b"XX" in given
     if must_exist or b"NX" in given:
-        for name in call.view.paced(argv[2:end:2]):
+        for name in call.view.counted(argv[2:end:2]):
             if call.db.exists(name) != must_exist:
                 return 0
     keeps = b"KEEPTTL" in given

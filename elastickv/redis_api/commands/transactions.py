@@ -129,8 +129,7 @@ def _watch_keys(call: Call) -> Reply:
     session = call.session
     watched = session.watched = session.watched or Watches(call.databases)
     try:
-        if call.view.cold.is_active:
-            expect_keys(call)
+        expect_keys(call)
         for key in call.argv[1:]:
             watched.add(call.db, key)
     except BaseException:  # also if the job is aborted

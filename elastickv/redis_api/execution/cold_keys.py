@@ -1,4 +1,4 @@
-"""Lets a command wait until its keys are in the page cache (`cold.detection`), so that no other client waits with it.
+"""Lets a command wait until its keys are in the page cache (`kv.disk_waits`), so that no other client waits with it.
 
 A read is simply interrupted at a cold record. A write, a script or a transaction cannot be, so its keys are read once
 before it begins. If it needs further records, such as the elements of a list, it runs as a job, which can sleep.
@@ -41,7 +41,7 @@ def _physical_keys(call: Call, commands: Iterable[list[bytes]]) -> Iterator[byte
 
 def expect_keys(call: Call) -> None:
     """Have all keys of the present command fetched together, if one of its reads needs the disk."""
-    if len(call.argv) > 2:
+    if call.view.cold.is_active and len(call.argv) > 2:  # else the generator would cost each command of a script
         call.view.expect(_physical_keys(call, [call.argv]))
 
 
@@ -62,15 +62,13 @@ def read_keys(call: Call, commands: list[list[bytes]]) -> bool:
         view.expect(_physical_keys(call, commands))
         routes = call.session.state.routes
         is_all = True
-        for argv in view.paced(commands):
+        for argv in view.counted(commands):
             is_all = _read_keys_of(call, routes.get(argv), argv) and is_all
         return is_all
-    except Cold:
-        raise
     except (TooLong, NotServing):
         return False
     finally:
-        view.attempt, view.dependency = NO_ATTEMPT, dependency
+        view.reader.attempt, view.dependency = NO_ATTEMPT, dependency
 
 
 def _read_keys_of(call: Call, route: Route | None, argv: list[bytes]) -> bool:

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.interruptions import Aborted, Cold, NotReady, TooLong
+from elastickv.kv.interruptions import Aborted, Cold, Interruption, NotReady, TooLong
 from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT, READ_ATTEMPT, WRITE_ATTEMPT, View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
@@ -50,7 +50,7 @@ _MANY_VALUES: Final[int] = Flag.MANY_VALUES.value
 
 def is_large(view: View, size: int) -> bool:
     """Return whether a write whose arguments have this size must be a job."""
-    return size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // BATCH_SIZE_DIVISOR
+    return size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_unit or size > view.most_bytes // BATCH_SIZE_DIVISOR
 
 
 def attempt(call: Call, route: Route) -> object:
@@ -77,12 +77,12 @@ def attempt(call: Call, route: Route) -> object:
         else:
             view.begin_attempt(mode)
         return route.handler(call)
-    except TooLong as interruption:
+    except Interruption as interruption:
         note_interruption(call, route, argv, interruption)
         del outgoing[announced:]
         raise
     finally:
-        view.attempt = NO_ATTEMPT
+        view.reader.attempt = NO_ATTEMPT
         if mode == WRITE_ATTEMPT and call.databases.unindexed:
             call.databases.update_indexes()
 
@@ -98,7 +98,7 @@ def _begin_cold_attempt(call: Call, route: Route) -> None:
     expect_keys(call)
 
 
-def note_interruption(call: Call, route: Route, argv: list[bytes], interruption: TooLong) -> None:
+def note_interruption(call: Call, route: Route, argv: list[bytes], interruption: Interruption) -> None:
     """Remember why the command was interrupted, so that it goes on without a second attempt."""
     if isinstance(interruption, Cold):
         call.interrupted = awaiting(interruption, route, argv)
@@ -119,8 +119,7 @@ def _in_job(route: Route, call: Call) -> object:
     try:
         if route.flag_bits & _MANY_VALUES:
             view.check_size(length_of(call.argv))
-        if view.cold.is_active:
-            expect_keys(call)
+        expect_keys(call)
         try:
             reply = route.handler(call)
         except (RedisError, KvError):  # its writes before the error may stay
@@ -138,7 +137,7 @@ def _in_job(route: Route, call: Call) -> object:
         reached("a command aborts its job")
         job.abort(error if isinstance(error, KvError) else KvError(Fault.INTERNAL))
         raise Aborted from None
-    view.step(1)
+    view.count(1)
     return reply
 
 
@@ -253,7 +252,7 @@ class Router(Routes):
         if policy is IN_MULTI and not route.immediate:
             session.enqueue(argv)
             return QUEUED
-        if (call.view.cold.is_active or call.interrupted is not None) and (policy is CLIENT or policy is IN_MULTI):
+        if call.view.cold.is_active and (policy is CLIENT or policy is IN_MULTI):
             waiting = self._disk_wait(call, route, argv)
             if waiting is not None:
                 return waiting
@@ -261,14 +260,11 @@ class Router(Routes):
 
     def _disk_wait(self, call: Call, route: Route, argv: list[bytes]) -> AwaitsDisk | None:
         """Return what a client's command must wait for before it begins."""
-        interrupted, call.interrupted = call.interrupted, None
-        if interrupted is not None and interrupted.original is argv:
-            return interrupted
         if argv is call.too_long:
             if route.job or not route.attempt:  # else `attempt` needs it
                 call.too_long = None
             return None
-        if route.attempt == READ_ATTEMPT or not (call.view.cold.is_active and call.view.writable):
+        if route.attempt == READ_ATTEMPT or not call.view.writable:
             return None
         queue = call.session.queue if route.name == "exec" else queue_in(argv) if route.executes_queue else None
         try:

@@ -25,6 +25,7 @@ from dataclasses import dataclass
 from operator import methodcaller
 from typing import Final
 
+from elastickv.kv.background.steps import is_cut_short
 from elastickv.kv.free_space import Left
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
@@ -296,8 +297,7 @@ class MemoryLimit:
         freed = self.eviction.free(wanted, stopwatch_ns() + step, stopwatch_ns)
         self._freed += freed
         self._ceiling = min(self._ceiling - freed // 2, self.used() + freed // 2)
-        limits = self._store.view.step_limits
-        self._is_stalled = not freed and not (limits is not None and limits.is_cut_short)
+        self._is_stalled = not freed and not is_cut_short(self._store.view)
         if freed < wanted:
             self._evict_or_refuse()
 

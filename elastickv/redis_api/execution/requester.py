@@ -9,6 +9,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.disk_waits import DiskWaits
 from elastickv.marks import reached
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import BlockedClient, Blocking, Client
@@ -27,8 +28,8 @@ class Requester(Client):
         self.blocking = blocking
         self.state = session.state
         self.task: asyncio.Task[None] | None = None
-        self._disk_waits = 0
-        """How often the command has waited for the disk that follows the first `_commands_before` of the session."""
+        self._waits: DiskWaits | None = None
+        """Those of the command that follows the first `_commands_before` of the session."""
         self._commands_before = -1
 
     @abstractmethod
@@ -63,26 +64,29 @@ class Requester(Client):
         if session.blocked is not waiting:  # the client has gone meanwhile
             return
         reached("a command waits for the disk")
-        waiting.fetch = view.cold.fetch(view.flushed, waiting.wanted, partial(self._fetched, waiting))
+        waits = self._waits
+        if waits is None or session.commands != self._commands_before:
+            waits = self._waits = DiskWaits(view, has_job=True)
+            self._commands_before = session.commands
         session.call.argv, session.blocked_bytes = waiting.original, FETCHED_KEY_BYTES * len(waiting.wanted)
-        waiting.wanted = []
+        waits.wanted, waiting.wanted = waiting.wanted, []
+        waits.start(partial(self._fetched, waiting, waits))
         self.state.budget.note(session.blocked_bytes)
 
-    def _fetched(self, waiting: AwaitsDisk) -> None:
+    def _fetched(self, waiting: AwaitsDisk, waits: DiskWaits) -> None:
         session = self.session
         assert session.blocked is waiting  # `cancel` and `cancel_read` drop the fetch
-        self._disk_waits = self._disk_waits + 1 if session.commands == self._commands_before else 1
-        self._commands_before = session.commands
-        if self._disk_waits >= THRESHOLDS.disk_waits:
+        if waits.is_exhausted:
             reached("a command that has often waited for the disk becomes a job")
             session.call.too_long = waiting.original
-        session.blocked, session.blocked_bytes = None, 0
+        session.blocked = None
+        self._drop_fetch()
         self.continue_after_disk(waiting.original)
 
-    def _drop_fetch(self, waiting: AwaitsDisk) -> None:
+    def _drop_fetch(self) -> None:
         self.session.blocked_bytes = 0
-        if waiting.fetch is not None:
-            self.state.view.cold.cancel(waiting.fetch)
+        if self._waits is not None:
+            self._waits.cancel()
 
     async def _await(self, later: Unfinished, reply: Awaitable[object]) -> None:
         try:
@@ -132,9 +136,10 @@ class Requester(Client):
         """If a read is running as a job or has long waited for the disk, end it with an error, because its client has
         probably gone."""
         blocked = self.session.blocked
-        if isinstance(blocked, AwaitsDisk) and blocked.fetch is not None and blocked.route.readonly:
-            if self.state.stopwatch_ns() - blocked.fetch.began_ns >= THRESHOLDS.half_closed_ns // 2:
-                self._drop_fetch(blocked)
+        fetch = None if self._waits is None else self._waits.fetch
+        if isinstance(blocked, AwaitsDisk) and fetch is not None and blocked.route.readonly:
+            if self.state.stopwatch_ns() - fetch.began_ns >= THRESHOLDS.half_closed_ns // 2:
+                self._drop_fetch()
                 self._resume(blocked, KvError(Fault.BAD_REQUEST, READ_CANCELLED))
             return
         if isinstance(blocked, Suspended) and not (blocked.job.writes or blocked.route.blocking or blocked.job.done):
@@ -150,7 +155,7 @@ class Requester(Client):
             reached("the client of a job has gone")
             blocked.job.abort(KvError(Fault.SHUTTING_DOWN))
         elif isinstance(blocked, AwaitsDisk):
-            self._drop_fetch(blocked)
+            self._drop_fetch()
         if self.task is not None:
             self.task.get_loop().call_soon(self.task.cancel)  # it must have begun, so that it cleans up
         self.session.blocked = self.task = None

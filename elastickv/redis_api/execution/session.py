@@ -11,7 +11,7 @@ from typing import Any, Final, Protocol
 
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
-from elastickv.kv.cold.fetching import Fetch, Span
+from elastickv.kv.cold.fetching import Span
 from elastickv.kv.long_requests.jobs import NO_MEMORY
 from elastickv.kv.ports import Ticket
 from elastickv.kv.views.view import View
@@ -122,7 +122,7 @@ class Call:
         block = Block(keys, kind, timeout_ms, argv or self.argv)
         if len(keys) > THRESHOLDS.watched_singly:
             database = self.db
-            block.names = {database.watch_name(database.physical(key)) for key in self.view.paced(keys)}
+            block.names = {database.watch_name(database.physical(key)) for key in self.view.counted(keys)}
             if self.session.forwarded_from:
                 for part in encode_in_steps(block.argv):
                     block.encoded.append(part)
@@ -134,7 +134,7 @@ class Call:
         Aborted."""
         if size <= THRESHOLDS.piece_bytes:
             return
-        self.view.will_read(size // THRESHOLDS.bytes_per_step)
+        self.view.will_read(size // THRESHOLDS.bytes_per_unit)
         session = self.session
         job = session.state.jobs.current
         if job is None:
@@ -250,11 +250,10 @@ class AwaitsWork(Unfinished):
 class AwaitsDisk(Unfinished):
     """The command has changed nothing, and is executed again when these records are in the page cache."""
 
-    __slots__ = ("fetch", "wanted")
+    __slots__ = ("wanted",)
 
     def __init__(self, wanted: list[bytes | Span]) -> None:
         self.wanted = wanted
-        self.fetch: Fetch | None = None
 
 
 Settings = tuple[Database, int, bytes, bool, bytes, bytes, bytes, bool, bool]

@@ -69,7 +69,7 @@ class Watches:
     def have_expired(self) -> bool:
         """Return whether a key, or a field of it, has expired since it was watched. This also works after `end`."""
         view = self._databases.view
-        for name, since_ms in view.paced(self.since_ms.items()):
+        for name, since_ms in view.counted(self.since_ms.items()):
             database, physical = self._databases.named(name)
             raw = None if since_ms == _EXPIRED else view.get(physical)
             if raw is not None and (

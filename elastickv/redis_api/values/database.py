@@ -665,7 +665,7 @@ class Database:
         names = [*databases.watched]
         for keys in databases.key_sets:
             names += keys.names
-        for name in self.view.paced(names):
+        for name in self.view.counted(names):
             if name.startswith(number) and self._get(self.prefix + name[len(number) :]) is not None:
                 databases.touch(name)
 

@@ -240,7 +240,7 @@ class Eviction:
         position = prefix
         left = _RUN_BYTES
         start = self._positions.get(prefix, first)
-        for key, value in step.scan(start, prefix_end(prefix), scan):
+        for key, value in step.until_cold(scan(start, prefix_end(prefix))):
             start = key + b"\0"
             run.append(key[skipped:])
             left -= len(value)

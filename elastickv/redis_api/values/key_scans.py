@@ -80,7 +80,7 @@ def random_key(db: Database) -> bytes | None:
     sample: list[bytes] = []
     expired = 0
     look = None
-    if db.view.attempt:
+    if db.view.reader.attempt:
         if not db.sizes()[0]:
             return None
         if db.databases.clearing.overdue:  # the keys that have just expired may be many, and are not flushed yet

@@ -17,11 +17,11 @@ def paced_sorted(
     view: View, items: Iterable[T], key: Callable[[T], Any] | None = None, reverse: bool = False
 ) -> list[T]:
     """Like `sorted`. Equal items keep their order."""
-    rest = view.paced(items)
+    rest = view.counted(items)
     runs: list[list[Any]] = []
     while run := list(islice(rest, THRESHOLDS.sorted_at_once)):
         runs.append(run)
         runs[-1].sort(key=key, reverse=reverse)
     if len(runs) == 1:
         return runs[0]
-    return list(view.paced(merge(*runs, key=key, reverse=reverse)))
+    return list(view.counted(merge(*runs, key=key, reverse=reverse)))

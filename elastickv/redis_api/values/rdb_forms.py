@@ -36,7 +36,7 @@ def counted(count: int, parts: Iterable[bytes]) -> Iterator[bytes]:
 
 def plain_strings(count: int, words: Iterable[bytes]) -> Iterator[bytes]:
     """Encode a count and words without compression, in parts that each count as a step."""
-    return counted(count, rdb.plain_strings(words, THRESHOLDS.bytes_per_step))
+    return counted(count, rdb.plain_strings(words, THRESHOLDS.bytes_per_unit))
 
 
 def strings(count: int, words: Sequence[bytes], pause: Pause) -> list[Part]:

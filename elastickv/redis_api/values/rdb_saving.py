@@ -58,7 +58,7 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
     pieces: list[bytes] = []
     piece = bytearray((kind,))
     crc = 0
-    for part in db.view.paced(parts):
+    for part in db.view.counted(parts):
         piece += part
         if len(piece) >= THRESHOLDS.part_bytes:
             db.view.will_read(THRESHOLDS.many_elements + 1)

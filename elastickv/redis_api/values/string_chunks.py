@@ -125,10 +125,9 @@ class Chunks:
 
     def _expect_blocks(self, start: int, end: int) -> None:
         """Have the next blocks of this range fetched together, if one of them needs the disk."""
-        if self._view.cold.is_active:
-            size = self._block_bytes
-            starts = range(start // size * size, min(end, self._blocks_end), size)
-            self._view.expect(map(self._block_key, starts[:_FETCHED_BLOCKS]))
+        size = self._block_bytes
+        starts = range(start // size * size, min(end, self._blocks_end), size)
+        self._view.expect(map(self._block_key, starts[:_FETCHED_BLOCKS]))
 
     def _page(self, number: int) -> bytes:
         """The content of a page, whether it is stored or not. Zeros at its end may be missing."""
@@ -165,7 +164,7 @@ class Chunks:
         if stop - first > THRESHOLDS.few_pages:
             scan = self._view.scan(self._page_key(first), self._page_key(stop))
             return [(read_u32(key, _KEY_BYTES - 4), page) for key, page in scan]
-        if self._view.cold.is_active and stop - first > 1:
+        if stop - first > 1:
             self._view.expect(map(self._page_key, range(first, stop)))
         found = [(number, self._view.get(self._page_key(number))) for number in range(first, stop)]
         return [(number, page) for number, page in found if page is not None]

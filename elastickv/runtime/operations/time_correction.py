@@ -15,15 +15,15 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since, needs_finalize
+from elastickv.kv.background.steps import StepLimits
 from elastickv.kv.cold.fetching import Span
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import TimeCorrection
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
-from elastickv.kv.views.view import StepLimits, View
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.runtime.operations.base import POLL_SECONDS, Operations
 from elastickv.runtime.store import GroupStore
-from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
@@ -84,11 +84,11 @@ class TimeCorrections(Operations):
 
     def _delete_expired(self, view: View, step: _Step) -> bool:
         """Take a step like those of background work (`steps`). Returns whether no expired records are left."""
-        view.step_limits = limits = StepLimits(view.cold.stopwatch_ns() + THRESHOLDS.background_step_ns)
+        former = view.read_as(limits := StepLimits(view))
         try:
             return all(expire(step.after_commit) for expire in self._group.executor.hooks.before_setting_time_back)
         finally:
-            view.step_limits, step.wanted = None, limits.wanted
+            view.reader, step.wanted = former, limits.waits.wanted
             view.cold.notice_faults()
 
     def _set_back(self, view: View, correction: TimeCorrection) -> _Step:

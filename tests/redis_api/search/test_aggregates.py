@@ -14,7 +14,7 @@ from tests.kit.eventually import eventually
 @pytest.fixture(params=["usual thresholds", "least thresholds"])
 def client(request):
     if request.param == "least thresholds":
-        THRESHOLDS.sorted_at_once, THRESHOLDS.piece_bytes, THRESHOLDS.bytes_per_step = 2, 1, 1
+        THRESHOLDS.sorted_at_once, THRESHOLDS.piece_bytes, THRESHOLDS.bytes_per_unit = 2, 1, 1
         THRESHOLDS.many_elements = 0
     client = SearchClient.alone()
     client.do(

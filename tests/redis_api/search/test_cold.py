@@ -52,8 +52,8 @@ class Library:
 
         async def execute_and_evict(body):
             nonlocal loaded
-            # A chore that loses the same record again and again may read it on the event loop (`RecentMisses`).
-            is_fetching = any(misses._first_wanted for misses in self.state.scheduler._misses.values())
+            # A chore that loses the same record again and again may read it on the event loop (`DiskWaits`).
+            is_fetching = any(step.waits._missed for step in self.state.scheduler._unfinished.values())
             if loaded == len(self.disk.loaded) and not is_fetching:
                 fetched = set(self.disk.fetcher.fetched)
                 self.state.search_cache.clear()

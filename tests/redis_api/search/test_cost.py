@@ -220,7 +220,7 @@ async def test_new_indexes_share_one_scan_of_the_other_keys(client, monkeypatch)
 
 @pytest.fixture
 def long_search(client):
-    THRESHOLDS.slice_ns, THRESHOLDS.many_elements, THRESHOLDS.steps_between_pauses = 0, 50, 1
+    THRESHOLDS.slice_ns, THRESHOLDS.many_elements, THRESHOLDS.units_between_pauses = 0, 50, 1
     client.do("FT.CREATE index SCHEMA text TEXT", *(f"HSET k{n} text word" for n in range(50)))
     return ["FT.AGGREGATE", "index", "*", "LOAD", 1, "@text", *["APPLY", "upper(@text)", "AS", "text"] * 100]
 
@@ -244,7 +244,7 @@ async def test_a_complete_search_does_not_time_out_while_its_snapshot_is_confirm
 
 
 async def test_a_search_that_gives_up_its_place_ends_within_its_timeout(node, client, long_search):
-    THRESHOLDS.search_jobs, THRESHOLDS.first_attempt_ns, client.store.clock.step_ns = 2, 0, 1000
+    THRESHOLDS.search_jobs, THRESHOLDS.first_place_ns, client.store.clock.step_ns = 2, 0, 1000
     searchers = [SearchClient(node) for _ in range(3)]
     for searcher in searchers:
         searcher.ask(*long_search, "TIMEOUT", 600_000)

@@ -53,7 +53,7 @@ async def test_a_suspended_search_keeps_the_default_dialect_of_its_snapshot(node
     reader, operator = SearchClient(node), SearchClient(node)
     operator.do("FT.CREATE index ON JSON SCHEMA $.n AS n NUMERIC", """JSON.SET k $ '{"n": 7}'""", before)
     await operator.upkeep()
-    THRESHOLDS.many_elements, THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 0, 1
+    THRESHOLDS.many_elements, THRESHOLDS.slice_ns, THRESHOLDS.units_between_pauses = 0, 0, 1
     reader.send("FT.SEARCH index * RETURN 1 n")
     async with asyncio.timeout(60):
         while not reader.state.jobs.snapshots:  # noqa: ASYNC110  # the change must come after the first slice

@@ -9,6 +9,7 @@ import pytest
 import shapely
 
 from elastickv.formats import Since
+from elastickv.kv.views.view import Reader
 from elastickv.redis_api.search.analysis import shapes
 from elastickv.redis_api.search.rows.content import open_content
 from elastickv.thresholds import THRESHOLDS
@@ -149,7 +150,7 @@ def test_a_job_can_pause_between_the_shapes_of_a_document():
     client.do("FT.CREATE index SCHEMA g GEOSHAPE", "HSET k g 'POLYGON((0 0, 170 0, 170 60, 0 60, 0 0))'")
     db, definition = client.databases.numbered[0], client.state.indexes.all[0].definition
     content = open_content(db, definition, db.physical(b"k"))
-    db.view.pause_with(lambda: pauses.append(True))
+    db.view.read_as(Reader(lambda: pauses.append(True)))
     assert content.part(definition.by_name[b"g"])
     assert pauses
 

@@ -19,7 +19,7 @@ def test_the_size_of_the_pieces_changes_no_word(text, size):
 
 async def test_a_long_word_of_escapes_is_sealed_in_many_steps(node):
     THRESHOLDS.text_piece_bytes, THRESHOLDS.block_rows = 1024, 1
-    THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 1
+    THRESHOLDS.slice_ns, THRESHOLDS.units_between_pauses = 0, 1
     client, word = SearchClient(node), "\\-" * 102_400
     client.do("FT.CREATE index SCHEMA text TEXT NOSTEM")
     client.run("HSET", "k", "text", word)

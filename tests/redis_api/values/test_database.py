@@ -849,7 +849,7 @@ def test_randomkey_becomes_a_long_read_among_many_expired_keys(world: World, mon
     world.view.begin_attempt(READ_ATTEMPT)
     with pytest.raises(TooLong):
         key_scans.random_key(world[0])
-    world.view.attempt = NO_ATTEMPT
+    world.view.reader.attempt = NO_ATTEMPT
     assert key_scans.random_key(world[0]) is None
     world[0].set_string(b"alive", b"", 0)
     assert key_scans.random_key(world[0]) == b"alive"

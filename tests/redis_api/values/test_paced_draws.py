@@ -3,13 +3,14 @@
 from collections import Counter
 from random import Random
 
+from elastickv.kv.views.view import Reader
 from elastickv.redis_api.values import paced_draws
 from tests.kit.fakes.store import FakeStore
 
 
 def test_a_large_sample_is_distinct_and_fair() -> None:
     view, rng, pauses = FakeStore().view, Random(1), []
-    view.pause_with(lambda: pauses.append(1))
+    view.read_as(Reader(lambda: pauses.append(1)))
     assert sorted(paced_draws.sample(view, range(5000), 5000, rng)) == list(range(5000))
     assert len(pauses) >= 4
     counts = Counter[int]()
@@ -23,7 +24,7 @@ def test_a_large_sample_is_distinct_and_fair() -> None:
 
 def test_many_choices() -> None:
     view, pauses = FakeStore().view, []
-    view.pause_with(lambda: pauses.append(1))
+    view.read_as(Reader(lambda: pauses.append(1)))
     drawn = paced_draws.choices(view, "ab", 5000, Random(1))
     assert (len(drawn), set(drawn)) == (5000, {"a", "b"})
     assert len(pauses) >= 4

@@ -32,7 +32,7 @@ def flattened(row: Row, effort: ResourceMeter) -> tuple[list[object], int]:
             text = None if value is None else as_text(value)
             size += len(text or b"")
             flat += (name, text)
-    effort.work(2 + size // THRESHOLDS.bytes_per_step)
+    effort.work(2 + size // THRESHOLDS.bytes_per_unit)
     return flat, size
 
 
@@ -57,7 +57,7 @@ def encoded_row(row: Row, effort: ResourceMeter) -> EncodedRow:
             return encode(flat, protocol)
         parts = []
         for piece in pieces(flat, protocol, shared=True):
-            effort.work(THRESHOLDS.steps_between_pauses)
+            effort.work(THRESHOLDS.units_between_pauses)
             parts.append(piece)
         return b"".join(parts)
 

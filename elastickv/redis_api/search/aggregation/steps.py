@@ -128,10 +128,10 @@ def _first_rows(
                 others.append(row)
             else:
                 numbers.append((float(value), row))
-        are_long = text_bytes > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step
+        are_long = text_bytes > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_unit
         numbers = paced_sorted(view, numbers, itemgetter(0), descending)
         texts = paced_sorted(view, texts, _counting_comparisons(effort) if are_long else itemgetter(0), descending)
-        rows = [row for pairs in (numbers, texts) for _, row in view.paced(pairs)] + others
+        rows = [row for pairs in (numbers, texts) for _, row in view.counted(pairs)] + others
     while sort.most is not None and len(rows) > sort.most:
         effort.work(1)
         rows.pop()
@@ -142,7 +142,7 @@ def _counting_comparisons(effort: ResourceMeter) -> Callable[[Any], Any]:
     """A key for texts that are so long that the sorting itself must pause."""
 
     def compare(pair: tuple[bytes, Row], other: tuple[bytes, Row]) -> int:
-        effort.work(1 + min(len(pair[0]), len(other[0])) // THRESHOLDS.bytes_per_step)
+        effort.work(1 + min(len(pair[0]), len(other[0])) // THRESHOLDS.bytes_per_unit)
         return -1 if pair[0] < other[0] else int(pair[0] != other[0])
 
     return cmp_to_key(compare)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import NotServing
 from elastickv.formats import Since
-from elastickv.kv.interruptions import Cold, NotReady, TooLong
+from elastickv.kv.interruptions import NotReady, TooLong
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import Denial, refused_prefix
@@ -106,9 +106,7 @@ def default_options(call: Call) -> QueryOptions:
 def parse(call: Call, index: Index, text: bytes, options: QueryOptions) -> Query:
     view = call.view
     try:
-        return parse_query(text, index.definition, options, view.step, partial(synonyms_of, view, index))
-    except Cold:
-        raise
+        return parse_query(text, index.definition, options, view.count, partial(synonyms_of, view, index))
     except TooLong:  # the job could not wait for the index any more, because it reads a snapshot
         if view.repeatably(partial(read_manifest, view, index.prefix)).backfill_from is not None:
             raise _until_filled(call, index, _end_of_timeout(call, options.timeout_ms)) from None
@@ -134,13 +132,13 @@ def begin_search(call: Call, index: Index, options: QueryOptions) -> tuple[Searc
     manifest = read_manifest(view, index.prefix)
     ends_at = _end_of_timeout(call, options.timeout_ms)
     if manifest.backfill_from is not None:
-        if view.attempt:
+        if view.reader.attempt:
             raise _until_filled(call, index, ends_at)
         raise RedisError(
             b"ERR the index %b is still being filled (%d %%); try again when FT.INFO shows indexing 0"
             % (shown(index.listing.name), 100 * backfilled_share(manifest))
         )
-    if view.writable and (view.attempt or isinstance(state.jobs.current, SearchJob)):
+    if view.writable and (view.reader.attempt or isinstance(state.jobs.current, SearchJob)):
         state.view.peek(partial(_go_before_load, call, index))
     loading.load()
     from elastickv.redis_api.search.execution.context import SearchContext

@@ -42,7 +42,7 @@ from elastickv.redis_api.table.registry import Reply
 @search_command("ft.aggregate", arity=-3)
 def ft_aggregate(call: Call) -> Reply:
     index = find_index(call, call.argv[1])
-    request = read_request(Arguments(call.argv, 3), call.view.step, default_options(call))
+    request = read_request(Arguments(call.argv, 3), call.view.count, default_options(call))
     return aggregate(call, index, call.argv[2], request, run_query)
 
 

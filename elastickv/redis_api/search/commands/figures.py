@@ -36,9 +36,8 @@ def _read_figures(view: View) -> SearchStats:
         figures.documents += head.documents
         figures.failures += head.failures
         figures.segments += len(manifest.segments)
-        figures.size_bytes += head.open_bytes + sum([size for _, size in manifest.blocks])
-        figures.size_bytes += sum([entry.size_bytes for entry in manifest.segments])
-        figures.unsealed_rows += head.next_number - manifest.first_unsealed
+        figures.size_bytes += manifest.size_bytes(head)
+        figures.unsealed_rows += manifest.unsealed_rows(head)
         if manifest.backfill_from is None:
             figures.most_blocks = max(figures.most_blocks, len(manifest.blocks))
         else:

@@ -58,7 +58,7 @@ def ft_hybrid(call: Call) -> Reply:
     options = replace(default_options(call), dialect=2, scores_tags=False)
     hybrid = read_hybrid(arguments, options)
     _check_score_names(index, hybrid)
-    request = read_request(arguments, call.view.step, options, is_hybrid=True)
+    request = read_request(arguments, call.view.count, options, is_hybrid=True)
     text, vector_filter = (
         _parse_without_vectors(call, index, query, options) for query in (hybrid.text, hybrid.vectors.filter)
     )

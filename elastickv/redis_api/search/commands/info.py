@@ -78,8 +78,7 @@ def ft_info(call: Call) -> Reply:
     definition, head = index.definition, read_head(call.view, index.prefix)
     manifest = read_manifest(call.view, index.prefix)
     reason, key = last_failure(call.view, index) or (b"N/A", b"N/A")
-    unsealed_bytes = head.open_bytes + sum([size for _, size in manifest.blocks])
-    size_bytes = unsealed_bytes + sum([entry.size_bytes for entry in manifest.segments])
+    size_bytes = manifest.size_bytes(head)
     errors = {b"indexing failures": head.failures, b"last indexing error": reason, b"last indexing error key": key}
     cursors = call.state.cursors
     # Some clients read this reply by position, so it has the fields of Redis in their order, and then our own.
@@ -120,7 +119,7 @@ def ft_info(call: Call) -> Reply:
         b"segments": len(manifest.segments),
         b"incomplete_segments": len(manifest.building),
         b"outdated_segments": sum(entry.version < segment_version(call.view) for entry in manifest.segments),
-        b"unsealed_rows": head.next_number - manifest.first_unsealed,
+        b"unsealed_rows": manifest.unsealed_rows(head),
     }
     if definition.max_idle_seconds:
         info[b"temporary_seconds"] = definition.max_idle_seconds

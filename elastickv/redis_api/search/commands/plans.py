@@ -49,7 +49,7 @@ def ft_explain(call: Call) -> Reply:
     lines, size = [], 0
     for line in Plan(index.definition, options.language).lines(parse(call, index, call.argv[2], options)):
         lines.append(line)
-        call.view.step(2 + len(line) // 16)
+        call.view.count(2 + len(line) // 16)
         call.will_reply(size := size + len(line))
     lines.append(b"")
     return lines if call.argv[0].lower() == b"ft.explaincli" else b"\n".join(lines)
@@ -108,7 +108,7 @@ def ft_profile(call: Call) -> Reply:
     if is_search:
         reply = search(call, index, query, arguments, profile.run_query)
     else:
-        request = read_request(arguments, call.view.step, default_options(call))
+        request = read_request(arguments, call.view.count, default_options(call))
         if request.paging is not None:
             raise not_supported(b"WITHCURSOR in FT.PROFILE")
         reply = aggregate(call, index, query, request, profile.run_query)

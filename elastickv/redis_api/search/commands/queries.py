@@ -69,7 +69,7 @@ def _parse(call: Call, index: Index, arguments: Arguments) -> _Request:
         elif option in (b"HIGHLIGHT", b"SUMMARIZE"):
             request.excerpts = request.excerpts or Excerpts(index.definition)
             request.excerpts.read(option, arguments)
-            call.view.step(len(index.definition.fields))
+            call.view.count(len(index.definition.fields))
         elif not request.options.read(option, arguments):
             raise arguments.unknown(b"in FT.SEARCH")
     if request.returned == {}:
@@ -158,7 +158,7 @@ def _with_excerpts(
     def values_of(searcher: Searcher, hit: Hit, request: _Request) -> dict[bytes, bytes]:
         content, sources = searcher.content(hit), request.returned or {}
         highlighter.begin(hit)
-        values = call.view.paced(_values(searcher, hit, request).items())
+        values = call.view.counted(_values(searcher, hit, request).items())
         return {
             name: value if (source := sources.get(name, name)) == KEY else highlighter.apply(content, source, value)
             for name, value in values

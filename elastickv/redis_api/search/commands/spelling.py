@@ -97,7 +97,7 @@ def ft_spellcheck(call: Call) -> Reply:
         suggestions = suggestions_for(searcher.context, word, request.distance, request.included, request.excluded)
         if suggestions is not None:
             results[text] = []
-            for term, documents in call.view.paced(suggestions):
+            for term, documents in call.view.counted(suggestions):
                 share = documents / max(1, searcher.total)
                 results[text].append({term: share} if call.protocol == 3 else (b"%.17g" % share, term))
                 call.will_reply(size := size + 2 * VALUE_BYTES + len(term))

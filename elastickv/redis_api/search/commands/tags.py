@@ -44,4 +44,4 @@ def ft_tagvals(call: Call) -> Reply:
         call.will_reply(size := size + VALUE_BYTES * len(tags) + sum(map(len, tags)))
 
     tags = distinct_tags(context, field, note_tags) if field.is_searchable else []
-    return Members(paced_sorted(call.view, [shown_tag(tag) for tag in call.view.paced(tags)]))
+    return Members(paced_sorted(call.view, [shown_tag(tag) for tag in call.view.counted(tags)]))

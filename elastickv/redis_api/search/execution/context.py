@@ -44,7 +44,7 @@ class SearchContext:
 
     def work(self, steps: int) -> None:
         """Count work. This interrupts a long query that is executed at once, lets a job pause, and checks TIMEOUT."""
-        self.view.step(steps)
+        self.view.count(steps)
         if self._ends_at and self.stopwatch_ns() > self._ends_at:
             raise _TIMED_OUT
 

@@ -215,7 +215,7 @@ class Distances:
                     (heapq.heappush if len(worst) < count else heapq.heappushpop)(worst, (-distance, -number, -doc_id))
             if len(possible) < len(batch):
                 break
-        best = [heapq.heappop(worst) for _ in self._context.view.paced(range(len(worst)))]
+        best = [heapq.heappop(worst) for _ in self._context.view.counted(range(len(worst)))]
         return [(segments[-number], -doc_id) for _, number, doc_id in reversed(best)]
 
     def _candidates(

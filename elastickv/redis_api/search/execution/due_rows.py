@@ -58,7 +58,7 @@ def due_rows(context: SearchContext) -> Due:
     next_number = read_head(view, context.index.prefix).next_number
     settled_end = _key_after(context, min(settled.until_ms, view.now_ms))
     parts: list[Due] = []
-    for run in view.paced(_known_runs(context, settled)):
+    for run in view.counted(_known_runs(context, settled)):
         if position < run.end <= settled_end and run.next_number <= next_number:
             if position < run.start:
                 parts.append(_read(context, position, run.start))

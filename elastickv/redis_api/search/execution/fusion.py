@@ -62,7 +62,7 @@ class HybridSearcher(Searcher):
     def each(self, with_scores: bool) -> Iterator[Hit]:
         """The highest score comes first. Equal scores are in the order of their rows."""
         numbers = {segment: number for number, segment in enumerate(self.context.segments)}
-        return self.context.view.paced(
+        return self.context.view.counted(
             sorted(self._fused.values(), key=lambda hit: (-hit.score, numbers[hit.address[0]], hit.address[1]))
         )
 

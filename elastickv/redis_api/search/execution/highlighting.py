@@ -209,7 +209,7 @@ class Highlighter:
 
     def _in_json(self, field: Field, value: object, language: bytes) -> object:
         if isinstance(value, list):
-            return [self._in_json(field, element, language) for element in self._context.view.paced(value)]
+            return [self._in_json(field, element, language) for element in self._context.view.counted(value)]
         if isinstance(value, str):
             return self._in_text(field, value.encode(), language).decode(errors="replace")
         return value

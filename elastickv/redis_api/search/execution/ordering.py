@@ -35,7 +35,7 @@ def addresses_in(matches: Matches) -> Iterator[DocAddress]:
 
 
 def first_in_order(context: SearchContext, matches: Matches, count: int) -> list[DocAddress]:
-    return list(context.view.paced(islice(addresses_in(matches), count)))
+    return list(context.view.counted(islice(addresses_in(matches), count)))
 
 
 def first_by_score(
@@ -131,7 +131,7 @@ def _first(
     for column in all_rows[0].T[::-1]:
         order = order[column[order].argsort(kind="stable")]
         context.work(len(order) // 8)
-    ids = context.view.paced(all_ids[0][order].tolist())
+    ids = context.view.counted(all_ids[0][order].tolist())
     return [(matches[id >> _DOC_ID_BITS][0], id & (1 << _DOC_ID_BITS) - 1) for id in ids], all_rows[0][order]
 
 

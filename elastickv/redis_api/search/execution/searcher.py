@@ -95,7 +95,7 @@ class Searcher:
 
     def _as_matches(self, addresses: Iterable[DocAddress]) -> Matches:
         doc_ids: defaultdict[Segment, list[int]] = defaultdict(list)
-        for segment, doc_id in self.context.view.paced(addresses):
+        for segment, doc_id in self.context.view.counted(addresses):
             doc_ids[segment].append(doc_id)
         return [(owner, np.sort(np.array(doc_ids[owner]))) for owner in self.context.segments if owner in doc_ids]
 

@@ -27,11 +27,11 @@ def suggestions_for(
     pattern = Pattern(PatternKind.FUZZY, text, distance)
     similar = doc_freqs(context, word.fields, pattern)
     spelled = spellings(context, word.fields, similar.first_documents)
-    counts = {spelled[term]: count for term, count in context.view.paced(similar.counts.items())}
+    counts = {spelled[term]: count for term, count in context.view.counted(similar.counts.items())}
     for term in _similar_terms(context, included, pattern):
         if folded(lowered(term)) not in similar.counts:
             counts[term] = 0
-    return paced_sorted(context.view, list(context.view.paced(counts.items())), lambda pair: (-pair[1], pair[0]))
+    return paced_sorted(context.view, list(context.view.counted(counts.items())), lambda pair: (-pair[1], pair[0]))
 
 
 def _similar_terms(context: SearchContext, dictionaries: list[Dictionary], pattern: Pattern) -> Iterator[bytes]:

@@ -57,7 +57,7 @@ def distinct_tags(context: SearchContext, field: Field, note_tags: Callable[[Col
                     first_documents[tag] = (segment, int(segment.live(doc_ids)[0]))
                     context.work(2 * steps_for(doc_ids))
     spelled = spellings(context, [field], first_documents)
-    return [spelled.get(tag, tag) for tag in context.view.paced(tags)]
+    return [spelled.get(tag, tag) for tag in context.view.counted(tags)]
 
 
 def live_terms(context: SearchContext, segment: Segment, dictionary: TermDictionary, number: int) -> list[bytes]:
@@ -94,7 +94,7 @@ def spellings(context: SearchContext, fields: list[Field], documents: dict[bytes
     """Return for each case-folded term how its document writes it, in lower case."""
     spelled: dict[bytes, bytes] = {}
     wanted: defaultdict[Segment, defaultdict[int, set[bytes]]] = defaultdict(lambda: defaultdict(set))
-    for term, (segment, doc_id) in context.view.paced(documents.items()):
+    for term, (segment, doc_id) in context.view.counted(documents.items()):
         spelled[term] = term
         if may_be_folded(term):
             wanted[segment][doc_id].add(term)

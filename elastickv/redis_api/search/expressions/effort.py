@@ -41,8 +41,8 @@ class ResourceMeter:
     def use(self, value: Value) -> Value:
         """Count the work of reading a long text or an array once."""
         if isinstance(value, bytes):
-            if len(value) >= THRESHOLDS.bytes_per_step:
-                self.work(len(value) // THRESHOLDS.bytes_per_step)
+            if len(value) >= THRESHOLDS.bytes_per_unit:
+                self.work(len(value) // THRESHOLDS.bytes_per_unit)
         elif isinstance(value, tuple):
             for element in self._paced(value):
                 self.use(element)

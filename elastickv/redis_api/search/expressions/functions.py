@@ -35,7 +35,7 @@ class Function(NamedTuple):
     """Whether `compute` accepts null. If not, a null argument makes the result null."""
     steps: int = 1
     """The work of a call with short arguments."""
-    bytes_per_step: int = 0
+    bytes_per_unit: int = 0
     """The bytes of text that count as one step; 0 unless the function is much slower than copying."""
 
 
@@ -189,17 +189,17 @@ FUNCTIONS: Final = {
     b"exists": Function(lambda value: float(value is not None), takes_null=True),
     b"to_number": Function(lambda value: needed_number(value, b"to_number")),
     b"to_str": Function(partial(_printed, b"to_str")),
-    b"upper": Function(partial(_converted, b"upper", str.upper), bytes_per_step=64),
-    b"lower": Function(partial(_converted, b"lower", str.lower), bytes_per_step=64),
+    b"upper": Function(partial(_converted, b"upper", str.upper), bytes_per_unit=64),
+    b"lower": Function(partial(_converted, b"lower", str.lower), bytes_per_unit=64),
     b"strlen": Function(lambda value: float(len(_text(value, b"strlen", _ANY_LENGTH)))),
     b"startswith": Function(_startswith, 2, 2),
-    b"contains": Function(_contains, 2, 2, bytes_per_step=128),
+    b"contains": Function(_contains, 2, 2, bytes_per_unit=128),
     b"substr": Function(_substr, 3, 3),
-    b"format": Function(_format, 1, 256, takes_null=True, steps=4, bytes_per_step=8),
-    b"split": Function(_split, 1, 3, steps=4, bytes_per_step=16),
-    b"timefmt": Function(_timefmt, 1, 2, steps=8, bytes_per_step=1),
-    b"parsetime": Function(_parsetime, 2, 2, steps=16, bytes_per_step=1),
-    b"geodistance": Function(_geodistance, 2, 4, steps=8, bytes_per_step=4),
+    b"format": Function(_format, 1, 256, takes_null=True, steps=4, bytes_per_unit=8),
+    b"split": Function(_split, 1, 3, steps=4, bytes_per_unit=16),
+    b"timefmt": Function(_timefmt, 1, 2, steps=8, bytes_per_unit=1),
+    b"parsetime": Function(_parsetime, 2, 2, steps=16, bytes_per_unit=1),
+    b"geodistance": Function(_geodistance, 2, 4, steps=8, bytes_per_unit=4),
     **{name: Function(partial(_numeric, compute)) for name, compute in _NUMERIC.items()},
     **{name: Function(partial(_date_part, part)) for name, part in dates.PARTS.items()},
 }

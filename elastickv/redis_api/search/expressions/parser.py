@@ -196,8 +196,8 @@ def _call(function: Function, arguments: list[Evaluate], effort: ResourceMeter) 
     def evaluate(row: Row) -> Value:
         effort.work(function.steps + len(arguments) // 2)
         values = [argument(row) for argument in arguments]
-        if function.bytes_per_step:
-            effort.work(sum([len(value) for value in values if isinstance(value, bytes)]) // function.bytes_per_step)
+        if function.bytes_per_unit:
+            effort.work(sum([len(value) for value in values if isinstance(value, bytes)]) // function.bytes_per_unit)
         return effort.use(function.compute(*values)) if function.takes_null or None not in values else None
 
     return evaluate

@@ -69,7 +69,7 @@ def _advance_followers(
     prefixes = Prefixes(list(followers))
     with_keys = {
         index.prefix
-        for physical in view.paced([physical for physical in keys if physical.startswith(prefixes.few, HASH_END)])
+        for physical in view.counted([physical for physical in keys if physical.startswith(prefixes.few, HASH_END)])
         for index in prefixes.covering(physical[HASH_END:])
     }
     end = following[PREFIX_LENGTH:].hex()

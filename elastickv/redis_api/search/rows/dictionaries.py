@@ -60,7 +60,7 @@ def find_dictionary(db: Database, name: bytes) -> Dictionary | None:
 def add_terms(databases: Databases, db: Database, name: bytes, terms: list[bytes]) -> int:
     """Return the number of new terms. Raises RedisError before anything is written."""
     view = db.view
-    if not all(0 < len(word) <= MAX_TERM_BYTES and b"\0" not in word for word in view.paced([name, *terms])):
+    if not all(0 < len(word) <= MAX_TERM_BYTES and b"\0" not in word for word in view.counted([name, *terms])):
         raise RedisError(b"ERR a dictionary's name or term needs 1 to %d bytes, and no zero byte" % MAX_TERM_BYTES)
     dictionary = find_dictionary(db, name)
     if dictionary is None:
@@ -79,7 +79,7 @@ def add_terms(databases: Databases, db: Database, name: bytes, terms: list[bytes
 def delete_terms(view: View, dictionary: Dictionary, terms: list[bytes]) -> int:
     """Return the number of deleted terms. A dictionary ends with its last term."""
     deleted, prefix = 0, prefix_of(dictionary.incarnation)
-    for term in view.paced(terms):
+    for term in view.counted(terms):
         if len(term) <= MAX_TERM_BYTES and view.get(prefix + term) is not None:
             view.delete(prefix + term)
             deleted += 1

@@ -19,8 +19,7 @@ def delete_documents(db: Database, index: Index) -> None:
     view, prefix = db.view, index.prefix + KEY
     pairs = view.scan(prefix, prefix_end(prefix))
     while batch := [physical_of(db, index, key) for key, _ in islice(pairs, THRESHOLDS.listed_matches)]:
-        if view.cold.is_active:
-            view.expect(batch)
+        view.expect(batch)
         for physical in batch:
             delete_keys(db, document_keys(db, index, physical))
 

@@ -123,6 +123,15 @@ class Manifest:
     backfill_from: str | None = None
     """During a backfill, the rest of the physical key from which it continues, in hexadecimal."""
 
+    def unsealed_rows(self, head: Head) -> int:
+        return head.next_number - self.first_unsealed
+
+    def unsealed_bytes(self, head: Head) -> int:
+        return head.open_bytes + sum([block_bytes for _, block_bytes in self.blocks])
+
+    def size_bytes(self, head: Head) -> int:
+        return self.unsealed_bytes(head) + sum([entry.size_bytes for entry in self.segments])
+
     def store(self, view: View, prefix: bytes, **changes: Any) -> None:
         new = replace(self, **changes)
         segments = [tuple(entry) if entry.version else entry[:-1] for entry in new.segments]

@@ -18,11 +18,11 @@ class Tally(NamedTuple):
 
     @property
     def unsealed_rows(self) -> int:
-        return self.head.next_number - self.manifest.first_unsealed
+        return self.manifest.unsealed_rows(self.head)
 
     @property
     def unsealed_bytes(self) -> int:
-        return self.head.open_bytes + sum([block_bytes for _, block_bytes in self.manifest.blocks])
+        return self.manifest.unsealed_bytes(self.head)
 
 
 def size_records(prefixes: Iterable[bytes]) -> Iterator[bytes]:
@@ -33,16 +33,14 @@ def size_records(prefixes: Iterable[bytes]) -> Iterator[bytes]:
 def _tally(view: View, prefix: bytes) -> Tally:
     head, manifest = read_head(view, prefix), read_manifest(view, prefix)
     garbage = live = 0
-    stored = unsealed = head.next_number - manifest.first_unsealed
-    size_bytes = head.open_bytes + sum([block_bytes for _, block_bytes in manifest.blocks])
+    stored = unsealed = manifest.unsealed_rows(head)
     for entry in manifest.segments:
         garbage += entry.garbage_bytes
         live += entry.live
         stored += entry.size
-        size_bytes += entry.size_bytes
     if unsealed:
         # A removal counts twice, as a row and as the document that it removes. Sealing corrects this.
-        garbage += size_bytes * (live + unsealed - head.documents) // stored
+        garbage += manifest.size_bytes(head) * (live + unsealed - head.documents) // stored
     return Tally(head, manifest, garbage)
 
 
@@ -77,9 +75,17 @@ class Tallies:
         """The manifests of the indexes that have closed blocks."""
         return self._with_blocks if self.by_prefix else {}
 
-    def _read_changed(self, view: View) -> None:
+    def read_ahead(self, prefix: bytes) -> bool:
+        """Within an attempt, read the heads and the manifests that work on this index needs, if they may be cold."""
+        view = self._databases.view
         if view.cold.is_active:
-            view.expect(size_records(list(self.changed)))
+            keys = list(size_records([prefix, *self.changed]))
+            view.expect(keys)
+            view.peek(lambda _: [view.get(key) for key in keys])
+        return True
+
+    def _read_changed(self, view: View) -> None:
+        view.expect(size_records(list(self.changed)))
         for prefix in self.changed:
             tally, former = _tally(view, prefix), self._by_prefix.get(prefix)
             self._by_prefix[prefix] = tally

@@ -7,6 +7,7 @@ from typing import Final
 from xxhash import xxh3_64_intdigest
 
 from elastickv.formats import Since
+from elastickv.kv.background.steps import limits_of
 from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
@@ -85,7 +86,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
     if content is not None:
         key = key_of(physical, content.record.raw)
         # A step of background work only removes fields, and cannot wait for a thread.
-        if view.step_limits is not None and index.definition.has_shapes:
+        if limits_of(view) is not None and index.definition.has_shapes:
             content.has_valid_shapes = _is_indexed(view, index, physical)
         try:
             if DRAFT_MARK not in key:
@@ -105,7 +106,7 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
         if former_digest == digest and not renew and not _has_expired(view, known):
             _store_key(view, index, record_key, known, known[: KEY_FORMAT.size] + beside)
             return False
-    if body and view.reserve_is_low and view.step_limits is None:  # expiry asks `Room.can_lend` beforehand
+    if body and view.reserve_is_low and limits_of(view) is None:  # expiry asks `Room.can_lend` beforehand
         view.check_space()  # a command that removes a member would add a whole row
     number, has_work = _append(db, index, body, digest, replaced)
     _store_key(view, index, record_key, known, KEY_FORMAT.pack(number, digest) + beside if body else None)
@@ -122,7 +123,7 @@ def _has_expired(view: View, known: bytes) -> bool:
 
 def _stays_in_dropped_index(view: View, index: Index, physical: bytes) -> bool:
     """A document that a client writes leaves a dropped index, and so is kept. One whose field expires does not."""
-    return view.step_limits is not None and view.get(key_record(index, physical)) is not None
+    return limits_of(view) is not None and view.get(key_record(index, physical)) is not None
 
 
 def _is_indexed(view: View, index: Index, physical: bytes) -> bool:

@@ -32,7 +32,7 @@ def open_segments(view: View, cache: Cache, index: Index, manifest: Manifest) ->
         *stored,
         *[UnsealedSegment(view, index.definition, span_rows) for span_rows in unsealed if span_rows.rows],
     ]
-    view.step(len(segments) * _STEPS_PER_SEGMENT)
+    view.count(len(segments) * _STEPS_PER_SEGMENT)
     expect_first_records(view, stored)
     version = (head.stamp, manifest, THRESHOLDS.recent_rows)
     masks = cache.get(index.prefix, version)
@@ -53,7 +53,7 @@ def apply_replacements(view: View, segments: list[Segment], unsealed: list[Rows]
         replaced.sort()
         for segment in segments:
             segment.delete(segment.doc_ids_of(replaced))
-            view.step(_STEPS_PER_SEGMENT)
+            view.count(_STEPS_PER_SEGMENT)
 
 
 def _spans(manifest: Manifest, head: Head) -> Iterator[tuple[object, int, int]]:

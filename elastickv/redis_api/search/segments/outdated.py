@@ -75,7 +75,7 @@ def _would_change(view: View, definition: Definition, segment: Segment) -> bool:
             dictionary = segment.dictionary(component, field)
             for number in range(len(dictionary.firsts)):
                 terms = dictionary.terms(number)
-                view.step(len(terms) // 16)
+                view.count(len(terms) // 16)
                 if folded(joined := b" ".join(terms)) != joined:
                     return True
     return False

@@ -108,16 +108,16 @@ def inverted(
         order = sorted(range(len(terms)), key=terms.__getitem__)
     else:
         order = paced_sorted(view, range(len(terms)), terms.__getitem__)
-    view.step(len(terms) // 4 + steps_for(term_ids))
+    view.count(len(terms) // 4 + steps_for(term_ids))
     ranks = np.empty(len(terms), np.intp)
     ranks[order] = cached_arange(len(terms))
     keys = ranks[term_ids] << 32 | cached_arange(len(term_ids))  # numpy sorts numbers much faster than their indexes
     keys.sort()
-    view.step(4 * steps_for(keys))
+    view.count(4 * steps_for(keys))
     occurrences, term_of = keys & 0xFFFFFFFF, keys >> 32
     doc_ids = doc_ids[occurrences]
     postings = run_starts(term_of << 32 | doc_ids)
-    view.step(4 * steps_for(keys))
+    view.count(4 * steps_for(keys))
     starts = term_of[postings].searchsorted(cached_arange(len(terms) + 1))
     page = Page(list(map(terms.__getitem__, order)), starts, doc_ids[postings], EMPTY_ARRAY, EMPTY_ARRAY)
     if positions is not None:
@@ -131,7 +131,7 @@ def merged_pages(view: View, sources: list[tuple[TermDictionary, Array]]) -> Ite
     terms = postings = 0
     for parts in rounds(sources):
         page = _merged(parts)
-        view.step(len(page.terms) + 4 * steps_for(page.positions) + 4 * steps_for(page.doc_ids))
+        view.count(len(page.terms) + 4 * steps_for(page.positions) + 4 * steps_for(page.doc_ids))
         waiting.append(page)
         terms, postings = terms + len(page.terms), postings + len(page.doc_ids)
         if terms > THRESHOLDS.page_terms or postings > THRESHOLDS.page_postings:

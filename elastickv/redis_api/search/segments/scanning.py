@@ -57,11 +57,11 @@ class TextScanner:
         prefix = common_prefix(self._definition.language, term) if is_stem else term
         if not (self._text and prefix) or TEXT_SEPARATOR in term or self._scans > THRESHOLDS.scanned_terms:
             return None
-        view.step(len(self._text) // THRESHOLDS.bytes_per_step)
+        view.count(len(self._text) // THRESHOLDS.bytes_per_unit)
         starts = self._starts_of(prefix if is_stem else term + b" ")
         if len(starts) > THRESHOLDS.scanned_words:
             return None
-        view.step(len(starts) // 2)
+        view.count(len(starts) // 2)
         text = self._text
         words = [text[start : text.index(b" ", start)] for start in starts]
         terms = stems_of(self._definition.language, words) if is_stem and words else words
@@ -91,7 +91,7 @@ class TextScanner:
                 begin, end = text.rindex(TEXT_SEPARATOR, end, start) + 1, text.index(TEXT_SEPARATOR, start)
                 if end - begin > THRESHOLDS.text_piece_bytes:
                     return None
-                view.step(2 + (end - begin) // 32)
+                view.count(2 + (end - begin) // 32)
                 words = filterfalse(is_stop_word, text[begin:end].split())
                 in_row = [position for position, word in enumerate(words) if word in forms]
                 rows.append(row)

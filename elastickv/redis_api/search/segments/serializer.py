@@ -147,7 +147,7 @@ class SegmentSerializer:
                 all_doc_ids.append(doc_ids[live])
                 if has_centres and field is not None:
                     self._renumber_centres(all_values[-1], source.centres(field), centres)
-            self._view.step(steps_for(column.values))
+            self._view.count(steps_for(column.values))
         if not all_values:
             return
         is_whole = component not in (Component.VALUES, Component.ORDER, Component.LENGTHS)
@@ -169,7 +169,7 @@ class SegmentSerializer:
         indexes, new_indexes = factors[:, CENTRE].astype(np.intp), np.zeros(len(of_source))
         for index in np.unique(indexes[indexes > 0]).tolist():
             new_indexes[index] = merged.setdefault(of_source[index].tobytes(), len(merged) + 1)
-            self._view.step(steps_for(of_source[index]))
+            self._view.count(steps_for(of_source[index]))
         factors[:, CENTRE] = new_indexes[indexes]
 
     def _write_dictionary(self, component: Component, field: Field) -> None:
@@ -205,7 +205,7 @@ class SegmentSerializer:
             centre = rotated(mean[None])[0]
             for codes, scales, centres in self._codes(field):
                 pieces.append(quantize_signs(field, codes * scales.astype(np.float32)[:, None] + centres, centre))
-                self._view.step(4 * steps_for(codes))
+                self._view.count(4 * steps_for(codes))
         bits, factors = (np.concatenate(arrays, axis=1) for arrays in zip(*pieces, strict=True))
         self._directory[name_of(SIGNS, field)] = [self._stream.array(array) for array in (centre, bits, factors)]
 

@@ -20,7 +20,7 @@ def _pages(view: View, segment: Segment, field: Field) -> Iterator[Page]:
     dictionary = segment.dictionary(Component.TERMS, field)
     for number in range(len(dictionary.firsts)):
         page = dictionary.page(number)
-        view.step(16 + 4 * steps_for(page.positions))
+        view.count(16 + 4 * steps_for(page.positions))
         yield page
 
 
@@ -77,8 +77,8 @@ def _max_term_freqs(view: View, definition: Definition, segment: Segment) -> Arr
                 is_bare = np.repeat(list(map(eq, page.terms, stems_of(definition.language, page.terms))), sizes)
                 all_keys.append(keys[is_bare] | 1)
                 all_freqs.append(page.term_freqs[is_bare] * -field.inflected_weight)
-            view.step(2 * len(page.terms))
+            view.count(2 * len(page.terms))
         keys, indexes = np.unique(np.concatenate(all_keys), return_inverse=True)
         np.maximum.at(highest, keys >> 1 & 0xFFFFFFFF, np.bincount(indexes, np.concatenate(all_freqs)))
-        view.step(16 + 16 * steps_for(indexes))
+        view.count(16 + 16 * steps_for(indexes))
     return highest

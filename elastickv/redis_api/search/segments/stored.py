@@ -72,11 +72,10 @@ class _Chunks:
 
     def expect(self, offsets: Iterable[int]) -> None:
         """Have the chunks with these offsets fetched together, if one of them needs the disk."""
-        if self._view.cold.is_active:
-            self._view.expect(key for key, _ in groupby(map(self.key_at, offsets)))
+        self._view.expect(key for key, _ in groupby(map(self.key_at, offsets)))
 
     def read(self, offset: int, size: int) -> bytes:
-        self._view.will_read(size // THRESHOLDS.bytes_per_step)
+        self._view.will_read(size // THRESHOLDS.bytes_per_unit)
         pieces = []
         number, start = divmod(offset, self._chunk_bytes)
         if self._view.cold.is_active and start + size + self._ahead_bytes > self._chunk_bytes:
@@ -153,7 +152,7 @@ class StoredSegment(Segment):
         if self.deleted_mask is None and entry.deleted:
             packed = zlib.decompress(existing(self._view, prefix_of(entry.incarnation) + DELETED))
             self.deleted_mask = np.unpackbits(np.frombuffer(packed, np.uint8), count=self.size).view(bool)
-            self._view.step(self.size >> 9)
+            self._view.count(self.size >> 9)
             if self._cache is not None:
                 self._cache.put(key, self.deleted_mask, self.size, entry.deleted_digest)
 
@@ -185,7 +184,7 @@ class StoredSegment(Segment):
 
     def keys(self, doc_ids: list[int]) -> list[bytes]:
         starts = self._kept(KEYS, self._load_key_starts)
-        self._view.step(len(doc_ids))
+        self._view.count(len(doc_ids))
         if len(doc_ids) > 1 and doc_ids == sorted(doc_ids) and doc_ids[-1] - doc_ids[0] < 4 * len(doc_ids):
             at = starts[doc_ids[0] : doc_ids[-1] + 2].tolist()
             base, first, near = at[0], doc_ids[0], self.chunks.read(at[0], at[-1] - at[0])
@@ -236,8 +235,7 @@ class StoredSegment(Segment):
 
 
 def expect_first_records(view: View, segments: list[StoredSegment]) -> None:
-    if view.cold.is_active:
-        view.expect(key for segment in segments for key in segment.first_records())
+    view.expect(key for segment in segments for key in segment.first_records())
 
 
 class _StoredTermDictionary(TermDictionary):

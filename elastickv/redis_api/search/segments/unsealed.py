@@ -65,8 +65,7 @@ class Rows:
 def read_rows(view: View, index: Index, first: int, end: int, version: int = 0) -> Rows:
     rows, replaced, size = [], [], 0
     prefix, fields = index.prefix + ROW, len(index.definition.fields)
-    if view.cold.is_active:
-        view.expect(prefix + u64(number) for number in range(first, end))
+    view.expect(prefix + u64(number) for number in range(first, end))
     for number in range(first, end):
         record = existing(view, prefix + u64(number))
         size += len(record)
@@ -74,7 +73,7 @@ def read_rows(view: View, index: Index, first: int, end: int, version: int = 0) 
             replaced.append(former)
         if (row := decode_row(number, record, fields)) is not None:
             rows.append(row)
-    view.step((end - first) * (2 + fields // 8))
+    view.count((end - first) * (2 + fields // 8))
     return Rows(rows, replaced, size, version)
 
 
@@ -102,7 +101,7 @@ class _Collector:
 
     def extend(self, terms: list[bytes]) -> None:
         self._waiting += terms
-        self._view.step(1 + len(terms) // _TERMS_PER_STEP)
+        self._view.count(1 + len(terms) // _TERMS_PER_STEP)
         if len(self._waiting) >= THRESHOLDS.sorted_at_once:
             self._number_waiting()
 
@@ -139,7 +138,7 @@ class UnsealedSegment(Segment):
         key = (what, -1 if field is None else field.number)
         made: T | None = self._made.get(key)
         if made is None:
-            self._view.step(16 + self.size // 4)
+            self._view.count(16 + self.size // 4)
             made = self._made[key] = make()
         return made
 
@@ -222,7 +221,7 @@ class UnsealedSegment(Segment):
                 pieces.append(quantize_residuals(field, vectors, squares, centres))
             elif len(vectors):
                 pieces.append(quantize(vectors, squares))
-            self._view.step(6 * steps_for(vectors))
+            self._view.count(6 * steps_for(vectors))
         if not pieces:
             return EMPTY_COLUMN, CodesInMemory(EMPTY_ARRAY), origin_of(field)
         codes, factors = map(np.concatenate, zip(*pieces, strict=True))
@@ -276,7 +275,7 @@ class UnsealedSegment(Segment):
             stems, ids = self._mapped(words, word_ids, partial(stems_of, language))
             stem_ids[in_language] = ids + len(all_stems)
             all_stems += stems
-            self._view.step(4 * steps_for(term_ids))
+            self._view.count(4 * steps_for(term_ids))
         return self._mapped(all_stems, stem_ids, list)  # two languages may have the same stem
 
     def _mapped(
@@ -287,7 +286,7 @@ class UnsealedSegment(Segment):
         for start in range(0, len(terms), THRESHOLDS.page_terms):
             words = terms[start : start + THRESHOLDS.page_terms]
             converted.extend(convert(words))
-            self._view.step(len(words))
+            self._view.count(len(words))
         new_terms, new_ids = converted.numbered()
         return new_terms, new_ids[term_ids]
 
@@ -309,7 +308,7 @@ class UnsealedSegment(Segment):
                     words = list(filterfalse(is_stop_word, all_words))
                     collector.add(words, doc_id, position)
                     position += len(words)
-                    self._view.step(size >> 6)
+                    self._view.count(size >> 6)
                 position += GAP
         return collector.occurrences()
 

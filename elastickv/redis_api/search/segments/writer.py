@@ -9,18 +9,18 @@ so they begin only when their records are cached.
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from abc import abstractmethod
+from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
 import numpy as np
 from greenlet import getcurrent, greenlet
 
-from elastickv.kv.background.steps import Step
+from elastickv.kv.background.steps import Step, StepLimits, limits_of
 from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, Reader, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
@@ -40,12 +40,13 @@ _SPARE_SHARE: Final = 8
 """A step takes disk space in the log and in the state, so on a nearly full disk the steps are small."""
 
 
-class SegmentWriter(ABC):
+class SegmentWriter(Reader):
     seals = False
     slice_divisor = 1
     """See `Scheduler.slice_divisor`."""
 
     def __init__(self, databases: Databases, cache: Cache, index: Index, stopwatch_ns: Callable[[], int]) -> None:
+        super().__init__(suspends=True)
         self._databases = databases
         self._view = databases.view
         self._cache = cache
@@ -57,10 +58,9 @@ class SegmentWriter(ABC):
         self._worker: Any = greenlet(self._write)
         self._entry: SegmentEntry | None = None
         self._kept: list[Array] = []
-        self.expected: Iterator[bytes] | None = None
-        """See `View.expect`."""
+        self._limits: StepLimits | None = None
 
-    def _begin(self, manifest: Manifest) -> None:  # noqa: B027  # a merge needs nothing
+    def _begin(self, manifest: Manifest) -> None:  # a merge needs nothing
         """Read what other work may delete before the next step. This may be interrupted and repeated."""
 
     @abstractmethod
@@ -106,20 +106,20 @@ class SegmentWriter(ABC):
         step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // BATCH_SIZE_DIVISOR, view.spare_bytes // _SPARE_SHARE)
         self._step_end_bytes = self.written_bytes + step_bytes
         self._worker.parent = getcurrent()
-        view.pause_with(self._pause)
-        view.sleeper = None if view.step_limits is None else self
+        self._limits = limits_of(view)
+        self.sleeps = self._limits is not None
+        former = view.read_as(self)
         try:
             self._worker.switch()
         finally:
-            view.pause_with(None)
-            view.sleeper = None
+            view.reader = former
 
     def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
         """End the step. The scheduler fetches these records before the next one."""
         reached("the writer of a segment waits for the disk")
-        limits = self._view.step_limits
+        limits = self._limits
         assert limits is not None
-        limits.wanted += wanted
+        limits.waits.wanted += wanted
         limits.is_cut_short = True
         self._worker.parent.switch()
 
@@ -145,7 +145,7 @@ class SegmentWriter(ABC):
         self._kept = serializer.kept
         self._entry = serializer.write() if serializer.size else None
 
-    def _pause(self) -> None:
+    def pause(self) -> None:
         if self._stopwatch_ns() >= self._step_end_ns:
             self._worker.parent.switch()
 

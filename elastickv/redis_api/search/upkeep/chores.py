@@ -8,14 +8,15 @@ from functools import partial
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.background.chores import WHEN_WOKEN, Chore, NoRoom, Space
-from elastickv.kv.cold.fetching import Span
+from elastickv.kv.disk_waits import DiskWaits
+from elastickv.kv.interruptions import Cold
 from elastickv.problems import Code, Problem
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
 from elastickv.redis_api.search.rows.layout import Manifest, read_manifest, segment_version
-from elastickv.redis_api.search.rows.tallies import Tally, size_records
+from elastickv.redis_api.search.rows.tallies import Tally
 from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
 from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
 from elastickv.redis_api.search.upkeep.dropping import IndexDropping
@@ -127,9 +128,7 @@ class IndexUpkeep:
         return 0
 
     async def _work_on(self, prefix: bytes, work: Work) -> None:
-        await self._state.scheduler.turn()
-        if self._state.view.cold.is_active:
-            await self._fetch_sizes(prefix)
+        await self._turn_with_sizes(prefix)
         index = self._state.indexes.by_prefix.get(prefix)
         if index is None:
             self._compaction.forget(prefix)
@@ -137,18 +136,17 @@ class IndexUpkeep:
         elif await work(index, self._manifest(index)):
             self._wake(prefix)
 
-    async def _fetch_sizes(self, prefix: bytes) -> None:
-        """Fetch the heads and the manifests from which a visit decides what to do, and wait for a turn again."""
-        view = self._state.view
-        for _ in range(THRESHOLDS.disk_waits):
-            keys = size_records([prefix, *self._state.indexes.tallies.changed])
-            wanted: list[bytes | Span] = [
-                key for key in keys if not view.is_in_memory(key) and view.cold.lacks(view.flushed, key)
-            ]
-            if not wanted:
-                return
-            await view.cold.wait_for(view.flushed, wanted, is_own=True)
+    async def _turn_with_sizes(self, prefix: bytes) -> None:
+        """Wait for a turn in which the heads and the manifests are cached from which a visit decides what to do."""
+        waits = DiskWaits(self._state.view, is_own=True)
+        while True:
             await self._state.scheduler.turn()
+            try:
+                waits.attempt(partial(self._state.indexes.tallies.read_ahead, prefix))
+            except Cold:
+                await waits.wait()
+            else:
+                return
 
     def _note_failure(self, task: Visits, prefix: bytes, reason: str, pause_ns: int) -> None:
         self._compaction.stop_reclaiming(prefix)

@@ -25,7 +25,7 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import Head, Manifest, SegmentEntry, read_head, read_manifest
-from elastickv.redis_api.search.rows.tallies import Tally, size_records
+from elastickv.redis_api.search.rows.tallies import Tally
 from elastickv.redis_api.search.rows.writing import close_open_block
 from elastickv.redis_api.search.upkeep.merge_policy import (
     count_small,
@@ -263,7 +263,7 @@ class Compaction:
                 raise KvError(Fault.OVERLOAD, _GONE)
             if size_bytes - writer.written_bytes > view.spare_bytes:
                 raise KvError(Fault.DISK_FULL, view.full or "the disk has no space for a further segment")
-            if not Step(view).try_read(partial(self._read_sizes, index.prefix)):
+            if not Step(view).try_read(partial(self._tallies.read_ahead, index.prefix)):
                 return False
             if prepare is not None:
                 prepare(view)
@@ -288,15 +288,6 @@ class Compaction:
             self._writers.remove(writer)
             state.indexes.building_bytes = sum([other.written_bytes for other in self._writers])
             writer.close()
-
-    def _read_sizes(self, prefix: bytes) -> bool:
-        """Read the heads and the manifests that a step of this index needs."""
-        view = self._state.view
-        if view.cold.is_active:
-            keys = list(size_records([prefix, *self._tallies.changed]))
-            view.expect(keys)
-            view.peek(lambda _: [view.get(key) for key in keys])
-        return True
 
     def count_incomplete(self, tally: Tally) -> int:
         return len(set(tally.manifest.building).difference([writer.incarnation for writer in self._writers]))

@@ -180,7 +180,7 @@ def bf_madd(call: Call) -> Reply:
 def bf_insert(call: Call) -> Reply:
     options = Options(_OF_INSERT, call.argv, 2, _refuse_in_insert)
     while options.next() not in (b"ITEMS", b""):
-        call.view.step(1)
+        call.view.count(1)
     given, items = options.given, call.argv[options.at :]
     if not items:
         raise _NO_ITEMS

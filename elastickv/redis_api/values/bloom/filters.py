@@ -56,8 +56,7 @@ class Filter:
             )
 
     def expect_pages(self, numbers: Iterable[int]) -> None:
-        if self._db.view.cold.is_active:
-            self._db.view.expect(self._prefix + u32(number) for number in numbers)
+        self._db.view.expect(self._prefix + u32(number) for number in numbers)
 
     def has(self, values: tuple[int, ...]) -> bool:
         """Whether the item with these `hash_values` may have been added."""

@@ -66,7 +66,7 @@ class HashKind(Kind):
         check_format(db.view)
         restored = new(db, key)
         restored.key_deadline = deadline
-        for field, text, expires in db.view.paced(value):
+        for field, text, expires in db.view.counted(value):
             if not expires or expires > db.view.now_ms:
                 restored.set(field, text, expires)
         restored.save()

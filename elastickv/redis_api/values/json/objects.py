@@ -103,8 +103,7 @@ class StoredObject:
         else:
             keys = [self._run_key(number) for number in range(self._next_run)]
         for position, key in enumerate(keys):
-            if self.parts.view.cold.is_active:
-                self.parts.expect(keys[position : position + FETCHED_RUNS])
+            self.parts.expect(keys[position : position + FETCHED_RUNS])
             if self._next_run == self._runs or self.parts.get(key) is not None:
                 yield key
 

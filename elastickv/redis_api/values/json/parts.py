@@ -6,6 +6,7 @@ nothing.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Final
 
 import orjson
@@ -21,7 +22,7 @@ RECORD_BYTES: Final = 64
 FETCHED_RUNS: Final = 64
 """So many runs of an array or object are fetched together."""
 BYTES_PER_STEP: Final = 128
-"""Parsing or encoding this many bytes of JSON counts as one step (`View.step`)."""
+"""Parsing or encoding this many bytes of JSON counts as one step (`View.count`)."""
 
 
 class Parts:
@@ -50,7 +51,7 @@ class Parts:
         """Count work. This interrupts a long command that is executed at once, and lets a job pause."""
         self.steps += steps
         self.view.before_change(self.steps)
-        self.view.step(steps)
+        self.view.count(steps)
 
     def new_id(self) -> int:
         self.next_id += 1
@@ -66,11 +67,10 @@ class Parts:
         self._sizes[key] = -1 if data is None else len(data)
         return data
 
-    def expect(self, keys: list[bytes]) -> None:
-        """Have these records fetched together, if one of them needs the disk. Only while `view.cold.is_active`."""
+    def expect(self, keys: Iterable[bytes]) -> None:
+        """Have these records fetched together, if one of them needs the disk."""
         if self.incarnation:
-            prefix = elements(self.incarnation)
-            self.view.expect([prefix + key for key in keys])
+            self.view.expect(map(elements(self.incarnation).__add__, keys))
 
     def existing(self, key: bytes) -> bytes:
         data = self.get(key)

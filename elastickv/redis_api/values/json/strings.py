@@ -47,9 +47,7 @@ class StoredString:
 
     def run_keys(self) -> Iterator[bytes]:
         for number in range(self._runs):
-            if self.parts.view.cold.is_active:
-                later_runs = range(number, min(number + FETCHED_RUNS, self._runs))
-                self.parts.expect([self._run_key(later) for later in later_runs])
+            self.parts.expect(map(self._run_key, range(number, min(number + FETCHED_RUNS, self._runs))))
             yield self._run_key(number)
 
     def other_keys(self) -> list[bytes]:

@@ -201,7 +201,7 @@ class List:
         """Add the values one after the other, so the last one becomes the outermost."""
         waiting: list[bytes] = []
         room = free_slots = 0
-        for value in self.db.view.paced(values):
+        for value in self.db.view.counted(values):
             if free_slots > 0 and len(value) <= room:
                 waiting.append(value)
                 room -= len(value)

@@ -426,7 +426,7 @@ class References:
         """`in_use` is a group that the command has read already."""
         self._groups = [
             in_use if in_use is not None and group.name == in_use.name else group
-            for group in stream.db.view.paced(all_groups(stream))
+            for group in stream.db.view.counted(all_groups(stream))
         ]
         self._changed: set[Group] = set()
         self.delivered = min((group.last for group in self._groups), default=ids.LAST)

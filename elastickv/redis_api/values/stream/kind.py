@@ -46,7 +46,7 @@ class StreamKind(Kind):
     def load(self, db: Database, record: Record) -> StreamValue:
         stream = Stream(db, b"", record)
         groups = [_loaded(db, group) for group in all_groups(stream)]
-        entries = list(db.view.paced(stream.range(0, ids.LAST)))
+        entries = list(db.view.counted(stream.range(0, ids.LAST)))
         return StreamValue(entries, stream.last, stream.max_deleted, stream.added, groups)
 
     def save(self, db: Database, key: bytes, value: StreamValue, deadline: int) -> None:
@@ -168,7 +168,7 @@ def _loaded(db: Database, group: Group) -> GroupValue:
     consumers = [ConsumerValue(consumer.name, consumer.seen_ms, consumer.active_ms) for consumer in group.consumers()]
     pending = []
     places = {}
-    for entry in db.view.paced(group.all_pending(0, ids.LAST)):
+    for entry in db.view.counted(group.all_pending(0, ids.LAST)):
         owner = group.numbered(entry.consumer).name if entry.consumer else None
         pending.append(PendingValue(entry.id, owner, entry.delivered_ms, entry.count))
         if owner is None:

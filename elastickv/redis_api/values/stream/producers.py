@@ -171,5 +171,5 @@ class Producers:
         if next(self._between(max(first, self._floor), ids.LAST), None) is None:
             return 0, 0
         forgotten = Counter(message[:_HASH] for _, message in self._between(self._floor, first))
-        gone = sum(count == self._producer(producer)[0] for producer, count in self._view.paced(forgotten.items()))
+        gone = sum(count == self._producer(producer)[0] for producer, count in self._view.counted(forgotten.items()))
         return self._producers - gone, self._messages - forgotten.total()

@@ -74,7 +74,7 @@ def ft_sugget(call: Call) -> Reply:
     reply: list[Reply] = []
     best = list(islice(Completion(dictionary, prefix).best(fuzzy=b"FUZZY" in given), most))
     dictionary.expect_payloads(text_of(key) for key, _ in best)
-    for key, rank in call.view.paced(best):
+    for key, rank in call.view.counted(best):
         text = text_of(key)
         reply.append(text)
         if b"WITHSCORES" in given:

@@ -47,7 +47,7 @@ class Completion:
             elif variant == prefix or not key.startswith(prefix):
                 yield key, -negated_rank
             self._push_next(node, variant, remaining)
-            dictionary.view.step(1)
+            dictionary.view.count(1)
 
     def _open(self, id: int, variant: str) -> None:
         """Add the entries of a node that may begin with `variant` to the heap."""
@@ -77,7 +77,7 @@ class Completion:
         for position in range(len(prefix) - 1):
             head, tail = prefix[:position], prefix[position + 1 :]
             characters = self._dictionary.characters_after(head)
-            self._dictionary.view.step(len(characters))
+            self._dictionary.view.count(len(characters))
             # The typed text has a surplus character, has a wrong character, or lacks a character.
             variants.add(head + tail)
             variants.update([head + other + rest for rest in (tail, prefix[position:]) for other in characters])

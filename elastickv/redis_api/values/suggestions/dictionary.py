@@ -69,7 +69,7 @@ class Dictionary:
         if node is None:
             node = decode(raw)
             cache.put(physical, raw, node, _RANKING_BYTES * len(node.keys))
-            self.view.step(_STEPS_PER_NODE)
+            self.view.count(_STEPS_PER_NODE)
         if len(self._recent) == _MAX_RECENT:
             self._recent.clear()
         self._recent[id] = node
@@ -80,8 +80,7 @@ class Dictionary:
 
     def expect_payloads(self, texts: Iterable[bytes]) -> None:
         """Have these payloads fetched together, if one of them needs the disk."""
-        if self.view.cold.is_active:
-            self.view.expect(map(self._payload_key, texts))
+        self.view.expect(map(self._payload_key, texts))
 
     def entries(self, id: int) -> Iterator[tuple[str, float]]:
         """Yield the sort keys and scores of a subtree, in order."""
@@ -94,7 +93,7 @@ class Dictionary:
 
     def subtree_with(self, prefix: str) -> int | None:
         """Return the ID of a low node whose subtree has all sort keys with this prefix, or None if there are none."""
-        self.view.step(1)
+        self.view.count(1)
         id, node = self.root, self.node(self.root)
         while True:
             keys = node.keys
@@ -122,7 +121,7 @@ class Dictionary:
         while unread:
             id, highest = unread.pop()
             node = self.node(id)
-            self.view.step(1)
+            self.view.count(1)
             start, end = bisect_left(node.keys, head + FIRST_CHARACTER), bisect_left(node.keys, head + AFTER_ALL)
             codes = [ord(key[length]) for key in node.keys[start:end]]
             found.update(codes)
@@ -217,7 +216,7 @@ class Dictionary:
             if id == _NO_NODE:
                 id = self._last_id = self._last_id + 1
             self._write(self._node_prefix + u64(id), part.encoded())
-            self.view.step(_STEPS_PER_NODE)
+            self.view.count(_STEPS_PER_NODE)
             values.append([id, part.frontier()])
             id = _NO_NODE
         return Node(False, [part.keys[0] for part in parts], values)

@@ -65,7 +65,7 @@ class SuggestionsKind(OwnKind):
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
         dictionary = Dictionary(db, None)
         keys, scores = [], []
-        for text, score, payload in map(_unpacked, db.view.paced(value)):
+        for text, score, payload in map(_unpacked, db.view.counted(value)):
             keys.append(sort_key(text))
             scores.append(score)
             if payload:

@@ -38,10 +38,10 @@ class SortedSetKind(Kind):
 
     def load(self, db: Database, record: Record) -> Any:
         found = opened(db, b"", record)
-        return [(member_of(entry), score_of(entry)) for entry in db.view.paced(found.slice(0, len(found)))]
+        return [(member_of(entry), score_of(entry)) for entry in db.view.counted(found.slice(0, len(found)))]
 
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
-        entries = [score_key(score) + member for member, score in db.view.paced(value)]
+        entries = [score_key(score) + member for member, score in db.view.counted(value)]
         store(db, key, paced_sorted(db.view, entries), deadline)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:

@@ -166,7 +166,7 @@ class InlineSet(SortedSet):
     def save(self) -> None:
         db, record, entries = self._db, self._record, self._entries
         if len(entries) != len(self._keys):
-            entries = paced_sorted(db.view, [key + member for member, key in db.view.paced(self._keys.items())])
+            entries = paced_sorted(db.view, [key + member for member, key in db.view.counted(self._keys.items())])
         if not entries:
             if record is not None:
                 db.remove(record)

@@ -22,7 +22,7 @@ from tests.kit.sim.violation import expect
 
 THRESHOLDS = {
     "slice_ns": (0, 0, 20_000, 4_000_000),
-    "steps_between_pauses": (4, 16, 64),
+    "units_between_pauses": (4, 16, 64),
     "cleared_records": (4, 1000, 1000),
     "block_rows": (8, 32, 256, 256),
     "unsealed_blocks": (2, 24),
@@ -31,7 +31,7 @@ THRESHOLDS = {
     "large_row_bytes": (1, 4096),
     "open_block_ns": (20_000_000, 10_000_000_000),
     "deleted_data_ns": (100_000_000, 60_000_000_000),
-    "first_attempt_ns": (0, 20_000),
+    "first_place_ns": (0, 20_000),
     "many_elements": (16, 4096),
     "filled_documents": (1, 64),
 }

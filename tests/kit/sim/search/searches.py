@@ -32,8 +32,8 @@ EXTENDED_SEEDS = range(2_000_000, 3_000_000)
 ENTRY_BYTES = (16 << 10, 64 << 10, 1 << 20)
 """The manifest of an index must fit into an entry, and so must the rows of a document."""
 SLICES = {(0, 2): 1, (0, 16): 2, (8000, 4): 6, (30_000, 4): 10, (4_000_000, 64): 14}
-"""`slice_ns` and `steps_between_pauses`, with their weights. With the least, a segment takes very many entries."""
-_OF_DOCUMENTS = ("many_elements", "bytes_per_step", "inline_bytes", "document_", "sorted_at_once")
+"""`slice_ns` and `units_between_pauses`, with their weights. With the least, a segment takes very many entries."""
+_OF_DOCUMENTS = ("many_elements", "bytes_per_unit", "inline_bytes", "document_", "sorted_at_once")
 
 
 def _cheaper(thresholds: dict[str, int], seed: int, rng: Random) -> dict[str, int]:
@@ -45,7 +45,7 @@ def _cheaper(thresholds: dict[str, int], seed: int, rng: Random) -> dict[str, in
         if name.startswith(_OF_DOCUMENTS) or Random(f"kept {name}/{seed}").random() < 0.15
     }
     [(slice_ns, steps)] = rng.choices(list(SLICES), list(SLICES.values()))
-    return kept | {"slice_ns": slice_ns, "steps_between_pauses": steps}
+    return kept | {"slice_ns": slice_ns, "units_between_pauses": steps}
 
 
 class Searches:

@@ -99,7 +99,7 @@ class ServerCluster(ShortRun):
         self.features += ["administration"] * (seed % 10 == 3) + ["users"] * (seed % 10 == 8 and not self.only_search)
         self.world.turn_seconds = rng.choice([0.0001, 0.0003])
         if rng.random() < 0.4:  # short jobs are only suspended if both are tiny
-            self.thresholds |= {"slice_ns": 0, "steps_between_pauses": rng.choice([1, 2, 4])}
+            self.thresholds |= {"slice_ns": 0, "units_between_pauses": rng.choice([1, 2, 4])}
         elif "large" in self.features:  # large requests only share an entry if they share a turn
             self.thresholds.pop("slice_ns", None)
         if "large" not in self.features and rng.random() < 0.6:

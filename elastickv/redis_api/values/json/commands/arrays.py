@@ -49,7 +49,7 @@ def _insert(call: Call, index: int | None, texts: list[bytes]) -> Reply:
         return before + len(texts)
 
     lengths = edit_each(document, path, _ARRAYS, insert, "an array")
-    for text in () if document.changed else call.view.paced(texts):
+    for text in () if document.changed else call.view.counted(texts):
         argument(call.db, text)  # invalid JSON is an error even if no array matches
     save(call, document, path)
     return one_or_all(path, lengths)

@@ -101,7 +101,7 @@ class _Text:
         if self._is_compact or kind not in _BRACKETS:
             before = self.size
             self._document.write(value, self.emit)
-            self._document.values.parts.work((self.size - before) // THRESHOLDS.bytes_per_step)
+            self._document.values.parts.work((self.size - before) // THRESHOLDS.bytes_per_unit)
         else:
             self._container(kind, self._document.values.children(value), level)
 
@@ -146,7 +146,7 @@ class _Text:
 def json_get(call: Call) -> Reply:
     layout: dict[bytes, bytes] = {}
     paths: list[Path] = []
-    words = call.view.paced(call.argv[2:])
+    words = call.view.counted(call.argv[2:])
     for word in words:
         option = word.upper() if len(word) < 10 else b""
         if option in _LAYOUT:
@@ -155,7 +155,7 @@ def json_get(call: Call) -> Reply:
                 raise SYNTAX
             layout[option] = value
         elif option != b"NOESCAPE":  # an option of RedisJSON 1, which clients still send; no version escapes more now
-            call.view.step(len(word))
+            call.view.count(len(word))
             paths.append(parse_path(word))
     record = call.db.read_typed(call.argv[1], RecordType.JSON)
     if record is None:
@@ -181,7 +181,7 @@ def json_mget(call: Call) -> Reply:
     path = parse_path(call.argv[-1])
     replies: list[bytes | None] = []
     size = 0
-    for key in call.view.paced(call.argv[1:-1]):
+    for key in call.view.counted(call.argv[1:-1]):
         record = call.db.read(key)
         if record is None or record.type is not RecordType.JSON:
             replies.append(None)
@@ -353,5 +353,5 @@ def json_debug_memory(call: Call) -> Reply:
 def _size_of(document: Document, value: Any) -> int:
     sizes: list[int] = []
     document.write(value, lambda text: sizes.append(len(text)))
-    document.values.parts.work(sum(sizes) // THRESHOLDS.bytes_per_step)
+    document.values.parts.work(sum(sizes) // THRESHOLDS.bytes_per_unit)
     return sum(sizes)

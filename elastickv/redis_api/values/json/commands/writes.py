@@ -138,14 +138,14 @@ def json_mset(call: Call) -> Reply:
     if len(argv) % 3 != 1:
         raise wrong_arity("json.mset")
     documents: dict[bytes, Document] = {}
-    for at in call.view.paced(range(1, len(argv), 3)):
+    for at in call.view.counted(range(1, len(argv), 3)):
         key, path, text = argv[at : at + 3]
         if key not in documents:
             documents[key] = to_edit(call, key)
-        call.view.step(len(path))
+        call.view.count(len(path))
         if not _set(call, documents[key], parse_path(path), text, True, True):
             raise RedisError(_NO_PARENT % (path[:256], key[:128]))
-    call.view.check_size(sum([document.finish(key) for key, document in call.view.paced(documents.items())]))
+    call.view.check_size(sum([document.finish(key) for key, document in call.view.counted(documents.items())]))
     for key, document in documents.items():
         document.save(key)
         call.db.notify(events.MODULE, b"json.mset", key)
