@@ -280,7 +280,7 @@ async def test_a_step_ends_when_it_has_filled_its_claim_and_the_next_follows_at_
     def write(view):
         value = bytes(scheduler.claim(chore) // 2)
         part = Step(view)
-        for key in part.while_cached(left.copy()):
+        for key in part.while_cached(left.copy(), lambda _: ()):
             view.put(key, value)
             left.remove(key)
         steps.append((len(left), part.is_cut_short))
