@@ -232,8 +232,7 @@ class View:
                 return self.get(key)  # the layers may have changed meanwhile
             else:
                 value = self.buffer.get(key) if self.buffer.key_count else self._flushed_get(key)
-                # A write usually replaces what it has read.
-                if self.reader.attempt != WRITE_ATTEMPT and self.cache_bytes:
+                if self.reader.attempt != WRITE_ATTEMPT and self.cache_bytes:  # writes usually replace what they read
                     layer.remember_beneath(key, value, self.cache_bytes)
         if self.reader.attempt == READ_ATTEMPT or self.reader.pauses:
             self.units_left -= 1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_unit
@@ -486,11 +485,11 @@ class View:
         """Execute a request at once, until `reader.attempt` is NO_ATTEMPT again."""
         self.reader.attempt = mode
         if mode == READ_ATTEMPT:
-            self.units_left = min(THRESHOLDS.units_between_pauses, THRESHOLDS.many_elements)
-            self._later_units = THRESHOLDS.many_elements - self.units_left
-            self._attempt_end_ns = 0
-        if self.reader.expected is not None:
-            self.reader.expected = None
+            first, most = THRESHOLDS.units_between_pauses, THRESHOLDS.many_elements
+            self.units_left = first = first if first < most else most
+            self._later_units, self._attempt_end_ns = most - first, 0
+            if self.reader.expected is not None:
+                self.reader.expected = None
 
     def _continue_attempt(self) -> None:
         """Raise TooLong if the read has used up its slice. Most reads never get here, and so need no clock."""

@@ -14,7 +14,7 @@ from typing import Final
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import Interruption
 from elastickv.kv.ports import Ticket
-from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, NO_ATTEMPT, READ_ATTEMPT
 from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
@@ -135,6 +135,7 @@ class HotLoop(Recipient):
         wrote = False
         left = THRESHOLDS.turn_reply_bytes
         view = call.view
+        reader = view.reader
         large_batch = view.most_bytes // BATCH_SIZE_DIVISOR
         databases = call.databases
         # Such commands need few of the steps of `attempt`: none is large, and none has announced an event when it is
@@ -174,14 +175,17 @@ class HotLoop(Recipient):
                 if is_simple:
                     if edits_indexed:
                         check_indexed(call, current)
-                    view.begin_attempt(current.attempt)
+                    if current.attempt == READ_ATTEMPT:
+                        view.begin_attempt(READ_ATTEMPT)
+                    else:
+                        reader.attempt = current.attempt  # that is all that `begin_attempt` would do
                     try:
                         reply = current.handler(call)
                     except Interruption as interruption:
                         note_interruption(call, current, argv, interruption)
                         raise
                     finally:
-                        view.reader.attempt = NO_ATTEMPT
+                        reader.attempt = NO_ATTEMPT
                         if databases.unindexed:
                             databases.update_indexes()
                 else:
