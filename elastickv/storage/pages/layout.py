@@ -72,7 +72,7 @@ def newest_meta(read: Callable[[int, int], bytes]) -> Meta:
     named = [meta.page_bytes for meta in first if meta.page_bytes in _PAGE_SIZES]
     for size in (*named, *_PAGE_SIZES):
         second = at(size, 1)
-        if second and size in (*named, second[0].page_bytes):
+        if second and (size in named or size == second[0].page_bytes):
             return max(first + second)._replace(page_bytes=size)
     if not named:
         raise ValueError("the file has no intact meta page")
