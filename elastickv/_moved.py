@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
+from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
+from pkgutil import resolve_name
 from types import ModuleType
 from typing import TYPE_CHECKING, Final, cast
 
@@ -215,24 +218,173 @@ MOVED: Final = {
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 
 _MOVED_NAMES: Final = {
-    "config.load": "config.merging",
-    "config.tls_client": "tools.migration.source",
-    "kv.cold.detection": "kv.views.view",
-    "kv.replication.executor": "kv.replication.replicator",
-    "kv.views.view": "kv.background.steps",
-    "redis_api.client.forwarding": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
-    "redis_api.client.format_1.unblocking",
-    "redis_api.search.commands.info": "redis_api.search.commands.settings",
-    "runtime.comparing.comparisons": "runtime.comparing.records",
-    "runtime.copies": "runtime.operations.copies",
-    "runtime.leadership": "runtime.operations.leadership",
-    "runtime.operations": "runtime.operations.base",
-    "tools.migration.pieces": "redis_api.values.pieces redis_api.values.stream.kind",
-    "transport.snapshot_stream": "transport.snapshot_receiver",
+    "admin.command": {"use_credentials": "tools.frame:Call.use_credentials"},
+    "admin.notices": {"PLAYBOOK": "admin.catalog"},
+    "config.load": {"*": "config.merging"},
+    "config.tls_client": {"*": "tools.migration.source"},
+    "console.cluster": {"MAX_LAG": "admin.changes"},
+    "dynamodb_api.housekeeping": {"STEP": "thresholds:THRESHOLDS.housekeeping_records"},
+    "dynamodb_api.http.connection": {
+        "MAX_PIPELINED": "thresholds:THRESHOLDS.http_pipelined",
+        "TURN_NS": "thresholds:THRESHOLDS.slice_ns",
+    },
+    "dynamodb_api.http.context": {"Budget": "process.budget"},
+    "dynamodb_api.http.dispatch": {"LARGE_BODY": "thresholds:THRESHOLDS.large_body_bytes"},
+    "dynamodb_api.http.http1": {"PIECE_BYTES": "thresholds:THRESHOLDS.http_piece_bytes"},
+    "dynamodb_api.items.backfill": {"STEP": "thresholds:THRESHOLDS.filled_items"},
+    "dynamodb_api.items.deadlines": {"FORMAT_VERSION": "formats:Since.DYNAMODB_DEADLINES"},
+    "dynamodb_api.items.restores": {"STEP": "thresholds:THRESHOLDS.filled_items"},
+    "dynamodb_api.items.versions": {"STEP_BYTES": "thresholds:THRESHOLDS.housekeeping_read_bytes"},
+    "dynamodb_api.model.pacing": {
+        "STEP_BYTES": "thresholds:THRESHOLDS.copied_bytes",
+        "LARGE_BYTES": "thresholds:THRESHOLDS.large_item_bytes",
+        "MANY": "thresholds:THRESHOLDS.many_values",
+        "Postponed": "kv.interruptions:TooLong",
+    },
+    "dynamodb_api.model.request": {"MAX_HEADERS": "dynamodb_api.http.http1"},
+    "dynamodb_api.model.shapes": {
+        "MAX_ERRORS MAX_QUOTED BAD_KEYS show excerpt Integer Long Double required": "dynamodb_api.model.kinds"
+    },
+    "dynamodb_api.model.sliced_json": {"PIECE_BYTES": "thresholds:THRESHOLDS.json_piece_bytes"},
+    "dynamodb_api.operations.batches": {"LONG_ANSWER_BYTES": "thresholds:THRESHOLDS.long_answer_bytes"},
+    "dynamodb_api.tables.steps": {
+        "READ_BYTES": "thresholds:THRESHOLDS.housekeeping_read_bytes",
+        "DECODED_BYTES": "thresholds:THRESHOLDS.housekeeping_decoded_bytes",
+    },
+    "kv.ports": {"MemberStatus": "observability.status"},
+    "kv.raw_kv.transactions": {"FORMAT_VERSION": "formats:Since.GRPC_TRANSACTIONS"},
+    "kv.raw_kv.versions": {"INLINE_BYTES": "thresholds:THRESHOLDS.inline_raw_bytes"},
+    "kv.replication.effects": {
+        "STEP_BYTES": "thresholds:THRESHOLDS.step_bytes",
+        "STEP_WRITES": "thresholds:THRESHOLDS.step_writes",
+    },
+    "kv.replication.executor": {
+        "GATHER_WRITES": "thresholds:THRESHOLDS.gather_writes",
+        "*": "kv.replication.replicator",
+    },
+    "kv.views.batch": {"STEPS_BETWEEN_PAUSES": "thresholds:THRESHOLDS.units_between_pauses"},
+    "kv.views.view": {
+        "STEPS_BETWEEN_PAUSES": "thresholds:THRESHOLDS.units_between_pauses",
+        "BatchWaiter": "kv.views.batch",
+    },
+    "network.held_input": {"PIECE_BYTES": "thresholds:THRESHOLDS.held_piece_bytes"},
+    "redis_api.client.connection": {
+        "TURN_COMMANDS": "thresholds:THRESHOLDS.turn_commands",
+        "SINGLE_COMMAND_BYTES": "thresholds:THRESHOLDS.single_command_bytes",
+        "LARGE_READ": "thresholds:THRESHOLDS.large_input_bytes",
+        "MAX_BACKLOG": "thresholds:THRESHOLDS.backlog_commands",
+        "SOCKET_BUFFER_HIGH": "thresholds:THRESHOLDS.socket_buffer_bytes",
+        "IDLE_NS PIPELINE_GAP_NS": "redis_api.client.stopping",
+    },
+    "redis_api.client.format_1.upstream": {"reply_end": "redis_api.codecs.replies"},
+    "redis_api.client.forwarding": {
+        "MAX_UNANSWERED": "thresholds:THRESHOLDS.forwarded_commands",
+        "*": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
+        "redis_api.client.format_1.unblocking",
+    },
+    "redis_api.client.forwarding.forwarder": {"MAX_UNANSWERED": "thresholds:THRESHOLDS.forwarded_commands"},
+    "redis_api.client.forwarding.relay": {"REQUEST_BYTES": "thresholds:THRESHOLDS.forwarded_bytes"},
+    "redis_api.client.forwarding.rules": {"LONG_SECONDS": "redis_api.client.format_1.forwarder"},
+    "redis_api.client.hot_loop": {
+        "TURN_NS": "thresholds:THRESHOLDS.slice_ns",
+        "MAX_OUTBOX": "thresholds:THRESHOLDS.outbox_turns",
+    },
+    "redis_api.client.hub": {"GATHER_NS": "thresholds:THRESHOLDS.gather_ns"},
+    "redis_api.client.input": {
+        "LARGE_READ": "thresholds:THRESHOLDS.large_input_bytes",
+        "MAX_BACKLOG": "thresholds:THRESHOLDS.backlog_commands",
+    },
+    "redis_api.client.local_reads": {"RedisReads": "redis_api.execution.follower_reads:FollowerReads"},
+    "redis_api.client.output": {
+        "MAX_UNSENT": "thresholds:THRESHOLDS.unsent_writes",
+        "MAX_UNSENT_BYTES": "thresholds:THRESHOLDS.unsent_bytes",
+        "GATHER_NS": "thresholds:THRESHOLDS.gather_ns",
+    },
+    "redis_api.client.pending": {"queue_in": "redis_api.execution.dispatch"},
+    "redis_api.client.relay_service": {
+        "TURN_NS": "thresholds:THRESHOLDS.slice_ns",
+        "REPLY_BYTES": "thresholds:THRESHOLDS.forwarded_reply_bytes",
+        "SINGLE_COMMAND_BYTES": "thresholds:THRESHOLDS.single_command_bytes",
+        "MAX_SPARE": "thresholds:THRESHOLDS.spare_sessions",
+    },
+    "redis_api.cluster.peers": {
+        "CONNECT_SECONDS CONFIRM_SECONDS DEAD_SECONDS": "redis_api.cluster.older_nodes",
+        "RETRY_SECONDS": "redis_api.cluster.required_password",
+    },
+    "redis_api.codecs.pieces": {
+        "SLICE_NS": "thresholds:THRESHOLDS.slice_ns",
+        "MAX_LONG_READS": "thresholds:THRESHOLDS.reading_jobs",
+        "PIECE_ITEMS": "thresholds:THRESHOLDS.piece_items",
+        "PIECE_BYTES": "thresholds:THRESHOLDS.piece_bytes",
+    },
+    "redis_api.commands.clients": {"client_list client_kill client_unblock": "redis_api.commands.other_clients"},
+    "redis_api.commands.diagnostics": {"slowlog_get": "redis_api.commands.command_logs"},
+    "redis_api.execution.jobs": {"SLICE_NS": "thresholds:THRESHOLDS.slice_ns"},
+    "redis_api.execution.session": {"ConnectionStats": "redis_api.execution.link"},
+    "redis_api.migration.command": {"Show OK FAILED": "tools.frame"},
+    "redis_api.migration.transfer": {"Forwarding": "tools.migration.forwarding:CommandReplayer"},
+    "redis_api.search.commands.info": {"* ft_config": "redis_api.search.commands.settings"},
+    "redis_api.values.collections": {
+        "DecodedCache": "redis_api.values.decoded",
+        "split_header": "redis_api.values.collections:members_header",
+    },
+    "redis_api.values.database": {
+        "MANY": "thresholds:THRESHOLDS.many_elements",
+        "MANY_ARGUMENTS": "thresholds:THRESHOLDS.many_arguments",
+        "BYTES_PER_ELEMENT": "thresholds:THRESHOLDS.bytes_per_unit",
+        "TooMany": "kv.interruptions:TooLong",
+    },
+    "redis_api.values.list.chunks": {"MAX_COUNT": "thresholds:THRESHOLDS.chunk_elements"},
+    "redis_api.values.list.directory": {"PAGE_CHUNKS": "thresholds:THRESHOLDS.page_chunks"},
+    "redis_api.values.paced_sorting": {"RUN": "thresholds:THRESHOLDS.sorted_at_once"},
+    "redis_api.values.rdb_values": {"Parts": "redis_api.values.stream.rdb_streams"},
+    "redis_api.values.stream.backlog": {"FEW": "thresholds:THRESHOLDS.few_pending"},
+    "redis_api.values.string_chunks": {"FORMAT_VERSION": "formats:Since.STRING_CHUNKS"},
+    "redis_api.values.zset.sorted_sets": {"INLINE_BYTES": "thresholds:THRESHOLDS.inline_sorted_set_bytes"},
+    "relay.frames": {
+        "FORMAT_VERSION": "formats:Since.RELAY",
+        "PIECE_BYTES": "thresholds:THRESHOLDS.relay_piece_bytes",
+        "PIECES_PER_TURN": "thresholds:THRESHOLDS.relay_pieces",
+    },
+    "relay.server": {"TURN_NS": "thresholds:THRESHOLDS.slice_ns"},
+    "runtime.comparing.comparisons": {"* decode_digest": "runtime.comparing.records"},
+    "runtime.copies": {
+        "digest_at digest_of_pairs": "runtime.copies.digests",
+        "digest_of": "runtime.copies.digests:digest_at",
+        "*": "runtime.operations.copies",
+    },
+    "runtime.disk.flushing": {
+        "ARCHIVE_SHARE": "runtime.disk.truncation",
+        "ARCHIVE_BYTES": "runtime.disk.truncation:MAX_KEPT_BYTES",
+        "ARCHIVE_ENTRIES": "runtime.disk.truncation:MAX_KEPT_ENTRIES",
+    },
+    "runtime.disk.reserve": {"Reader": "runtime.disk.growth"},
+    "runtime.leadership": {"*": "runtime.operations.leadership"},
+    "runtime.operations": {"*": "runtime.operations.base"},
+    "runtime.pacing": {"LARGE_BYTES": "thresholds:THRESHOLDS.paced_entry_bytes"},
+    "runtime.repair.making_room": {
+        "FORMAT_VERSION": "formats:Since.SNAPSHOT_WITHOUT_ROOM",
+        "make_room": "runtime.repair.making_room:MakingRoom.make_room",
+    },
+    "storage.log.writer": {
+        "BATCH_BYTES": "thresholds:THRESHOLDS.log_batch_bytes",
+        "WAIT_BYTES": "thresholds:THRESHOLDS.log_wait_bytes",
+    },
+    "storage.state.lmdb_engine": {"PUT_CHUNK": "thresholds:THRESHOLDS.engine_sorted_puts"},
+    "tools.archives.archive": {"Schedule": "tools.archiving.follower"},
+    "tools.backups.client": {"writing": "files"},
+    "tools.doctor": {
+        "SLOW_DISK_SECONDS SLOW_NETWORK_SECONDS BUSY_CORE FREE_MEMORY about_members about_machines": "admin.examination"
+    },
+    "tools.migration.pieces": {"*": "redis_api.values.pieces redis_api.values.stream.kind"},
+    "tools.migration.rdb_input": {"skip_value": "redis_api.codecs.rdb_foreign"},
+    "tools.migration.replication": {"ReplicationError": "tools.migration.errors:TransferError"},
+    "transport.snapshot_files": {"on_thread": "process.tasks"},
+    "transport.snapshot_stream": {"*": "transport.snapshot_receiver"},
+    "transport.tcp_transport": {"RELAY_UNSENT_BYTES": "transport.tcp_transport:UNSENT_BYTES"},
 }
-"""Where the classes and constants are that have left a module which still exists, perhaps as a package."""
-_MOVED_FUNCTIONS: Final = ("decode_digest", "ft_config")
-"""The names in lower case that are looked up there, too."""
+"""The names that have left a module, by its present path. They are in the given modules now, or have become the object
+after the colon. `*` is any name that begins with a capital."""
 
 _RENAMED: Final = {
     "admin.advice": {"NEEDS": "PRECONDITIONS", "workable": "with_feasible_remedies"},
@@ -436,20 +588,13 @@ def _new_paths(name: str) -> list[str]:
     return []
 
 
-def keep_moved_names(namespace: dict[str, object]) -> None:
-    """Call this with `globals()` in a module of _MOVED_NAMES. mypy would accept any name if it saw `__getattr__`."""
-    old = str(namespace["__name__"])
-
-    def find(name: str) -> object:
+def _find_moved(module: str, name: str) -> object:
+    for names, places in _MOVED_NAMES[module.removeprefix(_PREFIX)].items():
         # The modules of a package are left to the import system.
-        for path in (
-            _MOVED_NAMES[old.removeprefix(_PREFIX)].split() if name[0].isupper() or name in _MOVED_FUNCTIONS else ()
-        ):
-            if hasattr(module := import_module(_PREFIX + path), name):
-                return getattr(module, name)
-        raise AttributeError(f"module {old!r} has no attribute {name!r}")
-
-    namespace["__getattr__"] = find
+        for place in places.split() if name in names.split() or (names == "*" and name[0].isupper()) else ():
+            with suppress(AttributeError):
+                return resolve_name(_PREFIX + (place if ":" in place else f"{place}:{name}"))
+    raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
 
 def add_former_names(names: dict[str, object]) -> None:
@@ -457,16 +602,22 @@ def add_former_names(names: dict[str, object]) -> None:
 
     A compiled module must call this in its last line, because compiled modules import each other without a loader.
     """
+    module = str(names["__name__"])
+    if module.removeprefix(_PREFIX) in _MOVED_NAMES:
+        names["__getattr__"] = partial(_find_moved, module)  # mypy would accept any name if it saw this in the module
     former = {f"MOST_{name[4:]}": name for name in names if name.startswith("MAX_")}
-    former |= _RENAMED.get(str(names["__name__"]).removeprefix(_PREFIX), {})
+    former |= _RENAMED.get(module.removeprefix(_PREFIX), {})
     for old, new in former.items():
         name, _, attribute = new.partition(".")
         names[old] = getattr(names[name], attribute) if attribute else names[name]
 
 
+keep_moved_names = add_former_names
+
+
 def _has_former_names(name: str) -> bool:
     path = name.removeprefix(_PREFIX)
-    return path != name and (path in _RENAMED or path.startswith(_WITH_RENAMED_LIMITS))
+    return path != name and (path in _RENAMED or path in _MOVED_NAMES or path.startswith(_WITH_RENAMED_LIMITS))
 
 
 class _WithFormerNames:
@@ -487,8 +638,6 @@ class _WithFormerNames:
         module.__loader__ = module.__spec__.loader = self._loader
         self._loader.exec_module(module)
         add_former_names(vars(module))
-        if module.__name__.removeprefix(_PREFIX) in _MOVED_NAMES:
-            keep_moved_names(vars(module))
 
 
 class _Importer:
@@ -510,6 +659,7 @@ class _Importer:
             return
         for part in parts:
             vars(module).update({name: value for name, value in vars(part).items() if not name.startswith("__")})
+        add_former_names(vars(module))
 
 
 def install() -> None:

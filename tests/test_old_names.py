@@ -21,27 +21,7 @@ from tests.formats.released import COMMITS, check_out
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.eventually import wait_until
 
-DELETED = {
-    "elastickv.dynamodb_api.housekeeping.T",
-    "elastickv.dynamodb_api.housekeeping.log",
-    "elastickv.grpc_api.raw_purge.BUSY_SECONDS",
-    "elastickv.grpc_api.raw_purge.log",
-    "elastickv.redis_api.housekeeping.log",
-}
-"""Internal names of 0.4.0 without a successor. They belonged to the loops that `background.scheduler` has replaced."""
-LISTS_OF_NAMES = {
-    *(f"elastickv.grpc_api.access.{name}" for name in ("ADMINISTRATION", "ALL_DATA", "OBSERVE", "PROTECTED", "RAW")),
-    "elastickv.grpc_api.access.RECORD_REPORT",
-    "elastickv.grpc_api.calls.allow",
-    "elastickv.redis_api.acl.permissions.NAME_DATABASES",
-}
-"""Internal names of 0.4.0 and 0.5.0 without a successor, because each call and command declares these properties."""
-OF_SEARCH = {
-    "elastickv.redis_api.execution.session.RetryCommand",
-    "elastickv.redis_api.search.rows.row.without_deadline",
-    "elastickv.redis_api.search.rows.writing.expired_large_rows",
-}
-"""Internal names of 0.5.0 without a successor. They repeated FT.DROPINDEX, or served the deadlines of large rows."""
+DELETED = Path(__file__).with_name("deleted_names.txt")
 
 RUN_WITHOUT_LOAD = """
 import logging, sys
@@ -98,6 +78,9 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("config.load", "FLAGS", "config.merging"),
         ("runtime.comparisons", "decode_digest", "runtime.comparing.records"),
         ("config.tls_client", "STRICT_CHECKS", "tools.migration.source"),
+        ("kv.ports", "MemberStatus", "observability.status"),
+        ("runtime.copies", "digest_of_pairs", "runtime.copies.digests"),
+        ("tools.doctor", "about_members", "admin.examination"),
         ("kv.executor", "Waiter", "kv.replicator"),
         ("tools.migration.pieces", "PIECE_BYTES", "redis_api.values.pieces"),
         ("redis_api.client.forwarding", "OLD_LEADER_SECONDS", "redis_api.client.format_1.forwarder"),
@@ -150,6 +133,7 @@ def test_a_renamed_object_has_its_old_name(old, new):
     ("old", "new"),
     [
         ("dynamodb_api.operations.create_table:new_name", "dynamodb_api.tables.tables:name_of"),
+        ("kv.view:STEPS_BETWEEN_PAUSES", "thresholds:THRESHOLDS.steps_between_pauses"),
         ("runtime.copies.backups:PART_BYTES", "thresholds:THRESHOLDS.backup_part_bytes"),
     ],
 )
@@ -166,8 +150,8 @@ def public_names(source):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", [version for version in COMMITS if version >= 4])
-def test_each_module_has_the_names_of_the_releases_since_0_4(version, tmp_path):
+@pytest.mark.parametrize("version", [version for version in COMMITS if version])
+def test_each_module_has_the_names_of_every_release(version, tmp_path):
     """This needs the history of the repository."""
     source = check_out(version, tmp_path / "released")
     released, missing = set(), set()
@@ -178,14 +162,18 @@ def test_each_module_has_the_names_of_the_releases_since_0_4(version, tmp_path):
             names = list(public_names(file.read_bytes()))
             released |= {f"{module_at(path)}.{name}" for name in names}
             missing |= {f"{module_at(path)}.{name}" for name in names if not hasattr(module, name)}
-    assert missing == released & (DELETED | LISTS_OF_NAMES | OF_SEARCH)
+    rows = [line.split() for line in DELETED.read_text().splitlines() if not line.startswith("#")]
+    assert missing == released & {f"elastickv.{module}.{name}" for module, *names in rows for name in names}
 
 
 def test_a_compiled_module_adds_its_former_names_itself():
     """Compiled modules import each other without the loader of `_moved`."""
     for path in tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["tool"]["elastickv"]["compiled"]:
         source = (REPOSITORY / path).read_text()
-        if module_at(path).removeprefix("elastickv.") in _moved._RENAMED or "add_former_names" in source:
+        if (
+            module_at(path).removeprefix("elastickv.") in _moved._RENAMED | _moved._MOVED_NAMES
+            or "add_former_names" in source
+        ):
             assert source.endswith("add_former_names(globals())\n"), path
 
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from elastickv._moved import keep_moved_names
-
 if TYPE_CHECKING:
     from elastickv.config.settings import Settings
 
@@ -20,6 +18,3 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secre
     from elastickv.config.merging import merge
 
     return merge(texts, environment, read_secrets=read_secrets)
-
-
-keep_moved_names(globals())

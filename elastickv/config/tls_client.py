@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from elastickv._moved import keep_moved_names
 from elastickv.config.flags import flag
 from elastickv.config.kinds import OPTIONAL_PATH, STRING
 
@@ -44,6 +43,3 @@ class TlsClientSettings:
             "ssl_check_hostname": True,
             "ssl_exclude_verify_flags": [strict_checks()],
         }
-
-
-keep_moved_names(globals())

@@ -22,7 +22,6 @@ from dataclasses import replace
 from random import Random
 from typing import Final
 
-from elastickv._moved import keep_moved_names
 from elastickv.errors import KvError
 from elastickv.marks import reached
 from elastickv.problems import Code, Problem
@@ -312,6 +311,3 @@ def _check_end(end: wire.SnapshotEnd) -> None:
     if end.code == DAMAGED_RECORDS:
         raise _Doubted(f"the snapshot has arrived damaged, so the disk or the memory of a node is faulty: {end.reason}")
     raise _Refused(f"it has refused the snapshot: {end.reason} ({end.code})")
-
-
-keep_moved_names(globals())

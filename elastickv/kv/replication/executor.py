@@ -35,7 +35,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names, keep_moved_names
+from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.hooks import Hooks
@@ -47,8 +47,6 @@ from elastickv.kv.views.layers import ENTRY_OVERHEAD
 from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
-
-keep_moved_names(globals())
 
 SLOW_BYTES_PER_SECOND = 4 << 20
 """The throughput of a slow disk or network. Large entries have more time until their requests time out."""

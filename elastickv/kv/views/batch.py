@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from elastickv._moved import add_former_names
 from elastickv.kv.views.layers import Layer
 
 
@@ -78,3 +79,6 @@ class Batch(Layer):
         waiters = self.waiters
         if not waiters or waiters[-1] is not waiter:
             waiters.append(waiter)
+
+
+add_former_names(globals())

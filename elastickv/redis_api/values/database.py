@@ -28,6 +28,7 @@ from typing import Final, Protocol, TypeVar
 
 from xxhash import xxh3_64_digest
 
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.background.steps import Step
@@ -929,3 +930,6 @@ class Databases:
             callbacks.discard(callback)
             if not callbacks:
                 del self.watched[name]
+
+
+add_former_names(globals())

@@ -14,7 +14,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
-from elastickv._moved import keep_moved_names
 from elastickv.errors import KvError
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
@@ -37,8 +36,6 @@ from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.disk.growth import Growth
 from elastickv.runtime.group import Group
 from elastickv.storage.io.bulk import USUAL_CORE_SHARE
-
-keep_moved_names(globals())
 
 _log = logging.getLogger(__name__)
 

@@ -9,7 +9,3 @@ guard           watches the disk space and the clients meanwhile
 backups         encodes a backup, and the log entries for an archive
 digests         calculates a hash of all data
 """
-
-from elastickv._moved import keep_moved_names
-
-keep_moved_names(globals())

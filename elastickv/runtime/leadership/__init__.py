@@ -8,7 +8,3 @@ round_trips  measures how long the members take to answer
 elections    logs why this node refuses its vote
 leaderless   notices that there has long been no leader
 """
-
-from elastickv._moved import keep_moved_names
-
-keep_moved_names(globals())

@@ -6,7 +6,3 @@ leadership       transfers and confirms the leadership
 copies           snapshots, backups, digests and the defragmentation
 time_correction  sets the cluster time
 """
-
-from elastickv._moved import keep_moved_names
-
-keep_moved_names(globals())

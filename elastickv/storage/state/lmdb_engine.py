@@ -22,6 +22,7 @@ from pathlib import Path
 
 import lmdb
 
+from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark, with_checksum
@@ -350,3 +351,6 @@ def put_sorted(
                     cursor.put(key, with_checksum(key, value) if bound is ALL_KEYS or key < bound else value)
                 elif found:
                     cursor.delete()
+
+
+add_former_names(globals())

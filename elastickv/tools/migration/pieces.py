@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from elastickv._moved import keep_moved_names
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.pieces import RdbValue
 from elastickv.tools.migration.expiry import with_postponed_expiry
 from elastickv.tools.migration.rdb_file import LargeKey
-
-keep_moved_names(globals())
 
 Command = list[bytes]
 

@@ -11,6 +11,7 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
+from elastickv._moved import add_former_names
 from elastickv.errors import KvError
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
 from elastickv.redis_api.client.forwarding.transactions import (
@@ -201,3 +202,6 @@ def executed_commands(commands: list[Words]) -> list[Words]:
         elif type(argv) is not Queued:
             executed.append(argv)
     return executed
+
+
+add_former_names(globals())

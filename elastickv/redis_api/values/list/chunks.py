@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from struct import Struct
 from typing import Final
 
+from elastickv._moved import add_former_names
 from elastickv.thresholds import THRESHOLDS
 
 _NARROW: Final = 2
@@ -129,3 +130,6 @@ def pieces(elements: Sequence[bytes], limit: int) -> list[bytes]:
         return [make(elements)]
     half = count // 2
     return pieces(elements[:half], limit) + pieces(elements[half:], limit)
+
+
+add_former_names(globals())
