@@ -251,6 +251,7 @@ _MOVED_NAMES: Final = {
         "READ_BYTES": "thresholds:THRESHOLDS.housekeeping_read_bytes",
         "DECODED_BYTES": "thresholds:THRESHOLDS.housekeeping_decoded_bytes",
     },
+    "kv.cold.detection": {"Sleeper": "kv.views.view"},
     "kv.ports": {"MemberStatus": "observability.status"},
     "kv.raw_kv.transactions": {"FORMAT_VERSION": "formats:Since.GRPC_TRANSACTIONS"},
     "kv.raw_kv.versions": {"INLINE_BYTES": "thresholds:THRESHOLDS.inline_raw_bytes"},
@@ -266,6 +267,7 @@ _MOVED_NAMES: Final = {
     "kv.views.view": {
         "STEPS_BETWEEN_PAUSES": "thresholds:THRESHOLDS.units_between_pauses",
         "BatchWaiter": "kv.views.batch",
+        "StepLimits": "kv.background.steps:Step",
     },
     "network.held_input": {"PIECE_BYTES": "thresholds:THRESHOLDS.held_piece_bytes"},
     "redis_api.client.connection": {
@@ -421,6 +423,7 @@ _RENAMED: Final = {
     "kv.replication.executor": {"SHARED": "BATCH_SIZE_DIVISOR"},
     "kv.replication.forwarding": {"LONGEST_PAUSE": "MAX_PAUSE", "SHORTEST_ATTEMPT": "MIN_ATTEMPT_SECONDS"},
     "kv.replication.entry_spacing": {"Distance": "MinRoundTrip", "PARTS": "MAX_PER_ROUND_TRIP"},
+    "kv.views.fixed_view": {"FlushedSnapshot": "FixedFlushedState", "SnapshotView": "FixedView"},
     "kv.views.view": {
         "Flushed": "EngineReader",
         "READING": "READ_ATTEMPT",
@@ -537,7 +540,9 @@ _RENAMED: Final = {
     "runtime.members.acknowledged": {"Acknowledged": "AcknowledgedIndexes"},
     "runtime.repair.healing": {"Healing": "StateRepair"},
     "runtime.waiting": {"Waiting": "ApplyWaiters"},
+    "storage.engine": {"Snapshot": "FixedState"},
     "storage.io.bulk": {"Extent": "Part", "Pace": "BulkThrottle"},
+    "storage.state.fixed_state": {"LmdbSnapshot": "LmdbFixedState"},
     "storage.state.environment": {"SMALLEST_MAP_BYTES": "MIN_MAP_BYTES"},
     "storage.log.writer": {"LONGEST_PAUSE_SECONDS": "MAX_PAUSE_SECONDS"},
     "tools.migration.databases": {"LARGEST_SAMPLED": "MAX_SAMPLED_BYTES"},

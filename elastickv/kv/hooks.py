@@ -19,7 +19,7 @@ class Hooks:
         self.on_full: list[Callable[[], None]] = []
         """Called when `View.full` or `View.reserve_is_low` has changed."""
         self.on_no_space_for_reads: list[Callable[[], None]] = []
-        """Called when long reads must give up their snapshots, whose pages a nearly full disk needs."""
+        """Called when long reads must give up their fixed views, whose pages a nearly full disk needs."""
         self.has_long_write: list[Callable[[], bool]] = []
         """Each function says whether all writers of an API wait for one job that needs the processor."""
         self.before_waiting_for_all: list[Callable[[], None]] = []

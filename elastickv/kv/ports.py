@@ -12,7 +12,7 @@ from typing import Protocol, TypeVar
 from elastickv.kv.clients.outages import Outages
 from elastickv.kv.clients.time_sharing import Turns
 from elastickv.kv.hooks import Hooks
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.view import View
 from elastickv.long_work import LongWork
 from elastickv.observability.status import ClusterStatus, RaftStatus
@@ -101,19 +101,19 @@ class Store(Protocol):
     @property
     def applied(self) -> Applied: ...
 
-    def snapshot(self, pause: Callable[[], None]) -> SnapshotView:
+    def fixed_view(self, pause: Callable[[], None]) -> FixedView:
         """Create a read-only view of the present data; the caller must close it. Call this before `settle()`, whose
-        ticket then also covers what the snapshot contains. `pause` is called every few dozen reads."""
+        ticket then also covers what the view contains. `pause` is called every few dozen reads."""
         ...
 
-    def committed(self, pause: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
-        """Like `snapshot`, but only with what this node has applied, so that nothing must be settled. Works on every
+    def committed(self, pause: Callable[[], None]) -> tuple[FixedView, Callable[[], bool]]:
+        """Like `fixed_view`, but only with what this node has applied, so that nothing must be settled. Works on every
         node, and for a long time: the function that is returned says whether the view must be closed, because the
         node needs the disk space of the old data."""
         ...
 
-    def follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
-        """Like `snapshot`, for a read that `read_locally` has confirmed at `now_ms`. Raises NotServing if this node
+    def follower_view(self, pause: Callable[[], None], now_ms: int) -> FixedView:
+        """Like `fixed_view`, for a read that `read_locally` has confirmed at `now_ms`. Raises NotServing if this node
         cannot answer it any more."""
         ...
 

@@ -19,7 +19,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.kv.replication.state_machine import StateMachine
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.views.fixed_view import FlushedSnapshot
+from elastickv.kv.views.fixed_view import FixedFlushedState
 from elastickv.kv.views.view import FlushedState, View
 from elastickv.long_work import LongWork
 from elastickv.marks import reached
@@ -160,8 +160,8 @@ class Replica:
     def flushed_state(self) -> FlushedState:
         return self.engine
 
-    def snapshot(self) -> FlushedSnapshot:
-        return self.engine.snapshot()
+    def fixed_state(self) -> FixedFlushedState:
+        return self.engine.fixed_state()
 
     def page_faults(self) -> int:
         return page_faults()

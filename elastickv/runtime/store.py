@@ -12,7 +12,7 @@ from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
 from elastickv.kv.replication.replicator import ReadRound
 from elastickv.kv.views.batch import Batch
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.view import View
 from elastickv.process.budget import Budget
 from elastickv.runtime.disk.growth import Growth
@@ -58,7 +58,7 @@ class GroupStore:
         self.turns = Turns(self._replica.clock.stopwatch_ns, self._replica.loop.call_soon)
         self.turns.on_over.append(self._view.cold.notice_faults)
         self.settle = group.executor.settle
-        self.follower_snapshot = self._follower_snapshot
+        self.follower_view = self._follower_view
         """An attribute, so that the simulation can wrap it when this class is compiled."""
         self.applied = group.replica.machine
         self.applied.on_receipts = self.hooks.on_receipts
@@ -79,19 +79,19 @@ class GroupStore:
     def view(self) -> View:
         return self._view
 
-    def snapshot(self, pause: Callable[[], None]) -> SnapshotView:
+    def fixed_view(self, pause: Callable[[], None]) -> FixedView:
         view = self._view
         view.depend_on_all()
-        return SnapshotView(view, self._replica.snapshot(), pause)
+        return FixedView(view, self._replica.fixed_state(), pause)
 
-    def committed(self, pause: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
+    def committed(self, pause: Callable[[], None]) -> tuple[FixedView, Callable[[], bool]]:
         if self._replica.condition is Condition.UNCERTAIN:
             raise KvError(Fault.SHUTTING_DOWN)
-        view = SnapshotView(self._view, self._replica.snapshot(), pause, committed=True)
+        view = FixedView(self._view, self._replica.fixed_state(), pause, committed=True)
         growth = Growth(self._replica, self._group.reserve)
         return view, lambda: bool(growth.lack())
 
-    def _follower_snapshot(self, pause: Callable[[], None], now_ms: int) -> SnapshotView:
+    def _follower_view(self, pause: Callable[[], None], now_ms: int) -> FixedView:
         if not self._may_read() or self._replica.condition is Condition.UNCERTAIN:
             raise NotServing("this node cannot answer reads now")
         view = self.committed(pause)[0]

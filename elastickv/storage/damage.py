@@ -121,7 +121,7 @@ def _read_everything(state_dir: Path) -> int:
             if copy.is_in_file_order:
                 copy.check(stop, Work(Kind.VERIFY), state_dir)
             else:
-                engine.snapshot().check(stop)
+                engine.fixed_state().check(stop)
                 copy.read(sys.maxsize, 1, stop)  # this also reads the list of free pages
     except DamagedState as error:
         sys.stdout.write(error.message)

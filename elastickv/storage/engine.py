@@ -69,11 +69,11 @@ class ReadView(Protocol):
         ...
 
 
-class Snapshot(Protocol):
+class FixedState(Protocol):
     """A state that does not change until `close`. Reads raise KvError(OVERLOAD) when it is no longer available."""
 
     in_use: AbstractContextManager[object]
-    """Must be held, for a short time, while another thread than the event loop's uses the snapshot."""
+    """Must be held, for a short time, while another thread than the event loop's uses the state."""
 
     def get(self, key: bytes) -> bytes | None: ...
 
@@ -93,8 +93,8 @@ class Engine(ReadView, Protocol):
         """Make reads return the latest writes. This is fast; call it on the event loop's thread."""
         ...
 
-    def snapshot(self) -> Snapshot:
-        """Return a snapshot of the latest state, on the event loop's thread. Close it soon."""
+    def fixed_state(self) -> FixedState:
+        """Fix the latest state, on the event loop's thread. Close it soon."""
         ...
 
     def applied(self) -> Applied:

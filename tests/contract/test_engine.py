@@ -50,7 +50,7 @@ def test_a_new_engine_is_empty(engine: Engine) -> None:
 
 def test_a_snapshot_stays_as_it_is(engine: Engine) -> None:
     put(engine, b"a", b"b", b"c")
-    held = engine.snapshot()
+    held = engine.fixed_state()
     engine.write(WriteBatch(Applied(2, 1), {b"a": b"new", b"b": None, b"d": b"new"}, [(b"c", b"d")]))
     engine.refresh()
     assert held.get(b"a") == b"=a"
@@ -69,7 +69,7 @@ def test_a_snapshot_contains_writes_since_the_last_refresh(engine: Engine) -> No
     """It may be newer than the engine's own reads, never older."""
     put(engine, b"a")
     engine.write(WriteBatch(Applied(2, 1), {b"b": b"new"}))
-    held = engine.snapshot()
+    held = engine.fixed_state()
     assert held.get(b"a") == b"=a"
     assert held.get(b"b") == b"new"
     held.close()

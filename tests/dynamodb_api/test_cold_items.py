@@ -233,7 +233,7 @@ async def test_a_follower_fetches_the_items_of_its_local_reads(node):
     node.store.read_locally = lambda read: asyncio.get_running_loop().call_soon(read, True)
     node.disk.evict()
     assert await node.call(*MANY_ITEMS[0]) == warm
-    assert not node.jobs.snapshots
+    assert not node.jobs.fixed_views
 
 
 async def test_a_connection_waits_while_the_turn_is_over(node, monkeypatch):

@@ -70,7 +70,7 @@ async def test_a_job_without_a_snapshot_fails(store, jobs, error, fault):
     def refuse(look):
         raise error
 
-    store.snapshot = refuse
+    store.fixed_view = refuse
     job = Scripted(jobs, writes=False)
     assert (await job.end(), job.result) == (fault, None)
 

@@ -299,7 +299,7 @@ async def test_free_pages_are_no_room_while_a_long_read_may_hold_them(store, job
     chore = Chore("tidying", None, int, "records", space=Space.NEEDS)
     assert scheduler.claim(chore) > 0
     jobs.running[read := Job(jobs, False)] = None
-    read.snapshot = store.snapshot(lambda: None)
+    read.fixed_view = store.fixed_view(lambda: None)
     with pytest.raises(NoRoom):
         scheduler.claim(chore)
 

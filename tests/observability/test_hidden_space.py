@@ -44,7 +44,7 @@ class Scales:
         records = {key: value for key, value in view.scan(b"", b"") if not key.startswith(without)}
         with closing(LmdbEngine(next(self._directories))) as engine:
             engine.write(WriteBatch(Applied(), records, format_version=3))
-            with closing(engine.snapshot()) as snapshot:
+            with closing(engine.fixed_state()) as snapshot:
                 with surveying(snapshot, view.now_ms, threading.Event(), Random(1)) as survey:
                     estimates = {reason: estimate(survey) for reason, estimate in ESTIMATORS.items()}
                 return engine.used_bytes(), estimates

@@ -234,13 +234,13 @@ async def test_large_reads_that_wait_have_no_snapshot(node):
     readers = [DirectClient(node) for _ in range(20)]
     readers[0].run("SADD", "s", *range(2000))
     THRESHOLDS.many_elements, THRESHOLDS.slice_ns = 10, 0
-    snapshot, ahead = node.store.snapshot, []
+    snapshot, ahead = node.store.fixed_view, []
 
     def counted(pause):
         ahead.append(len(ahead) - sum(bool(one.wire.written) for one in readers))
         return snapshot(pause)
 
-    node.store.snapshot = counted
+    node.store.fixed_view = counted
     for reader in readers:
         reader.send("SINTERCARD 2 s s")
     await eventually(lambda: all(one.wire.written for one in readers))

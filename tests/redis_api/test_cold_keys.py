@@ -209,7 +209,7 @@ async def test_a_random_choice_does_not_prefer_cached_records(node, clients, com
 async def test_a_read_that_waits_again_and_again_becomes_a_job(node, clients, disk):
     THRESHOLDS.disk_waits, THRESHOLDS.fetched_scan_records = 2, 1
     assert len(await clients[0].call("HKEYS", "hash")) == len(FIELDS)
-    assert node.server.state.jobs.snapshots == 1
+    assert node.server.state.jobs.fixed_views == 1
 
 
 @pytest.mark.parametrize("command", [f"MGET {' '.join(KEYS)}", f"DEL {' '.join(KEYS)}", "KEYS *"])
@@ -382,10 +382,10 @@ async def test_a_step_of_expiry_ends_with_its_time(node, clients):
 
 async def test_a_read_becomes_a_job_when_its_slice_is_over(node, clients):
     await clients[0].ask("EXISTS" + " k" * 500, ":0")
-    assert node.server.state.jobs.snapshots == 0
+    assert node.server.state.jobs.fixed_views == 0
     node.store.clock.step_ns = THRESHOLDS.slice_ns // 2
     await clients[0].ask("EXISTS" + " k" * 500, ":0")
-    assert node.server.state.jobs.snapshots == 1
+    assert node.server.state.jobs.fixed_views == 1
 
 
 async def test_timers_run_between_the_clients_of_one_turn(node):

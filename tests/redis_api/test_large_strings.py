@@ -278,7 +278,7 @@ async def test_long_reads_and_writes_with_long_replies(cluster: RedisCluster, na
         await client.call("MSET", "k", value, "zeros", bytes(300_000), "short", "abc")
         for command, expected in reads:
             assert await client.call(*command) == expected
-        assert cluster.nodes["n1"].server.state.jobs.snapshots == len(reads)
+        assert cluster.nodes["n1"].server.state.jobs.fixed_views == len(reads)
         assert await client.call("GETRANGE", "k", 70_000, 70_009) == value[70_000:70_010]
         assert await client.call("GETEX", "k", "EX", 100) == value
         assert await client.call("SET", "k", value[::-1], "GET", "IFEQ", value) == value
@@ -313,7 +313,7 @@ async def test_a_long_read_sees_one_moment(node: RedisNode) -> None:
     other.run("SET", "k", VALUE)
     reader = DirectClient(node)
     assert reader.send("GET k") == b""
-    await eventually(lambda: node.server.state.jobs.snapshots, pause=0)
+    await eventually(lambda: node.server.state.jobs.fixed_views, pause=0)
     other.run("SET", "k", VALUE[::-1])
     reply = b""
     while len(reply) < len(VALUE) + 12:

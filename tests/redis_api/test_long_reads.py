@@ -104,9 +104,9 @@ async def test_replies_are_the_same_as_without_steps(
     await fill(client)
     await ask(client, f"HELLO {protocol}")
     for command in COMMANDS_TO_STEP:
-        begun = node.server.state.jobs.snapshots
+        begun = node.server.state.jobs.fixed_views
         stepped = await ask(client, command)
-        assert node.server.state.jobs.snapshots == begun + 1, command
+        assert node.server.state.jobs.fixed_views == begun + 1, command
         monkeypatch.setattr(THRESHOLDS, "many_elements", 1 << 30)
         assert stepped == await ask(client, command), command
         monkeypatch.setattr(THRESHOLDS, "many_elements", 50)
@@ -135,7 +135,7 @@ async def test_short_reads_have_no_steps(node: RedisNode, client: SocketClient) 
     await ask(client, "LRANGE list 0 20")
     await ask(client, "ZRANGE zset 5 10")
     await ask(client, "KEYS k7")
-    assert node.server.state.jobs.snapshots == 0
+    assert node.server.state.jobs.fixed_views == 0
 
 
 async def test_a_long_read_does_not_see_later_writes(
@@ -148,7 +148,7 @@ async def test_a_long_read_does_not_see_later_writes(
         client.send("SMEMBERS set", "SCARD set", "ECHO the-end")
         await eventually(lambda: slices)
         slices.pop()()
-        assert jobs.snapshots == 1
+        assert jobs.fixed_views == 1
         other.send("SADD set new", "SREM set m1 m2 m3", "SCARD set", "FLUSHDB", "DBSIZE")
         await other.expect(f":1 :3 :{MANY - 2} +OK :0")
         jobs.schedule = schedule
@@ -166,7 +166,7 @@ async def test_reads_in_transactions_are_no_long_reads(node: RedisNode, client: 
     wire = await client.reader.readuntil(b"the-end\r\n")
     assert b"*%d\r\n" % MANY in wire
     assert b"*%d\r\n" % (MANY - 1) in wire
-    assert node.server.state.jobs.snapshots == 0
+    assert node.server.state.jobs.fixed_views == 0
 
 
 async def test_the_reply_waits_for_the_writes_that_it_shows(node: RedisNode, client: SocketClient) -> None:
@@ -188,7 +188,7 @@ async def test_a_long_read_is_repeated_when_leadership_was_lost(node: RedisNode,
     node.store.hold_reads = False
     node.store.tickets[0].fail(KvError(Fault.NOT_LEADER))
     assert await client.reader.readline() == b"*%d\r\n" % MANY
-    assert node.server.state.jobs.snapshots == 2
+    assert node.server.state.jobs.fixed_views == 2
 
 
 async def test_errors_of_the_ticket_are_reported(node: RedisNode, client: SocketClient) -> None:
@@ -209,7 +209,7 @@ async def test_a_long_read_ends_when_its_client_disconnects(node: RedisNode) -> 
     async with connected(node.port) as client:
         await fill(client)
         client.send("HGETALL hash")
-        await eventually(lambda: node.server.state.jobs.snapshots == 1)
+        await eventually(lambda: node.server.state.jobs.fixed_views == 1)
         raw = client.writer.get_extra_info("socket")
         raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not an end
         client.abort()

@@ -16,7 +16,7 @@ import pytest
 from sortedcontainers import SortedDict
 
 from elastickv.kv.ports import Ticket
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.layers import Layer
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.table.documentation import documentation_of
@@ -93,8 +93,8 @@ class MeasuredStore(FakeStore):
         self.spent += thread_time() - began
         return None
 
-    def snapshot(self, look: Callable[[], None]) -> SnapshotView:
-        return SnapshotView(self.view, self.engine, look)
+    def fixed_view(self, look: Callable[[], None]) -> FixedView:
+        return FixedView(self.view, self.engine, look)
 
     async def undo_writes(self) -> None:
         """A job that fills an index ends first, or it would write its progress into the restored data."""

@@ -505,7 +505,7 @@ async def test_reads_in_steps_are_the_same(monkeypatch: pytest.MonkeyPatch) -> N
     node = RedisNode()
     THRESHOLDS.inline_bytes = 8  # a record for each element
     stepped = await play(InProcess(node), RUNS, ALONE, commands)
-    assert node.server.state.jobs.snapshots > len(commands) // 2
+    assert node.server.state.jobs.fixed_views > len(commands) // 2
     assert differences(stepped, alone) == []
 
 

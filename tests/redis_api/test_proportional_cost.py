@@ -197,7 +197,7 @@ async def test_few_large_values_are_a_long_read(monkeypatch: pytest.MonkeyPatch,
     while len(received) < len(at_once):
         received += await redis.later()
     assert received == at_once
-    assert redis.state.jobs.snapshots == 1
+    assert redis.state.jobs.fixed_views == 1
 
 
 @pytest.mark.parametrize("protocol", [2, 3])

@@ -123,7 +123,7 @@ async def test_digests_and_long_reads_include_the_buffer_and_a_flush_empties_it(
         assert node.store.used_bytes() >= used + 50 * 105
         index = node.replica.machine.index
         digest = await digest_at(node.replica, node.flushing, node.reserve, index)
-        snapshot = node.store.snapshot(lambda: None)
+        snapshot = node.store.fixed_view(lambda: None)
         await node.flushing.flush()
         assert (node.view.buffer.blocks, node.flushing.flushed_index) == ([], index)
         assert await digest_at(node.replica, node.flushing, node.reserve, index) == digest

@@ -17,7 +17,7 @@ from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.io.bulk import BulkReader
 from elastickv.storage.snapshot_file import RecordCheck
-from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbFixedState
 from elastickv.transport import snapshot_receiver, snapshot_stream
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.damage import StateFile
@@ -260,8 +260,8 @@ async def test_a_stalled_backup_does_not_let_the_file_grow(
     engine, digest = leader.group.replica.engine, await leader.control.digest(timeout=60)
     size_before, parts = engine.size_bytes(), leader.control.backup()
     growth = Growth(leader.group.replica, leader.group.reserve)
-    closed, close = [], LmdbSnapshot.close
-    monkeypatch.setattr(LmdbSnapshot, "close", lambda snapshot: closed.append(close(snapshot)))
+    closed, close = [], LmdbFixedState.close
+    monkeypatch.setattr(LmdbFixedState, "close", lambda snapshot: closed.append(close(snapshot)))
     content = await anext(parts)
     assert steps(leader)[-1] == ("backup", "", "sending")
     for number in range(100):

@@ -17,7 +17,7 @@ def test_older_records_get_checksums_between_writes_and_restarts(tmp_path):
     for step in range(4):
         with closing(LmdbEngine(tmp_path)) as engine, thresholds(checksum_step_records=3):
             assert engine.lacks_checksums
-            before, puts = engine.snapshot(), dict.fromkeys([b"key 1", b"key 6"], b"%d" % step)
+            before, puts = engine.fixed_state(), dict.fromkeys([b"key 1", b"key 6"], b"%d" % step)
             engine.write(WriteBatch(Applied(), puts, format_version=3, adds_checksums=True))
             assert dict(before.everything()) == dict(engine.scan(b"", b"")) == data
             engine.refresh()
@@ -41,7 +41,7 @@ def test_every_kind_of_read_reports_a_flipped_bit(tmp_path):
     file, reasons = tmp_path / "data.mdb", []
     file.write_bytes(file.read_bytes().replace(b"1000735019", b"9000735019"))
     with closing(LmdbEngine(tmp_path, on_damage=reasons.append)) as engine:
-        for reader in (engine, engine.snapshot()):
+        for reader in (engine, engine.fixed_state()):
             with pytest.raises(DamagedState):
                 reader.get(b"balance")
             for reverse in (False, True):

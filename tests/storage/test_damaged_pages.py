@@ -42,7 +42,7 @@ def test_a_state_that_cannot_be_opened_again_gives_no_snapshot(tmp_path: Path, f
         for start in (0, PAGE):
             file.flip(start + 126, 8)  # the number of databases
         with pytest.raises(DamagedState):
-            engine.snapshot()
+            engine.fixed_state()
 
 
 def test_a_damaged_name_of_a_database(tmp_path: Path, file: StateFile) -> None:
@@ -57,7 +57,7 @@ def test_a_damaged_name_of_a_database(tmp_path: Path, file: StateFile) -> None:
 def test_a_check_finds_a_damaged_key_in_a_branch(tmp_path: Path, file: StateFile, letter: bytes) -> None:
     (branch,) = [page for page, kind in file.pages().items() if kind == "branch"]
     file.write(list(file.nodes(branch))[1] + 8, letter)
-    with closing(LmdbEngine(tmp_path)) as engine, closing(engine.snapshot()) as state:
+    with closing(LmdbEngine(tmp_path)) as engine, closing(engine.fixed_state()) as state:
         assert dict(state.everything()) == RECORDS
         with pytest.raises(DamagedState, match="cannot be found by its key"):
             state.check(threading.Event())
@@ -71,7 +71,7 @@ def test_a_damaged_key_hides_no_record(tmp_path: Path, file: StateFile, kind: st
     with closing(LmdbEngine(tmp_path)) as engine:
         assert {engine.get(key) for key in (b"", b"k", b"k" * 600, *(key + b"!" for key in RECORDS))} == {None}
         file.write(nodes[place] + 8, letter)
-        for reader, way in product((engine, engine.snapshot()), ("get", "up", "down")):
+        for reader, way in product((engine, engine.fixed_state()), ("get", "up", "down")):
             outcomes = {read(reader, way, key) for key in Random(1).sample(list(RECORDS), len(RECORDS))}
             assert outcomes - {"damaged"} == {bytes(100)}
             assert "damaged" in outcomes or kind == "branch"  # a search may be misled and still arrive

@@ -82,7 +82,7 @@ def test_all_readers_see_the_deletions_as_complete(tmp_path, seed):
             pairs = [pair for pair in model.items() if is_in(pair[0], wanted)]
             assert list(engine.scan(*wanted)) == pairs
             assert list(engine.scan(*wanted, reverse=True)) == pairs[::-1]
-            with closing(engine.snapshot()) as snapshot, snapshot.tree_in_file() as tree:
+            with closing(engine.fixed_state()) as snapshot, snapshot.tree_in_file() as tree:
                 assert list(snapshot.everything(look_up=True)) == list(model.items())
                 in_file = tree.records(BulkThrottle(threading.Event()), Work(Kind.VERIFY))
                 assert sorted(pair for pairs in in_file for pair in pairs) == list(model.items())
@@ -157,7 +157,7 @@ def test_no_reader_loads_the_pages_of_a_deleted_range(tmp_path):
     keys = [b"%06d" % number for number in range(20_000)]
     with filled(tmp_path, keys, 1000) as engine:
         erase(engine, 1, (keys[10], keys[-10]))
-        with closing(engine.snapshot()) as snapshot:
+        with closing(engine.fixed_state()) as snapshot:
             assert requested_bytes(lambda: list(snapshot.everything())) < 100_000
     drop_from_cache(tmp_path / "data.mdb")
     with closing(LmdbEngine(tmp_path)) as engine:

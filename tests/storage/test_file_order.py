@@ -21,7 +21,7 @@ from elastickv.storage.io.bulk import BulkReader, BulkThrottle, Scratch
 from elastickv.storage.io.sorting import Sorter
 from elastickv.storage.pages.arriving import ArrivingFile
 from elastickv.storage.pages.checking import check_compact_file
-from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbFixedState
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.changed_states import SMALL, change
 from tests.kit.clusters.damage import KINDS, StateFile
@@ -42,7 +42,7 @@ def receive(content: bytes, file: Path, rng: Random) -> Applied:
         return check_compact_file(file, GO, Work(Kind.VERIFY), arriving.checked)
 
 
-def sorted_records(snapshot: LmdbSnapshot) -> bytes:
+def sorted_records(snapshot: LmdbFixedState) -> bytes:
     with closing(SortedRecords(BulkThrottle(GO))) as records:
         with snapshot.tree_in_file() as tree:
             records.read(tree, b"", Work(Kind.BACKUP))
@@ -55,7 +55,7 @@ def test_a_copy_and_the_sorted_records_are_what_lmdb_reads(tmp_path: Path, seed:
     with closing(LmdbEngine(tmp_path / "state")) as engine, thresholds(**SMALL if seed % 2 else {}):
         records = {}
         for round_number in range(5):
-            applied, state = engine.applied(), engine.snapshot()
+            applied, state = engine.applied(), engine.fixed_state()
             with closing(engine.copy()) as copy, closing(state):
                 later = [change(engine, rng, rng.choice([0, 3, 400])) for _ in range(3)][-1]
                 copy.check(GO, Work(Kind.VERIFY), tmp_path)
@@ -104,7 +104,7 @@ def test_a_scattered_state_is_read_once_in_large_requests(tmp_path: Path, monkey
         check_compact_file(tmp_path / "copy", GO, Work(Kind.VERIFY), arriving.checked)
         assert len(content) * 1.1 > sum(requests)
         requests.clear()
-        with closing(engine.snapshot()) as state:
+        with closing(engine.fixed_state()) as state:
             assert sorted_records(state) == encode_pairs(list(engine.scan(b"", b"")))
             assert len(requests) < pages / 50
 
@@ -130,7 +130,7 @@ def test_no_damage_passes_the_sender_and_the_receiver(tmp_path: Path, kind: str)
                     continue
             assert verify(target) == []
             with closing(LmdbEngine(target)) as other:
-                assert dict(other.snapshot().everything(look_up=True)) == records
+                assert dict(other.fixed_state().everything(look_up=True)) == records
         file.write(0, file.content)
     assert outcomes
 
@@ -141,7 +141,7 @@ def test_pages_that_a_new_environment_has_used_again_are_not_taken_for_damage(tm
         change(engine, Random(1))
 
         def read_pages():
-            with engine.snapshot().tree_in_file() as tree:
+            with engine.fixed_state().tree_in_file() as tree:
                 yield from tree.records(BulkThrottle(GO), Work(Kind.BACKUP))
 
         pages = read_pages()

@@ -123,9 +123,9 @@ def test_a_full_table_of_readers_only_refuses_further_ones(tmp_path: Path) -> No
         copy, snapshots = engine.copy(), []
         with suppress(KvError):
             while len(snapshots) < 2000:
-                snapshots.append(engine.snapshot())
+                snapshots.append(engine.fixed_state())
         with pytest.raises(KvError, match="too many reads") as caught:
-            engine.snapshot()
+            engine.fixed_state()
         assert caught.value.fault is Fault.OVERLOAD
         engine.write(WriteBatch(mark, {b"k": b"new"}))
         engine.refresh()
@@ -133,4 +133,4 @@ def test_a_full_table_of_readers_only_refuses_further_ones(tmp_path: Path) -> No
         assert {snapshot.get(b"k") for snapshot in snapshots} == {b"old"}
         assert b"old" in copy.read(0, 1 << 20, threading.Event())
         snapshots.pop().close()
-        assert engine.snapshot().get(b"k") == b"new"
+        assert engine.fixed_state().get(b"k") == b"new"

@@ -14,7 +14,7 @@ from elastickv.storage.state.lmdb_engine import LmdbEngine
 def samples_of(engine, seed=1):
     """Yield the samples, and the list of the pages that they have read."""
     pages = []
-    with closing(engine.snapshot()) as snapshot, snapshot.tree_in_file() as tree, tree.file.open("rb") as file:
+    with closing(engine.fixed_state()) as snapshot, snapshot.tree_in_file() as tree, tree.file.open("rb") as file:
 
         def read_page(number):
             pages.append(number)

@@ -16,7 +16,7 @@ from elastickv.errors import KvError
 from elastickv.observability.status import Hidden
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.runtime.group import Group
-from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbFixedState
 
 _log = logging.getLogger(__name__)
 
@@ -72,15 +72,15 @@ class HiddenSpace:
         self._estimates = {reason.value: size for reason, size in sizes.items() if size is not None}
 
     async def _in_state(self, estimator: Estimator) -> int | None:
-        """Each estimate has a snapshot of its own, because LMDB cannot use freed pages again while one is open."""
+        """Each estimate has a fixed state of its own, because LMDB cannot use freed pages again while one is open."""
         replica = self._replica
         if replica.paused or replica.stopping or replica.damage or replica.awaits_snapshot:
             return None
         self._stop.clear()
         try:
-            with closing(replica.engine.snapshot()) as snapshot:
+            with closing(replica.engine.fixed_state()) as state:
                 used_bytes = replica.engine.used_bytes()
-                size = await on_thread(self._stop, self._estimate, estimator, snapshot, replica.clock.wall_ms())
+                size = await on_thread(self._stop, self._estimate, estimator, state, replica.clock.wall_ms())
         except Exception as error:
             # The file may be replaced at any time, and other parts of the node report a bad disk.
             is_expected = isinstance(error, KvError | OSError)
@@ -88,10 +88,10 @@ class HiddenSpace:
             return None
         return None if size is None else min(round(size), used_bytes)
 
-    def _estimate(self, estimator: Estimator, snapshot: LmdbSnapshot, now_ms: int) -> float | None:
-        if not snapshot.has_file_order():
+    def _estimate(self, estimator: Estimator, state: LmdbFixedState, now_ms: int) -> float | None:
+        if not state.has_file_order():
             return None
-        with surveying(snapshot, now_ms, self._stop, self._rng) as survey:
+        with surveying(state, now_ms, self._stop, self._rng) as survey:
             return estimator(survey)
 
     def _in_log(self) -> dict[Hidden, int]:

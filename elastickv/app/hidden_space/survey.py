@@ -16,7 +16,7 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.views.view import View
 from elastickv.process import system_calls
 from elastickv.storage.pages.samples import Sample, TreeSamples
-from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbFixedState
 
 T = TypeVar("T")
 
@@ -70,23 +70,23 @@ def _part(draws: int, among: int) -> int:
     return max(draws // among, _LEAST_DRAWS)
 
 
-class _SharedSnapshot:
+class _SharedState:
     """Implements `kv.views.view.FlushedState` for a worker thread."""
 
-    def __init__(self, snapshot: LmdbSnapshot, check_stop: Callable[[], None]) -> None:
-        self._snapshot = snapshot
+    def __init__(self, state: LmdbFixedState, check_stop: Callable[[], None]) -> None:
+        self._state = state
         self._check_stop = check_stop
 
     def get(self, key: bytes) -> bytes | None:
         self._check_stop()
-        with self._snapshot.in_use:
-            return self._snapshot.get(key)
+        with self._state.in_use:
+            return self._state.get(key)
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        pairs = self._snapshot.scan(start, end, reverse=reverse)
+        pairs = self._state.scan(start, end, reverse=reverse)
         while True:
             self._check_stop()
-            with self._snapshot.in_use:
+            with self._state.in_use:
                 pair = next(pairs, None)
             if pair is None:
                 return
@@ -97,8 +97,8 @@ class _SharedSnapshot:
 
 
 @contextmanager
-def surveying(snapshot: LmdbSnapshot, now_ms: int, stop: threading.Event, rng: Random) -> Iterator[Survey]:
-    """Needs `snapshot.has_file_order`. Reads raise the errors of `TreeSamples`, OSError, and KvError, also after `stop`
+def surveying(state: LmdbFixedState, now_ms: int, stop: threading.Event, rng: Random) -> Iterator[Survey]:
+    """Needs `state.has_file_order`. Reads raise the errors of `TreeSamples`, OSError, and KvError, also after `stop`
     is set."""
 
     def check_stop() -> None:
@@ -109,10 +109,10 @@ def surveying(snapshot: LmdbSnapshot, now_ms: int, stop: threading.Event, rng: R
         check_stop()
         return os.pread(file.fileno(), tree.page_bytes, number * tree.page_bytes)
 
-    with snapshot.tree_in_file() as tree, tree.file.open("rb", buffering=0) as file:
+    with state.tree_in_file() as tree, tree.file.open("rb", buffering=0) as file:
         if os.fstat(file.fileno()).st_ino != tree.inode:
             raise KvError(Fault.OVERLOAD, "the database is being replaced")
         system_calls.advise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
-        view = View(_SharedSnapshot(snapshot, check_stop), HybridClock(SystemClock()))
+        view = View(_SharedState(state, check_stop), HybridClock(SystemClock()))
         view.writable, view.now_ms = False, now_ms
         yield Survey(view, TreeSamples(read_page, tree.database, rng), rng)

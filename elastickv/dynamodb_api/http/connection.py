@@ -507,13 +507,7 @@ class Connection(asyncio.Protocol):
             ticket.wait(self)
 
     def release(self, ticket: Ticket) -> None:
-        outbox = self._outbox
-        one_request = len(outbox) == 1 and outbox[0].ticket is ticket
-        if one_request and self._input == READING and self.phase < CLOSING and not self._buffered_bytes:
-            # A fast path for clients that send one request at a time, such as SDKs.
-            self._respond(outbox.popleft())
-            return
-        for exchange in outbox:
+        for exchange in self._outbox:
             if exchange.ticket is ticket:
                 exchange.ticket = None
         self._flush()

@@ -243,7 +243,7 @@ class Scheduler:
         `THRESHOLDS.room_retry_ns`."""
         view = self._store.view
         disk = view.room.disk.exhausted() if view.full else view.room.disk
-        if any(job.snapshot is not None for job in self._jobs.running):  # it would be ended if the file had to grow
+        if any(job.fixed_view is not None for job in self._jobs.running):  # it would be ended if the file had to grow
             disk = disk._replace(size_bytes=disk.size_bytes - view.room.free_page_bytes)
         step_bytes = chore.claim(disk, view.room.memory(), size_bytes)
         if (limits := limits_of(view)) is not None:

@@ -25,7 +25,7 @@ _SAMPLES_TO_END: Final = 64
 
 
 class ColdReads:
-    """Shared by the view of a node and its snapshots. Must be used on the event loop."""
+    """Shared by the view of a node and its fixed views. Must be used on the event loop."""
 
     def __init__(self, stopwatch_ns: Callable[[], int]) -> None:
         self.is_active = False

@@ -4,7 +4,7 @@ A *job* runs in a greenlet. The view counts what it reads and writes, and suspen
 
 - A job that may write has a layer of its own, which nobody else sees. It takes effect at its end, as a whole. The API
   must let nothing else change its data while `Jobs.writer` is set.
-- A job that only reads has a snapshot, and delays nobody. It takes the snapshot when it gets one of the few places
+- A job that only reads has a fixed view, and delays nobody. It takes the fixed view when it gets one of the few places
   for that (`reader_places`). Most slices go to the job that has had the least time, so short reads end first.
 
 A job that needs records from the disk sleeps until they are fetched (`cold.detection`), and keeps its layer or its
@@ -37,7 +37,7 @@ from elastickv.kv.interruptions import Aborted
 from elastickv.kv.long_requests.reader_places import Places
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.views.batch import Batch
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, Reader, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
@@ -79,9 +79,9 @@ class Job(Reader):
         self.worker: Any = None
         self.layers: list[Batch] = []
         """The job's writes while it is suspended."""
-        self.snapshot: SnapshotView | None = None
+        self.fixed_view: FixedView | None = None
         self.ticket: Ticket | None = None
-        """Confirms the data in the job's snapshot. The job does not end while this ticket is pending."""
+        """Confirms the data in the job's fixed view. The job does not end while this ticket is pending."""
         self.awaited: asyncio.Future[Any] | None = None
         """The fetch, or the result of a thread, that the job waits for."""
         self.has_slept = False
@@ -94,8 +94,8 @@ class Job(Reader):
     @abstractmethod
     def work(self, view: View) -> object: ...
 
-    def local_snapshot(self, store: Store) -> SnapshotView:
-        """The snapshot of a job that is not `leading`."""
+    def local_view(self, store: Store) -> FixedView:
+        """The fixed view of a job that is not `leading`."""
         return store.committed(self.pause)[0]
 
     def enter(self) -> None:
@@ -129,7 +129,7 @@ class Job(Reader):
         try:
             self.sleep_until(fetched)
         finally:
-            fetches.cancel(fetch)  # at once, because the snapshot is about to be closed
+            fetches.cancel(fetch)  # at once, because the fixed view is about to be closed
 
     def sleep_until(self, future: asyncio.Future[Any]) -> None:
         """Sleep until the future is done. Raises Aborted, and then cancels the future."""
@@ -200,14 +200,14 @@ class Job(Reader):
             self.jobs.proceed(self)
 
     def fail(self, ticket: Ticket, fault: Exception) -> None:
-        reached("the snapshot of a job is not confirmed")
+        reached("the fixed view of a job is not confirmed")
         self.abort(fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL))
         self.release(ticket)
 
 
 def _run(job: Job) -> None:
     try:
-        job.result = job.work(job.jobs.view if job.snapshot is None else job.snapshot)
+        job.result = job.work(job.jobs.view if job.fixed_view is None else job.fixed_view)
     except Aborted:
         reached("a job is aborted halfway")
     except Exception as error:
@@ -268,8 +268,8 @@ class Jobs:
         """The running jobs that are done or aborted. They go first, because that costs little and frees memory."""
         self._arrivals = 0
         self._turns = 0
-        self.snapshots = 0
-        """The number of snapshots taken so far."""
+        self.fixed_views = 0
+        """The number of fixed views taken so far."""
         self._store = store
         self._clock = clock
         self._spare: list[Any] = []
@@ -348,7 +348,7 @@ class Jobs:
 
     def _end_long_reads(self) -> None:
         for job in list(self.running):
-            if job.snapshot is not None and not job.done:
+            if job.fixed_view is not None and not job.done:
                 job.abort(KvError(Fault.OVERLOAD, "the disk is too full for a long read; nothing was done"))
 
     def _writes_dropped(self, cause: KvError) -> None:
@@ -427,7 +427,7 @@ class Jobs:
 
     def _admit_read(self, places: Places[Job]) -> Job | None:
         """Give a waiting read a place, and return it. Without a free place, let a much longer read give up its own."""
-        # A snapshot waits for the writer, because a key that the writer renews may expire meanwhile.
+        # A fixed view waits for the writer, because a key that the writer renews may expire meanwhile.
         job = places.next_waiting() if places.waiting_count and self.writer is None else None
         if job is None:
             return None
@@ -512,8 +512,8 @@ class Jobs:
 
     def _switch(self, job: Job) -> None:
         if job.worker is None:
-            if not job.writes and job.snapshot is None and job.fault is None:
-                self._take_snapshot(job)
+            if not job.writes and job.fixed_view is None and job.fault is None:
+                self._fix_view(job)
             if job.fault is not None:
                 job.done = True
                 return
@@ -523,19 +523,19 @@ class Jobs:
             job.worker = self._spare.pop()
         job.worker.switch(job)
 
-    def _take_snapshot(self, job: Job) -> None:
+    def _fix_view(self, job: Job) -> None:
         store = self._store
-        self.snapshots += 1
+        self.fixed_views += 1
         try:
-            job.snapshot = store.snapshot(job.pause) if job.leading else job.local_snapshot(store)
+            job.fixed_view = store.fixed_view(job.pause) if job.leading else job.local_view(store)
         except KvError as error:
             job.abort(error)
             return
         except Exception:
-            log.exception("a request could not get a snapshot of the data")
+            log.exception("a request could not get a fixed view of the data")
             job.abort(KvError(Fault.INTERNAL))
             return
-        job.snapshot.reader = job
+        job.fixed_view.reader = job
         job.ticket = ticket = store.settle() if job.leading else None
         if ticket is not None:
             ticket.wait(job)
@@ -544,9 +544,9 @@ class Jobs:
         job.expected = None
         if job.worker is not None:
             self._spare.append(job.worker)
-        if job.snapshot is not None:
-            job.snapshot.close()
-            job.snapshot = None
+        if job.fixed_view is not None:
+            job.fixed_view.close()
+            job.fixed_view = None
         if not job.writes:
             self._places_of(job).holders.pop(job, None)
             return

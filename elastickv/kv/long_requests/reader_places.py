@@ -1,4 +1,4 @@
-"""Decides which jobs that only read may have a snapshot. Each snapshot takes memory, so only a few may.
+"""Decides which jobs that only read may have a fixed view. Each fixed view takes memory, so only a few may.
 
 Example: four aggregations of ten seconds have all places, and a search of 50 ms arrives. The aggregation that has done
 the least work gives up its place, and starts again when the search has ended. The oldest job never loses its place, so

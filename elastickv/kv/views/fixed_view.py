@@ -1,6 +1,6 @@
 """A read-only copy of a view at one point in time, for jobs that only read.
 
-It consists of a snapshot of the engine and shallow copies of the layers above it, which are small.
+It consists of a fixed state of the engine and shallow copies of the layers above it, which are small.
 """
 
 from __future__ import annotations
@@ -13,20 +13,20 @@ from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.view import FlushedState, Reader, View
 
 
-class FlushedSnapshot(FlushedState, Protocol):
-    """A snapshot of the engine (`storage.engine.Snapshot`)."""
+class FixedFlushedState(FlushedState, Protocol):
+    """A fixed state of the engine (`storage.engine.FixedState`)."""
 
     def close(self) -> None: ...
 
 
-class SnapshotView(View):
+class FixedView(View):
     """Calls `pause` every few dozen units. The owner must `close` the view. With
     `committed`, it lacks the writes that are not committed yet."""
 
     __slots__ = ("_flushed",)
 
     def __init__(
-        self, view: View, flushed: FlushedSnapshot, pause: Callable[[], None], committed: bool = False
+        self, view: View, flushed: FixedFlushedState, pause: Callable[[], None], committed: bool = False
     ) -> None:
         super().__init__(flushed, view.hybrid_clock, view.cold)
         self._flushed = flushed

@@ -68,7 +68,7 @@ REPEATABLE: Final = 3
 
 
 class FlushedState(EngineReader, PagedState, Protocol):
-    """The engine, or a snapshot of it."""
+    """The engine, or a fixed state of it."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)

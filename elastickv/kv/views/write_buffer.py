@@ -218,7 +218,7 @@ class WriteBuffer:
     # copies
 
     def copy(self, flushed: EngineReader, scan: Scan | None = None) -> WriteBuffer:
-        """Return the present changes above a snapshot of the engine. Another thread may read and must `close` it."""
+        """Return the present changes above a fixed state of the engine. Another thread may read and must `close` it."""
         copy = WriteBuffer(flushed, scan)
         if not self.key_count:
             return copy

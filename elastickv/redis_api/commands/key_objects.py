@@ -10,7 +10,7 @@ from collections import deque
 from functools import partial
 from typing import Any, Final
 
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import BUSY_KEY, RedisError, require_format
@@ -153,7 +153,7 @@ def dump(call: Call) -> Reply:
     pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
     size = sum(map(len, pieces))
     if kind.has_deadlines(pieces[0][0]) or size > _COMPACT_BYTES:
-        if isinstance(call.view, SnapshotView):  # a job, whose reply is never copied as a whole
+        if isinstance(call.view, FixedView):  # a job, whose reply is never copied as a whole
             return Pieces(deque((b"$%d\r\n" % size, *pieces, b"\r\n")))
         return b"".join(pieces)
     return rdb_values.dump(record.type, kind.encoding(call.db, record), kind.load(call.db, record), call.view.pause)

@@ -4,7 +4,7 @@
     SYNC alone, as in redis-cli --cluster backup        $<size> CR LF <file>
 
 Every node answers from its own data. It waits until it has all writes that were acknowledged before, and takes a
-snapshot of what is committed. The file is made while the client reads it, as a job. After a failure
+fixed view of what is committed. The file is made while the client reads it, as a job. After a failure
 the connection ends before the mark or the size is reached, so that no client takes a part for the whole.
 
 Decision: docs/decisions/0104-way-out.md
@@ -197,7 +197,7 @@ class _File(Job):
         super().__init__(state.jobs, False, False)
         self._request = request
         self._dialect = request.dialect or state.rdb_dialect
-        self.snapshot, self.space_is_needed = state.store.committed(self.pause)
+        self.fixed_view, self.space_is_needed = state.store.committed(self.pause)
         self._piece = bytearray()
         self._files = 0
         self.done_keys = self.total_keys = 0

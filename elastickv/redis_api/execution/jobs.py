@@ -26,7 +26,7 @@ from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.ports import Store
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
@@ -209,9 +209,9 @@ class SearchJob(ReadJob):
             self._timer.cancel()
         super().ended()
 
-    def local_snapshot(self, store: Store) -> SnapshotView:
+    def local_view(self, store: Store) -> FixedView:
         reached("a follower executes a search as a job")
-        return store.follower_snapshot(self.pause, self._now_ms)
+        return store.follower_view(self.pause, self._now_ms)
 
 
 class WriteJob(RequestJob):

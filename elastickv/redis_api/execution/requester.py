@@ -129,7 +129,7 @@ class Requester(Client):
         reached("a job ends by waiting for keys")
         block.route, block.original, block.spent_ns = job.route, job.original, job.spent_ns
         self.wait(block)
-        for key in block.keys if block.names is None else ():  # they may have changed since its snapshot
+        for key in block.keys if block.names is None else ():  # they may have changed since its fixed view
             self.state.wake(self.session.call.db, key)
 
     def cancel_read(self) -> None:

@@ -13,7 +13,7 @@ ONLY_DEADLINE: Final = object()
 @mypyc_attr(allow_interpreted_subclasses=True)
 class Indexing:
     """The hooks of search indexes. This base class has no indexes, which suits the read-only databases of a
-    snapshot."""
+    fixed view."""
 
     def __init__(self) -> None:
         self.prefixes: dict[int, tuple[bytes, ...]] = {}

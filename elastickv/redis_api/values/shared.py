@@ -57,7 +57,7 @@ Apply = Callable[[Mapping[str, bytes], Mapping[str, bytes]], None]
 
 
 def read_settings(view: View) -> dict[str, bytes]:
-    """Return the parameters that are set in this view. The snapshot of a job may be older than `SharedSettings`."""
+    """Return the parameters that are set in this view. The fixed view of a job may be older than `SharedSettings`."""
     return _decode_settings(view.get_often(SETTINGS_KEY) or b"")
 
 

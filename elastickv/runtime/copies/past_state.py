@@ -67,7 +67,7 @@ class PastState:
         self.stop = threading.Event()
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""
         self.throttle = BulkThrottle(self.stop)
-        self.flushed = replica.engine.snapshot()
+        self.flushed = replica.engine.fixed_state()
         """The state on disk, which lacks the `changes`."""
         self._log = replica.log
         self._buffer = replica.view.buffer.copy(self.flushed)
@@ -97,7 +97,7 @@ class PastState:
         self, *, look_up: bool = False, start: bytes = b"", ahead_bytes: int = WINDOW_BYTES
     ) -> Iterator[list[Pair]]:
         """Yield all pairs from the key `start` on, some at a time, in the order of the keys. For `look_up` and
-        `ahead_bytes`, see `LmdbSnapshot.everything`."""
+        `ahead_bytes`, see `LmdbFixedState.everything`."""
         flushed = self.flushed.everything(look_up=look_up, start=start, ahead_bytes=ahead_bytes)
         pairs = merged([self.read_log()], self._buffer.over(flushed, start), start, b"", lambda _: None, reverse=False)
         while True:

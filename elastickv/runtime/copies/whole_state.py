@@ -91,20 +91,20 @@ class WholeState:
 
     def sort_the_rest(self) -> None:
         """Read the records that have not been returned yet, and end the transaction."""
-        snapshot, self.has_begun_to_sort = self._state.flushed, True
+        state, self.has_begun_to_sort = self._state.flushed, True
         with self._lock, disk_faults("to sort the records in a temporary file"):
             self._throttle.pause()
-            if self._sorting is not None or not snapshot.has_file_order():
+            if self._sorting is not None or not state.has_file_order():
                 return
             if self._next_key:
                 reached("the rest of a backup or digest is sorted")
-            with snapshot.tree_in_file() as tree:
+            with state.tree_in_file() as tree:
                 self._work.begin_step("reading", tree.used_bytes)
                 self._sorting = self._begin_sorting(tree.used_bytes)
                 size_bytes = self._sorting.read(tree, self._next_key, self._work)
-            with snapshot.in_use:
+            with state.in_use:
                 self._scan, self._has_read_all = None, True
-                snapshot.close()
+                state.close()
             self._work.begin_step(self._step, self._returned_bytes + size_bytes, self._returned_bytes)
 
     def _begin_sorting(self, used_bytes: int) -> Sorting:

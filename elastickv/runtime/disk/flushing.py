@@ -195,7 +195,7 @@ class Flusher:
             view.frozen = view.applied
         else:
             # The last flush failed, so its changes are written together with the newer ones. Long reads share the
-            # frozen layer (`SnapshotView`), so it must not change.
+            # frozen layer (`FixedView`), so it must not change.
             merged = Layer()
             merged.copy_from(view.frozen)
             merged.merge(view.applied)

@@ -46,7 +46,7 @@ class OutgoingSnapshot:
         self._manifest = b""
         self._why_closed = ""
         self._size_bytes = 0
-        self._records = engine.snapshot()  # also checks the list of databases
+        self._records = engine.fixed_state()  # also checks the list of databases
         self._copy = engine.copy()
         can_be_checked = self._copy.is_in_file_order and not engine.lacks_checksums
         self._name = name if can_be_checked and applied.conf_state.format_version >= Since.ONE_PASS_SNAPSHOTS else ""

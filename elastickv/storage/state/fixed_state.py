@@ -1,7 +1,7 @@
-"""A snapshot of the LMDB engine, for reads that take longer than one turn of the event loop.
+"""The state of one moment, for reads that take longer than one turn of the event loop.
 
-Each snapshot has its own read transaction. LMDB cannot reuse old pages until it is closed, so there should be only a
-few snapshots, for a short time. A snapshot becomes invalid when the environment is replaced.
+Each fixed state has its own read transaction. LMDB cannot reuse old pages until it is closed, so there should be only a
+few, for a short time. A fixed state becomes invalid when the environment is replaced.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ _RECORD_OVERHEAD_BYTES: Final = 14
 """The offset and the header of a node, and the checksum."""
 
 
-class LmdbSnapshot:
-    """Implements `engine.Snapshot`."""
+class LmdbFixedState:
+    """Implements `engine.FixedState`."""
 
     def __init__(self, records: Records, environment: LmdbEnvironment, database: bytes) -> None:
         self.in_use: AbstractContextManager[object] = environment.in_use

@@ -41,7 +41,7 @@ from elastickv.storage.state.environment import (
     WriteTransaction,
 )
 from elastickv.storage.state.erasing import Erasure
-from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbFixedState
 from elastickv.storage.state.records import Records, seek
 from elastickv.thresholds import THRESHOLDS
 
@@ -179,12 +179,12 @@ class LmdbEngine:
         ranges, applied = split_deleted(rest)
         return bound, DeletedRanges(ranges) if ranges else NONE_DELETED, applied
 
-    def snapshot(self) -> LmdbSnapshot:
-        """Return a snapshot of the latest state. Raises KvError(OVERLOAD) unless some of LMDB's reader slots remain
+    def fixed_state(self) -> LmdbFixedState:
+        """Fix the latest state. Raises KvError(OVERLOAD) unless some of LMDB's reader slots remain
         free, because `refresh` must not fail."""
         reserved = [self._environment.begin(DATA) for _ in range(1 + _RESERVED_READERS)]
         reserved.clear()
-        return LmdbSnapshot(self._begin(), self._environment, DATA)
+        return LmdbFixedState(self._begin(), self._environment, DATA)
 
     def _refresh_if_replaced(self, error: Exception) -> None:
         """After a failed read, refresh if the environment was replaced, otherwise raise the error."""
@@ -277,16 +277,16 @@ class LmdbEngine:
         return self._environment.copy()
 
     def compact(self, stop: threading.Event | None = None) -> None:
-        """Replace the file by a copy without free pages, unless `stop` is set before. Snapshots become invalid."""
+        """Replace the file by a copy without free pages, unless `stop` is set before. Fixed states become invalid."""
         self._environment.compact(stop or threading.Event())
 
     def use_draft(self, draft: Path) -> None:
-        """Replace the file by that of a closed engine in this directory, which must have the same `applied`. Snapshots
+        """Replace the file by that of a closed engine in this directory, which must have the same `applied`. Fixed states
         become invalid."""
         self._environment.use_draft(draft)
 
     def replace_with(self, batch: WriteBatch) -> None:
-        """Replace the file by one that has only this small batch. Snapshots become invalid."""
+        """Replace the file by one that has only this small batch. Fixed states become invalid."""
 
         def write(directory: Path) -> None:
             with closing(LmdbEngine(directory, first_map_bytes=MIN_MAP_BYTES)) as small:

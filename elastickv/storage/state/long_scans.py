@@ -21,15 +21,15 @@ class LongScans:
     def __init__(self, engine: LmdbEngine, work: Work | None = None) -> None:
         """`work` advances by the size of the keys and values that long scans return."""
         self.applied = engine.applied()
-        self.snapshot = engine.snapshot()
-        self.get = self.snapshot.get
+        self.fixed_state = engine.fixed_state()
+        self.get = self.fixed_state.get
         self._work = work
 
     def cold_pages(self) -> None:
         """No other work waits while this state is read, so it needs no threads that load its pages."""
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        pairs, window_bytes = self.snapshot.scan(start, end, reverse=reverse), THRESHOLDS.short_scan_bytes
+        pairs, window_bytes = self.fixed_state.scan(start, end, reverse=reverse), THRESHOLDS.short_scan_bytes
         if reverse:
             yield from pairs
             return
@@ -50,7 +50,7 @@ class LongScans:
             size = 0
             if window_bytes < WINDOW_BYTES:
                 window_bytes = min(_GROWTH * window_bytes, WINDOW_BYTES)
-                pairs = self.snapshot.everything(start=key + b"\0", ahead_bytes=window_bytes)
+                pairs = self.fixed_state.everything(start=key + b"\0", ahead_bytes=window_bytes)
 
 
 @contextmanager

@@ -35,7 +35,7 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
-from elastickv.storage.state.fixed_state import LmdbSnapshot
+from elastickv.storage.state.fixed_state import LmdbFixedState
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.storage.state.long_scans import long_scans
 from elastickv.tools.backups.index_check import check_dictionaries, check_indexes
@@ -143,7 +143,7 @@ def _reserved_port() -> Iterator[int]:
         yield reservation.getsockname()[1]
 
 
-def _read_everything(state: LmdbSnapshot, sample: KeySample, work: Work) -> str:
+def _read_everything(state: LmdbFixedState, sample: KeySample, work: Work) -> str:
     """Test the checksum of each record, fill the sample, and return the digest."""
     total, pairs = xxhash.xxh3_128(), state.everything()
     while True:

@@ -40,7 +40,7 @@ class DictEngine:
     def cold_pages(self) -> None:
         """Everything is in memory."""
 
-    def snapshot(self) -> DictEngine:
+    def fixed_state(self) -> DictEngine:
         held = copy(self)
         held.data = dict(self.data)
         return held

@@ -72,8 +72,8 @@ class SlowDisk:
         self._runs = threading.Event()
         self._runs.set()
         loop, view, engine = asyncio.get_running_loop(), store.view, store.engine
-        snapshot = engine.snapshot
-        engine.snapshot = lambda: _Pages(self, snapshot())
+        snapshot = engine.fixed_state
+        engine.fixed_state = lambda: _Pages(self, snapshot())
         view.use_flushed(_Pages(self, engine))
         self.fetcher = Fetcher(
             PageLoaders(loop, SYSTEM_THREADS, time.monotonic), store.clock.stopwatch_ns, loop.call_soon

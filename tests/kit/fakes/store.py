@@ -15,7 +15,7 @@ from elastickv.kv.clients.time_sharing import Turns
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.ports import Leader, Ticket, Waiter
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.view import View
 from elastickv.long_work import LongWork
@@ -117,14 +117,14 @@ class FakeStore:
     def has_lease(self) -> bool:
         return not (self.hold or self.hold_reads)
 
-    def snapshot(self, look: Callable[[], None]) -> SnapshotView:
-        return SnapshotView(self.view, self.engine.snapshot(), look)
+    def fixed_view(self, look: Callable[[], None]) -> FixedView:
+        return FixedView(self.view, self.engine.fixed_state(), look)
 
-    def committed(self, look: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
-        return self.snapshot(look), lambda: self.needs_space
+    def committed(self, look: Callable[[], None]) -> tuple[FixedView, Callable[[], bool]]:
+        return self.fixed_view(look), lambda: self.needs_space
 
-    def follower_snapshot(self, look: Callable[[], None], now_ms: int) -> SnapshotView:
-        view = self.snapshot(look)
+    def follower_view(self, look: Callable[[], None], now_ms: int) -> FixedView:
+        view = self.fixed_view(look)
         view.writable, view.now_ms = False, now_ms
         return view
 

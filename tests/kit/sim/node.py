@@ -106,8 +106,8 @@ class SimReplica(Replica):
     def flushed_state(self) -> CachedState:
         return self._behind_cache(self.engine)
 
-    def snapshot(self) -> CachedState:
-        return self._behind_cache(self.engine.snapshot())
+    def fixed_state(self) -> CachedState:
+        return self._behind_cache(self.engine.fixed_state())
 
     def page_faults(self) -> int:
         cache = self.node_of.page_cache

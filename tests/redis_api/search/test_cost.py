@@ -250,7 +250,7 @@ async def test_a_search_that_gives_up_its_place_ends_within_its_timeout(node, cl
         searcher.ask(*long_search, "TIMEOUT", 600_000)
         await turns()
     assert [(await searcher.later()).count(b"WORD") for searcher in searchers] == [50] * 3
-    assert client.state.jobs.snapshots > 3
+    assert client.state.jobs.fixed_views > 3
 
 
 async def test_a_read_is_cancelled_after_the_end_of_the_input_but_later_writes_are_not(client, long_search):

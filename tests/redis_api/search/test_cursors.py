@@ -71,7 +71,7 @@ async def test_an_aggregation_that_starts_again_as_a_job_leaves_one_cursor(clien
     for THRESHOLDS.many_elements in range(0, 600, 7):
         await answer(client, AGGREGATE)
     assert len(client.state.cursors) == len(range(0, 600, 7))
-    assert 0 < client.state.jobs.snapshots < len(client.state.cursors)
+    assert 0 < client.state.jobs.fixed_views < len(client.state.cursors)
 
 
 async def test_a_cursor_can_be_deleted(client):

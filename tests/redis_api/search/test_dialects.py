@@ -56,7 +56,7 @@ async def test_a_suspended_search_keeps_the_default_dialect_of_its_snapshot(node
     THRESHOLDS.many_elements, THRESHOLDS.slice_ns, THRESHOLDS.units_between_pauses = 0, 0, 1
     reader.send("FT.SEARCH index * RETURN 1 n")
     async with asyncio.timeout(60):
-        while not reader.state.jobs.snapshots:  # noqa: ASYNC110  # the change must come after the first slice
+        while not reader.state.jobs.fixed_views:  # noqa: ASYNC110  # the change must come after the first slice
             await asyncio.sleep(0)
     operator.do("FT.CONFIG SET DEFAULT_DIALECT 3")
     await operator.upkeep()

@@ -85,10 +85,10 @@ def test_earlier_and_later_states_share_what_is_remembered(seed):
         if rng.random() < 0.2:
             for line in some_write() + some_write():
                 client.router.execute(client.call, line.encode().split())
-            assert_due_rows_are_right(client, client.store.snapshot(lambda: None))
+            assert_due_rows_are_right(client, client.store.fixed_view(lambda: None))
             view.forming.clear()
             client.state.reload()
         client.do(*some_write())
-        snapshots = [*snapshots[-10:], client.store.snapshot(lambda: None)]
+        snapshots = [*snapshots[-10:], client.store.fixed_view(lambda: None)]
         assert_due_rows_are_right(client, rng.choice(snapshots))
         assert_due_rows_are_right(client, snapshots[-1])

@@ -29,7 +29,7 @@ async def answer(client, command):
 async def test_a_follower_answers_one_search_after_the_other(client):
     for _ in range(3):
         assert await answer(client, "FT.SEARCH index @tag:{blue} NOCONTENT") == b"*2\r\n:1\r\n$1\r\nb\r\n"
-    assert client.state.jobs.snapshots == (0 if THRESHOLDS.many_elements else 3)
+    assert client.state.jobs.fixed_views == (0 if THRESHOLDS.many_elements else 3)
 
 
 async def test_an_expired_document_that_does_not_match_needs_no_leader(client):

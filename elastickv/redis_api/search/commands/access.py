@@ -96,7 +96,7 @@ def wants_maps(call: Call) -> bool:
 
 
 def default_options(call: Call) -> QueryOptions:
-    """Return the cluster's defaults. A job reads the dialect from its snapshot, since the node's copy may be newer."""
+    """Return the cluster's defaults. A job reads the dialect from its fixed view, since the node's copy may be newer."""
     options = call.state.query_defaults.options()
     if _DIALECT_SETTING in call.state.shared.values and call.view.in_job:
         options.dialect = int(read_settings(call.view).get(_DIALECT_SETTING, QueryOptions().dialect))
@@ -107,7 +107,7 @@ def parse(call: Call, index: Index, text: bytes, options: QueryOptions) -> Query
     view = call.view
     try:
         return parse_query(text, index.definition, options, view.count, partial(synonyms_of, view, index))
-    except TooLong:  # the job could not wait for the index any more, because it reads a snapshot
+    except TooLong:  # the job could not wait for the index any more, because it reads a fixed view
         if view.repeatably(partial(read_manifest, view, index.prefix)).backfill_from is not None:
             raise _until_filled(call, index, _end_of_timeout(call, options.timeout_ms)) from None
         raise

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from elastickv.kv.keyspace import read_u64, u64
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.redis_api.search.execution.context import SearchContext
 from elastickv.redis_api.search.rows.layout import DEADLINE, Settled, read_head, read_settled
 from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY, Array, steps_for
@@ -53,7 +53,7 @@ def due_rows(context: SearchContext) -> Due:
     if len(first_keys) < THRESHOLDS.remembered_deadlines:
         return _due_of(context, first_keys)
     position = first_keys[0]
-    if isinstance(view, SnapshotView):
+    if isinstance(view, FixedView):
         view.without_uncommitted(partial(_remember_runs, context, position))
     next_number = read_head(view, context.index.prefix).next_number
     settled_end = _key_after(context, min(settled.until_ms, view.now_ms))

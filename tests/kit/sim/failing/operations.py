@@ -124,7 +124,7 @@ OPERATIONS = {
     "state: put": Operation(View, "put", (Way.NO_MEMORY,), calls=40, of_leader=True),
     "state: write": Operation(LmdbEnvironment, "transact", ERRORS, raise_fault),
     "state: refresh": Operation(LmdbEngine, "refresh", (Way.NO_MEMORY,)),
-    "state: open a reader": Operation(LmdbEngine, "snapshot", (Way.NO_MEMORY,)),
+    "state: open a reader": Operation(LmdbEngine, "fixed_state", (Way.NO_MEMORY,)),
     "state: measure the space": Operation(SimDirectory, "space", (Way.IO_ERROR,)),
     "state: write the identity": Operation(DataDirectory, "_rewrite", ERRORS, raise_fault, **_RECEIVES),
     "snapshot: read": Operation(OutgoingSnapshot, "read", UNREADABLE, damage_block, **_SENDS),

@@ -136,7 +136,7 @@ class History:
 
     def listen_to(self, node: SimNode) -> None:
         """Record what a new process executes."""
-        replica, settle, follower_snapshot = node.group.replica, node.store.settle, node.store.follower_snapshot
+        replica, settle, follower_view = node.group.replica, node.store.settle, node.store.follower_view
         unsettled = Settlement()
 
         def executed(session, argv: Words) -> None:
@@ -162,7 +162,7 @@ class History:
 
         def snapshot_and_record(*arguments):
             """A follower's job has just been reported. Its reply waits for nothing."""
-            view = follower_snapshot(*arguments)
+            view = follower_view(*arguments)
             if unsettled.executions:
                 execution = unsettled.executions.pop()
                 execution.settlement = Settlement([execution], replica.node.term, replica.machine.index)
@@ -176,4 +176,4 @@ class History:
 
         self.executed_by[node] = executed_by_itself
         node.process.redis.state.on_executed = executed
-        node.store.settle, node.store.follower_snapshot = settle_and_record, snapshot_and_record
+        node.store.settle, node.store.follower_view = settle_and_record, snapshot_and_record

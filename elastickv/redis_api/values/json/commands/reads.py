@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Iterable
 from typing import Any, Final
 
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.redis_api.codecs.errors import SYNTAX
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Simple
@@ -70,7 +70,7 @@ class _Text:
         return b"".join([*self._pieces, self._piece])
 
     def reply(self) -> Reply:
-        if self._pieces and isinstance(self._call.view, SnapshotView):  # a job, whose reply is never copied as a whole
+        if self._pieces and isinstance(self._call.view, FixedView):  # a job, whose reply is never copied as a whole
             return Pieces(deque((b"$%d\r\n" % (self.size - self._earlier), *self._pieces, bytes(self._piece), b"\r\n")))
         return self.whole()
 

@@ -2,7 +2,7 @@
 
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.views.batch import Batch
-from elastickv.kv.views.fixed_view import SnapshotView
+from elastickv.kv.views.fixed_view import FixedView
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.view import View
 from tests.kit.fakes.clock import ManualClock
@@ -25,7 +25,7 @@ def test_later_writes_are_not_visible() -> None:
     held = DictEngine()
     held.data = dict(engine.data)
     looks: list[bytes] = []
-    snapshot = SnapshotView(view, held, lambda: looks.append(b"look"))
+    snapshot = FixedView(view, held, lambda: looks.append(b"look"))
     before = [b"applied", b"flushed", b"forming", b"frozen", b"in_flight"]
     view.put(b"forming", b"new")
     view.put(b"later", b"new")
