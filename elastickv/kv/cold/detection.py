@@ -14,7 +14,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Final
 
-from elastickv._moved import keep_moved_names
+from elastickv._moved import add_former_names
 from elastickv.kv.cold.fetching import Fetcher, PagedState, Span
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
@@ -113,4 +113,4 @@ class ColdReads:
         return done
 
 
-keep_moved_names(globals())
+add_former_names(globals())

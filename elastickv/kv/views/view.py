@@ -33,7 +33,7 @@ from typing import Final, Protocol, TypeVar
 
 from mypy_extensions import mypyc_attr
 
-from elastickv._moved import add_former_names, keep_moved_names
+from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.cold.detection import ColdReads
 from elastickv.kv.cold.fetching import PagedState, Span
@@ -783,5 +783,4 @@ def _overlaps(start: bytes, end: bytes, other_start: bytes, other_end: bytes) ->
     return (not other_end or start < other_end) and (not end or other_start < end)
 
 
-keep_moved_names(globals())
 add_former_names(globals())

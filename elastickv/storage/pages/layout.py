@@ -19,10 +19,8 @@ NO_PAGE: Final = 2**64 - 1
 
 _MAGIC: Final = 0xBEEFC0DE
 _PAGE_SIZES: Final = tuple(1 << bits for bits in range(12, 17))
-_META: Final = Struct("=Q8xI20xI84xQ8xQ")
-"""MDB_meta: the page number, the magic number, the page size, the root of the main database, and the transaction ID."""
 _HEADER: Final = Struct("=Q2xH4xII16x48s48sQQ")
-"""All of a meta page that matters: its number and kind, the magic number, the version, the database of the free pages,
+"""MDB_meta: the page's number and kind, the magic number, the version, the database of the free pages,
 the main database, the last page, and the transaction ID."""
 _META_KIND: Final = 8
 _VERSION: Final = 1
@@ -64,9 +62,10 @@ def newest_meta(read: Callable[[int, int], bytes]) -> Meta:
     """
 
     def at(offset: int, page: int) -> list[Meta]:
-        data = read(offset, _META.size)
-        number, magic, page_bytes, root, transaction = _META.unpack(data.ljust(_META.size, b"\0"))
-        return [Meta(transaction, page_bytes, root)] if (number, magic) == (page, _MAGIC) else []
+        data = read(offset, _HEADER.size).ljust(_HEADER.size, b"\0")
+        number, _, magic, _, free, main, _, transaction = _HEADER.unpack(data)
+        meta = Meta(transaction, _DATABASE.unpack(free)[0], Database.of(main).root)
+        return [meta] if (number, magic) == (page, _MAGIC) else []
 
     first = at(0, 0)
     named = [meta.page_bytes for meta in first if meta.page_bytes in _PAGE_SIZES]

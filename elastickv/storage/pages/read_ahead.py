@@ -15,11 +15,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice, takewhile
 from pathlib import Path
-from struct import error as StructError
 from typing import Final
 
 from elastickv.process import system_calls
-from elastickv.storage.pages.layout import MALFORMED, Database, Page, value_pages
+from elastickv.storage.pages.layout import DATABASE_BYTES, MALFORMED, Database, Page, value_pages
 
 WINDOW_BYTES: Final = 16 << 20
 _BATCHES: Final = 4
@@ -41,10 +40,7 @@ class ReadAhead:
         `page_bytes` is the page size of the file."""
         self._file = file
         self._page_bytes = page_bytes
-        try:
-            tree = Database.of(database)
-        except StructError:
-            tree = Database()
+        tree = Database.of(database) if len(database) == DATABASE_BYTES else Database()
         self._depth, self._root = tree.depth, tree.root
         # Only the leaves know the pages of large values, and reading them twice is not worth it for a few.
         self._large_values = tree.overflow_pages * 10 > tree.leaf_pages

@@ -9,12 +9,11 @@ The result is only advice. So a page that makes no sense, because it is damaged 
 
 from __future__ import annotations
 
-from struct import error as StructError
 from typing import Final
 
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.io.page_cache import MAX_EXTENT_BYTES, CachedFile, Extent
-from elastickv.storage.pages.layout import MALFORMED, MAX_DEPTH, PAGE_HEADER_BYTES, Database, Page
+from elastickv.storage.pages.layout import DATABASE_BYTES, MALFORMED, MAX_DEPTH, PAGE_HEADER_BYTES, Database, Page
 from elastickv.thresholds import THRESHOLDS
 
 WHOLE_SCAN: Final = 1 << 60
@@ -56,10 +55,7 @@ class ColdPages:
         self, file: CachedFile, database: bytes, page_bytes: int, deleted: DeletedRanges = NONE_DELETED
     ) -> None:
         """`database` is the record that describes the database in the transaction. Reads skip the `deleted` keys."""
-        try:
-            tree = Database.of(database)
-        except StructError:
-            tree = Database()
+        tree = Database.of(database) if len(database) == DATABASE_BYTES else Database()
         self._file = file
         self._deleted = deleted
         self._page_bytes = page_bytes
