@@ -281,8 +281,8 @@ class LmdbEngine:
         self._environment.compact(stop or threading.Event())
 
     def use_draft(self, draft: Path) -> None:
-        """Replace the file by that of a closed engine in this directory, which must have the same `applied`. Fixed states
-        become invalid."""
+        """Replace the file by that of a closed engine in this directory, which must have the same `applied`. Fixed
+        states become invalid."""
         self._environment.use_draft(draft)
 
     def replace_with(self, batch: WriteBatch) -> None:

@@ -23,6 +23,7 @@ Write = Callable[[Random], tuple[bytes, bytes]]
 class Writes:
     waits: list[float] = field(default_factory=list)
     """The seconds of each acknowledged write."""
+    replied_at: list[float] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
     open_since: dict[int, float] = field(default_factory=dict)
     """When the writes began that have no reply yet, by their threads."""
@@ -44,6 +45,7 @@ def _client(address: str, write: Write, interval: float, pause: float, writes: W
                 connection.sendall(b"".join([hiredis.pack_command((b"SET", *write(rng))) for _ in range(count)]))
                 for _ in range(count):
                     if (reply := file.readline()) == b"+OK\r\n":
+                        writes.replied_at.append(time.monotonic())
                         writes.waits.append(time.monotonic() - began)
                     elif reply:
                         writes.errors.append(reply.decode().strip())

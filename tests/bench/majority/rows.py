@@ -62,7 +62,7 @@ class Measurements:
             f"{observed.elections} elections, {len(observed.unready)} unready or ended nodes, "
             f"{len(observed.errors)} errors{errors}; {observed.writes_per_second:,.0f} writes a second, the longest "
             f"{observed.longest_write:.2f} s, of another client {observed.longest_other_write:.2f} s; "
-            f"unflushed changes {share:.2f} of the limit"
+            f"the longest pause {observed.longest_pause:.2f} s; unflushed changes {share:.2f} of the limit"
         )
 
     def deletions(self) -> Rows:

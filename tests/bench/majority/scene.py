@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import pairwise
 from math import inf
 from pathlib import Path
 
@@ -40,6 +41,8 @@ class Observed:
     longest_write: float = 0.0
     """Of the 50 clients, in seconds."""
     longest_other_write: float = 0.0
+    longest_pause: float = 0.0
+    """The longest time in which no write was acknowledged."""
     errors: list[str] = field(default_factory=list)
     elections: int = 0
     unready: set[str] = field(default_factory=set)
@@ -69,6 +72,8 @@ class Scene:
             observed.errors += writes.errors[first_error:]
         observed.writes_per_second = len(waits[0]) / (time.monotonic() - began)
         observed.longest_write, observed.longest_other_write = map(max, waits)
+        times = [began, *sorted(at for writes in clients for at in writes.replied_at if at > began), time.monotonic()]
+        observed.longest_pause = max(later - earlier for earlier, later in pairwise(times))
         observed.elections = self._term() - term
         return observed
 

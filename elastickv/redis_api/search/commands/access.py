@@ -96,7 +96,7 @@ def wants_maps(call: Call) -> bool:
 
 
 def default_options(call: Call) -> QueryOptions:
-    """Return the cluster's defaults. A job reads the dialect from its fixed view, since the node's copy may be newer."""
+    """Return the cluster's defaults. A job reads the dialect from its fixed view: the node's copy may be newer."""
     options = call.state.query_defaults.options()
     if _DIALECT_SETTING in call.state.shared.values and call.view.in_job:
         options.dialect = int(read_settings(call.view).get(_DIALECT_SETTING, QueryOptions().dialect))
