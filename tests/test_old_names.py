@@ -133,7 +133,7 @@ def test_a_renamed_object_has_its_old_name(old, new):
     ("old", "new"),
     [
         ("dynamodb_api.operations.create_table:new_name", "dynamodb_api.tables.tables:name_of"),
-        ("kv.view:STEPS_BETWEEN_PAUSES", "thresholds:THRESHOLDS.steps_between_pauses"),
+        ("kv.view:STEPS_BETWEEN_PAUSES", "thresholds:THRESHOLDS.units_between_pauses"),
         ("runtime.copies.backups:PART_BYTES", "thresholds:THRESHOLDS.backup_part_bytes"),
     ],
 )

@@ -7,7 +7,6 @@ grown much, the reader *sets aside* what it still needs in a scratch file. It mu
 from __future__ import annotations
 
 from contextlib import suppress
-from enum import Enum
 from typing import Final
 
 from elastickv.runtime.disk.reserve import Reserve
@@ -20,22 +19,14 @@ _SCRATCH_RESERVES: Final = 3
 """A scratch file must leave this many times the reserve free, so that it does not make the space scarce."""
 
 
-class Reader(Enum):
-    """The value is the multiple of the reserve that must stay free while it reads."""
-
-    COPY = 2.0
-    """A backup, an RDB file or a comparison. It can be repeated later, or at another node."""
-    SNAPSHOT = 1.25
-    """A snapshot, without which a member cannot catch up, and which only the leader can send."""
-
-
 class Growth:
     """The growth of the file since one reader has begun."""
 
-    def __init__(self, replica: Replica, reserve: Reserve, reader: Reader = Reader.COPY) -> None:
+    def __init__(self, replica: Replica, reserve: Reserve, *, for_snapshot: bool = False) -> None:
+        """A snapshot may use more of the disk, because a member needs it, and only the leader can send it."""
         self._replica = replica
         self._reserve = reserve
-        self._reader = reader
+        self._for_snapshot = for_snapshot
         self.size_before = self._size()
 
     def _size(self) -> int:
@@ -71,5 +62,6 @@ class Growth:
             room = unallocated(self._replica)
         except OSError as error:
             return f"the free space cannot be determined: {error}"
-        is_scarce = self._reader is Reader.COPY and self._reserve.scarce
-        return str(room) if is_scarce or room.free < self._reader.value * room.reserve else ""
+        if self._for_snapshot:
+            return str(room) if room.free < 1.25 * room.reserve else ""
+        return str(room) if self._reserve.scarce or room.free < 2 * room.reserve else ""

@@ -27,7 +27,7 @@ from elastickv.process.retrying import pause_after
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk.flushing import Flusher
-from elastickv.runtime.disk.growth import Growth, Reader
+from elastickv.runtime.disk.growth import Growth
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
@@ -285,7 +285,7 @@ class Snapshots:
             self._taken_count += 1
             name = f"{replica.data_dir.instance}-{replica.node.term}-{self._taken_count}"
             snapshot = OutgoingSnapshot(replica.engine, replica.data_dir.cluster_id, name)
-            self._offer(_Taken(snapshot, Growth(replica, self._reserve, Reader.SNAPSHOT), replica.clock.monotonic()))
+            self._offer(_Taken(snapshot, Growth(replica, self._reserve, for_snapshot=True), replica.clock.monotonic()))
         meta = self.meta = snapshot.meta
         _log.info("created a snapshot", extra={"index": meta.index, "term": meta.term})
 
