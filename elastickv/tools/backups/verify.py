@@ -118,7 +118,7 @@ def _check(path: Path, digest: str, size_bytes: int, work: Work) -> tuple[KeySam
         view = View(state, HybridClock(SystemClock()))
         sample = KeySample(view, time.time_ns() // 10**6)
         work.begin_step("comparing", size_bytes)
-        found = _read_everything(state.snapshot, sample, work)
+        found = _read_everything(state.fixed_state, sample, work)
         if digest and found != digest:
             raise Corruption("the restored data differs from the backup")
         work.begin_step("checking the indexes")
