@@ -15,6 +15,7 @@ from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.leadership.reports import Trouble
 from elastickv.runtime.repair import stragglers
 from elastickv.runtime.settings import GroupSettings
+from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_flushes import SlowFlushes
@@ -136,6 +137,21 @@ async def test_a_slow_disk_gets_smaller_commits_until_it_is_fast_again(tmp_path)
         await flushing.flush()
         assert sizes[:4] == [64, 128, 256, 512]
         assert len(list(node.group.replica.engine.scan(b"0", b"1"))) == 1000
+
+
+@pytest.mark.parametrize("is_behind", [False, True])
+async def test_slow_reads_make_commits_smaller_only_while_writers_wait_for_room(tmp_path, is_behind):
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start()
+        node, times = await nodes.leader(), []
+        flushing = node.group.flushing
+        flushing._fetch_pages = lambda _: asyncio.sleep(2)
+        flushing._adapt_commits = lambda _, seconds: times.append(seconds)
+        flushing.backlog.behind_bytes = -1 if is_behind else LIMIT
+        async with flushing.held():
+            await flushing.commit(WriteBatch(node.group.replica.engine.applied(), {b"k": b""}))
+        del flushing._fetch_pages
+        assert (times[0] >= 2) == is_behind
 
 
 @pytest.mark.parametrize("slow_ones", [("n1",), ("n2", "n3")])

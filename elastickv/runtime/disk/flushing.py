@@ -69,7 +69,7 @@ _LONGEST_ERASING_SECONDS = 0.25
 _REPLAYED_BUFFERS = 2
 """At the start, the write buffer takes the changes of the log up to this many times its limit."""
 _COMMIT_SECONDS = 0.25
-"""On a slow disk, commits get fewer keys, because a write to the log may have to wait for all pages of a commit."""
+"""On a slow disk, commits get fewer keys, because the log may wait for their pages, and writers for their room."""
 _MAX_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
@@ -321,7 +321,8 @@ class Flusher:
             self.backlog.end_commit(len(batch.puts))
         if batch.puts:
             self._commit_seconds = replica.clock.monotonic() - fetching_since
-            self._adapt_commits(len(batch.puts), replica.clock.monotonic() - began)
+            since = fetching_since if self.backlog.is_behind else began
+            self._adapt_commits(len(batch.puts), replica.clock.monotonic() - since)
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
         self.commits += 1
