@@ -166,12 +166,12 @@ def pieces_are_joined_in_the_wrong_order(monkeypatch):
     monkeypatch.setattr(Link, "whole_body", lambda link, *rest: original(link, *rest)[::-1])
 
 
-@inject(22, "impatient_set", faults=("pause_follower",))
+@inject(33, "impatient_set", faults=("pause_follower",))
 def commands_of_clients_that_have_left_are_forwarded(monkeypatch):
     monkeypatch.setattr(Presence, "has_left", lambda presence: False)
 
 
-@inject(31, "impatient_put", faults=("mute_follower",))
+@inject(33, "impatient_put", faults=("mute_follower",))
 def packets_have_no_deadline(monkeypatch):
     monkeypatch.setattr(RelayClient, "_deadline_ms", lambda client: 0)
 

@@ -80,7 +80,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     monkeypatch.setattr(Job, "suspend", suspend)
 
 
-@inject(436, "watch")
+@inject(644, "watch")
 def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     def watch(handler, call):
         with patch.object(View, "depend_on_all"):
@@ -99,7 +99,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(474, "disconnects")
+@inject(128, "disconnects")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 

@@ -77,7 +77,7 @@ def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
     monkeypatch.setattr(Group, "deliver", deliver)
 
 
-@inject(8)
+@inject(21)
 def a_script_that_lacks_memory_keeps_its_writes(monkeypatch):
     monkeypatch.setattr(engine, "_no_memory", lambda: RedisError(b"ERR not enough memory"))
 
@@ -97,7 +97,7 @@ def a_failed_flush_changes_the_layer_that_long_reads_share(monkeypatch):
     monkeypatch.setattr(flushing, "Layer", SharingLayer)
 
 
-@inject(27, "state: apply an entry")
+@inject(110, "state: apply an entry")
 def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
     monkeypatch.setattr(Replica, "distrust_memory", Replica.begin_to_stop)
 
