@@ -305,7 +305,7 @@ class Group:
         self.flushing.tick(now)
         self._eraser.tick(now)
         self._old_records.tick(now)
-        self._backpressure.tick()
+        self._backpressure.tick(self.executor.flush_fails)
         self._throttle.tick(now)
         self.succession.give_way_if_behind()
         check_majority(replica, self.fitness, self.reserve)

@@ -19,6 +19,7 @@ from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_flushes import SlowFlushes
+from tests.kit.small_disk import mounted
 
 KIB = 1 << 10
 LIMIT = 256 * KIB
@@ -137,6 +138,43 @@ async def test_a_slow_disk_gets_smaller_commits_until_it_is_fast_again(tmp_path)
         await flushing.flush()
         assert sizes[:4] == [64, 128, 256, 512]
         assert len(list(node.group.replica.engine.scan(b"0", b"1"))) == 1000
+
+
+async def test_commits_grow_again_if_each_takes_long_whatever_its_size(tmp_path):
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start()
+        flushing, keys = (await nodes.leader()).group.flushing, 4096
+        for _ in range(20):
+            flushing._adapt_commits(keys, 0.55)
+            keys = int(min(flushing._most_keys, 4096))
+        assert keys == 4096
+
+
+async def test_entries_that_wait_leave_room_on_the_disk_for_the_flush(tmp_path):
+    sizes = {"memtable_bytes": 1 << 20, "log_segment_bytes": 256 * KIB, "max_append_bytes": 128 * KIB}
+    with mounted(tmp_path / "n3", 32) as disk:
+        async with cluster(tmp_path, disk_reserve_bytes=2 << 20, least_log_retain_bytes=2 << 20, **sizes) as nodes:
+            await nodes.start_steady()
+            with SlowFlushes(nodes.running["n3"]):
+                for number in range(1200):
+                    await nodes.put(b"%d" % (number % 200), bytes(32 * KIB))
+                    await asyncio.sleep(0.002)
+                assert disk.free_bytes() > 8 << 20
+            await nodes.converged()
+
+
+async def test_a_leader_that_cannot_flush_applies_the_rest_of_its_log_to_take_deletes(tmp_path):
+    async with cluster(tmp_path, 1, memtable_bytes=LIMIT // 8) as nodes:
+        await nodes.start()
+        node = await nodes.leader()
+        raft, backlog = node.group.replica.node, node.group.flushing.backlog
+        backlog.full_bytes = 0
+        raft.pause_applying(True)
+        node.group._backpressure.tick(flush_fails=False)
+        assert raft.is_applying_paused
+        node.group._backpressure.tick(flush_fails=True)
+        assert not raft.is_applying_paused
+        backlog.full_bytes = LIMIT
 
 
 @pytest.mark.parametrize("is_behind", [False, True])

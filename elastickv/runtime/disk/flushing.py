@@ -102,7 +102,7 @@ class Flusher:
         """When the commit in progress began, in monotonic time; None between commits."""
         self.writing_keys = 0
         self._commit_seconds = 0.0
-        self._most_keys = inf
+        self._most_keys, self._aimed_seconds = inf, _COMMIT_SECONDS
         self._began_at = 0.0
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
@@ -289,9 +289,11 @@ class Flusher:
         await self.commit(batch, pause=pause)
 
     def _adapt_commits(self, keys: int, seconds: float) -> None:
-        if seconds > 2 * _COMMIT_SECONDS:
-            self._most_keys = max(keys * _COMMIT_SECONDS / seconds, THRESHOLDS.least_commit_keys)
-        elif seconds < _COMMIT_SECONDS:
+        if keys <= THRESHOLDS.least_commit_keys:  # its time is that of the syncs, which smaller commits do not save
+            self._aimed_seconds = max(_COMMIT_SECONDS, 2 * seconds)
+        if seconds > 2 * self._aimed_seconds:
+            self._most_keys = max(keys * self._aimed_seconds / seconds, THRESHOLDS.least_commit_keys)
+        elif seconds < self._aimed_seconds:
             self._most_keys = max(self._most_keys, 2 * keys)
 
     async def commit(self, batch: WriteBatch, *, pause: bool = True) -> list[Range]:

@@ -62,6 +62,8 @@ class Truncation:
         """What stays in the log even if no member needs it, unless the disk space is scarce."""
         self.most = Amount(MAX_KEPT_ENTRIES, MAX_KEPT_BYTES)
         """What stays in the log for a member that lacks it."""
+        self.affordable_bytes = MAX_KEPT_BYTES
+        """How much of the disk the log may take for entries that wait."""
         self._space: DiskSpace | None = None
 
     def adapt(self, space: DiskSpace) -> None:
@@ -69,12 +71,14 @@ class Truncation:
         replica = self._replica
         entries, size_bytes = replica.settings.log_retain, replica.settings.log_retain_bytes
         self._space = space
+        spare_bytes = 0 if space.scarce else max(space.spare_for_log + replica.log.used_bytes(), 0)
+        self.affordable_bytes = spare_bytes // _DISK_SHARE
         self.most = Amount(
             MAX_KEPT_ENTRIES if entries is None else min(entries, MAX_KEPT_ENTRIES),
             min(
                 MAX_KEPT_BYTES if size_bytes is None else min(size_bytes, MAX_KEPT_BYTES),
                 replica.engine.used_bytes() // _STATE_SHARE,
-                0 if space.scarce else max(space.spare_for_log + replica.log.used_bytes(), 0) // _DISK_SHARE,
+                self.affordable_bytes,
             ),
         )
 

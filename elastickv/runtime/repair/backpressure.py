@@ -16,13 +16,13 @@ from typing import Final
 
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
-from elastickv.raft.types import Message
+from elastickv.raft.types import Message, Role
 from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.replica import Replica
 
 _LEAST_LOG_FACTOR: Final = 4
-"""The waiting entries may always take this many times as much log as the unflushed changes may take memory."""
+"""If the disk has room, waiting entries may take this many times as much log as unflushed changes take memory."""
 
 
 class Backpressure:
@@ -43,7 +43,7 @@ class Backpressure:
         if backlog.is_full if backlog.unapplied_bytes else replica.view.unflushed_bytes >= 2 * backlog.full_bytes:
             replica.node.pause_applying(True)
 
-    def tick(self) -> None:
+    def tick(self, flush_fails: bool) -> None:
         replica, backlog = self._replica, self._backlog
         node, applied_index = replica.node, replica.machine.index
         if replica.paused or not (node.is_applying_paused or backlog.unapplied_bytes):
@@ -54,7 +54,9 @@ class Backpressure:
             reached("committed entries wait in the log until the node has flushed")
             node.search_for_config()
         self._report(before)
-        if node.is_applying_paused and not backlog.is_full:
+        # Only a leader that has applied its log can take the deletes that cure a full disk.
+        must_serve = flush_fails and node.role is Role.LEADER and backlog.unapplied_bytes <= backlog.most_bytes
+        if node.is_applying_paused and (must_serve or not backlog.is_full):
             node.pause_applying(False)
             self._process_soon()
 
@@ -77,7 +79,8 @@ class Backpressure:
     def admits(self, append: Message) -> bool:
         """Return whether the Raft core may get this append."""
         replica, backlog = self._replica, self._backlog
-        if backlog.unapplied_bytes <= max(self._truncation.most.size_bytes, _LEAST_LOG_FACTOR * backlog.most_bytes):
+        least_bytes = min(_LEAST_LOG_FACTOR * backlog.most_bytes, self._truncation.affordable_bytes)
+        if backlog.unapplied_bytes <= max(self._truncation.most.size_bytes, least_bytes):
             return True
         node = replica.node
         if not 0 <= node.last_index - append.index < len(append.entries) or replica.awaits_snapshot or node.cramped:
