@@ -12,8 +12,9 @@ from elastickv.long_work import Kind, Work
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.io.bulk import BulkReader, BulkThrottle
-from elastickv.storage.pages.checking import check, parsing
+from elastickv.storage.pages.checking import check
 from elastickv.storage.pages.compact import CompactPages
+from elastickv.storage.pages.file_order import parsing
 from elastickv.storage.pages.layout import Header, newest_meta
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from tests.kit.clusters.damage import PAGE, StateFile

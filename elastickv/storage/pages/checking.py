@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 from pathlib import Path
 
 from elastickv.long_work import Work
@@ -14,30 +13,12 @@ from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.deleted_ranges import split_deleted
 from elastickv.storage.engine import Applied
 from elastickv.storage.io.bulk import BulkReader, BulkThrottle
-from elastickv.storage.pages.file_order import CheckedLeaves, FileOrder
-from elastickv.storage.pages.layout import (
-    DATABASE_BYTES,
-    MALFORMED,
-    NAMED_DATABASE,
-    NO_PAGE,
-    Database,
-    Header,
-    Page,
-    newest_meta,
-)
+from elastickv.storage.pages.file_order import CheckedLeaves, FileOrder, parsing
+from elastickv.storage.pages.layout import DATABASE_BYTES, NAMED_DATABASE, NO_PAGE, Database, Header, Page, newest_meta
 
 DATA = b"data"
 MARK = b"mark"
 APPLIED_KEY = b"applied"
-
-
-@contextmanager
-def parsing() -> Iterator[None]:
-    """Convert the errors of `layout` to Corruption."""
-    try:
-        yield
-    except (KeyError, *MALFORMED) as error:
-        raise Corruption(f"a page cannot be read: {error}") from error
 
 
 def databases_of(reader: BulkReader, header: Header) -> dict[bytes, Database]:

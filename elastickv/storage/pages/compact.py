@@ -13,7 +13,8 @@ from typing import Final
 
 from elastickv.storage.codec import Corruption
 from elastickv.storage.io.bulk import BulkReader, Part
-from elastickv.storage.pages.checking import databases_of, parsing
+from elastickv.storage.pages.checking import databases_of
+from elastickv.storage.pages.file_order import parsing
 from elastickv.storage.pages.layout import PAGE_HEADER_BYTES, Header, Page, overflow_pages, renumber, value_pages
 from elastickv.thresholds import THRESHOLDS
 

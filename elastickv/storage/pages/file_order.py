@@ -10,6 +10,7 @@ from __future__ import annotations
 import marshal
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from itertools import chain, pairwise
 from operator import lt
 from pathlib import Path
@@ -33,6 +34,15 @@ from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]
 _BATCH_BYTES: Final = 64 << 10
+
+
+@contextmanager
+def parsing() -> Iterator[None]:
+    """Convert the errors of `layout` to Corruption."""
+    try:
+        yield
+    except (KeyError, *MALFORMED) as error:
+        raise Corruption(f"a page cannot be read: {error}") from error
 
 
 class PageList:
@@ -113,13 +123,8 @@ class FileOrder:
     def records(self, scratch_directory: Path, known: CheckedLeaves | None = None) -> Iterator[list[Pair]]:
         """Yield all keys and values, some at a time, but not those in `known` leaves. Raises Corruption, OSError and
         Stopped."""
-        scratch = Scratch(scratch_directory, self._reader.throttle)
-        try:
+        with closing(Scratch(scratch_directory, self._reader.throttle)) as scratch, parsing():
             yield from self._read(PageList(scratch), known or CheckedLeaves(PageList(scratch), PageList(scratch)))
-        except MALFORMED as error:
-            raise Corruption(f"a page cannot be read: {error}") from error
-        finally:
-            scratch.close()
 
     def _read(self, leaves: PageList, known: CheckedLeaves) -> Iterator[list[Pair]]:
         tree = self._tree

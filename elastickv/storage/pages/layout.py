@@ -101,7 +101,7 @@ class Database(NamedTuple):
 class Header(NamedTuple):
     """The meta page of one transaction."""
 
-    page: bytes
+    page_bytes: int
     transaction: int
     free: Database
     main: Database
@@ -113,11 +113,7 @@ class Header(NamedTuple):
         _, kind, magic, version, free, main, last_page, transaction = _HEADER.unpack_from(page)
         if (kind, magic, version, _DATABASE.unpack(free)[0]) != (_META_KIND, _MAGIC, _VERSION, len(page)):
             raise ValueError("the meta page is not that of LMDB 0.9")
-        return cls(page, transaction, Database.of(free), Database.of(main), last_page)
-
-    @property
-    def page_bytes(self) -> int:
-        return len(self.page)
+        return cls(len(page), transaction, Database.of(free), Database.of(main), last_page)
 
     def compact(self, root: int, pages: int) -> bytes:
         """Return the two meta pages of a copy without free pages, whose main database is in the page `root`."""
