@@ -88,10 +88,11 @@ class Outcome:
         return "\n".join(lines)
 
 
-def wait_for_replies(cluster: LocalCluster, groups: Groups, count: int) -> None:
-    before = groups.progress()
+def wait_for_replies(cluster: LocalCluster, groups: Groups, count: int, *, with_scripts: bool = True) -> None:
+    progress = partial(groups.progress, with_scripts=with_scripts)
+    before = progress()
     cluster.wait_until(
-        lambda: all(now >= then + count for then, now in zip(before, groups.progress(), strict=True)),
+        lambda: all(now >= then + count for then, now in zip(before, progress(), strict=True)),
         "all clients get replies",
     )
 
@@ -135,8 +136,13 @@ def run(
             began = time.monotonic()
             with fault(leader):
                 groups.hurry(False)
-                wait_for_replies(cluster, groups, 2)  # the first one may have been on its way
+                # The first reply may have been on its way. A script waits until a frozen leader answers again.
+                wait_for_replies(cluster, groups, 2, with_scripts=fault is not frozen)
+                if not groups.progress(with_scripts=fault is not frozen):
+                    cluster.wait_for_leader(unlike=leader)
                 outcome.pauses.setdefault(kind, []).append(time.monotonic() - began)
+            if fault is frozen:
+                wait_for_replies(cluster, groups, 2)
             cluster.wait_until(partial(is_back, cluster, leader), f"{leader.id} has caught up")
             failures = len(groups.errors) + len(groups.closed)
             say(

@@ -66,8 +66,8 @@ class LibraryGroups:
     def hurry(self, on: bool) -> None:
         self._say(f"pause {0 if on else round(self._pause * 1000)}")
 
-    def progress(self) -> list[int]:
-        return list(self._done)
+    def progress(self, *, with_scripts: bool = True) -> list[int]:
+        return list(self._done) if with_scripts else []
 
     def stop(self) -> None:
         try:

@@ -30,12 +30,16 @@ def test_eight_seeds_have_all_sizes_of_memory_and_mostly_tls():
     assert all(len(set(mixture.disks)) == 3 for mixture in mixtures)
 
 
+def log_line(level, message):
+    return json.dumps({"time": "2027-01-05T06:00:00.000Z", "level": level, "message": message})
+
+
 @pytest.mark.parametrize(
     ("line", "findings"),
     [
-        (json.dumps({"level": "info", "message": "node started"}), 0),
-        (json.dumps({"level": "error", "message": "a command has failed"}), 1),
-        (json.dumps({"level": "warning", "message": "the state is damaged"}), 1),
+        (log_line("info", "node started"), 0),
+        (log_line("error", "a command has failed"), 1),
+        (log_line("warning", "the state is damaged"), 1),
         ("Fatal Python error: Segmentation fault", 1),
     ],
 )

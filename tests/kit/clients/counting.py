@@ -44,7 +44,7 @@ class Groups(Protocol):
     def hurry(self, on: bool) -> None:
         """Make no pauses between requests."""
 
-    def progress(self) -> list[int]:
+    def progress(self, *, with_scripts: bool = True) -> list[int]:
         """Return numbers that grow while all clients get replies."""
 
     def stop(self) -> None: ...
@@ -285,8 +285,8 @@ class CountingGroups:
         else:
             self.hurrying.clear()
 
-    def progress(self) -> list[int]:
-        return [runner.client.replies for runner in self._runners]
+    def progress(self, *, with_scripts: bool = True) -> list[int]:
+        return [runner.client.replies for runner in self._runners if with_scripts or type(runner.client) is not Script]
 
     def take_longest_wait(self) -> float:
         """Return the most seconds that a client has waited for a reply since the last call, except in BLMOVE."""
