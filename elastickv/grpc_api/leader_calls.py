@@ -199,7 +199,10 @@ class LeaderCalls:
 
     def _attempt(self, waits: DiskWaits, body: Callable[[View], T], view: View) -> T:
         try:
-            return waits.attempt(partial(body, view))
+            result = waits.attempt(partial(body, view))
+            view.check_size()
+            view.separate_if_large()
+            return result
         finally:
             self._store.turns.worked_until(view.cold.stopwatch_ns())
 

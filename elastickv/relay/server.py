@@ -21,6 +21,7 @@ from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.clients.outages import LATE_SECONDS
 from elastickv.kv.ports import Store, Ticket
+from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
@@ -38,7 +39,7 @@ OPENING_SECONDS: Final = 2.0
 PARKED_SECONDS: Final = 0.002
 _UNORDERED_READS: Final = (frames.DYNAMODB + frames.READ, frames.GRPC + frames.READ)
 SMALL_REPLY_BYTES: Final = 1024
-"""Larger replies are only logged while all replies in the entry take at most half of what a request may write."""
+"""Larger replies are only logged while they fit into the entry, and all its replies take at most half of that."""
 RECEIPT_BYTES: Final = 16
 """The size of a receipt without its reply, approximately."""
 
@@ -222,7 +223,7 @@ class IncomingRequest:
         view.dependency = batch
         receipts.requests.append(self)
         size = size_of(parts)
-        if size > SMALL_REPLY_BYTES and batch.receipt_bytes + size > view.most_bytes // 2:
+        if size > SMALL_REPLY_BYTES and not _has_room(batch, size, view.most_bytes):
             self._begun = True
             receipts.frames.add(frames.EXECUTED, self.id, b"", b"")
             return False
@@ -269,6 +270,12 @@ class IncomingRequest:
         """Send an error, when the ticket is released."""
         head = frames.failure_head(error, self.follower.server.view.format_version)
         self.send_after(ticket, head, [error.message.encode()], frames.FAILURE)
+
+
+def _has_room(batch: Batch, reply_bytes: int, most_bytes: int) -> bool:
+    if batch.receipt_bytes + reply_bytes > most_bytes // 2:
+        return False
+    return batch.most_entry_bytes() + reply_bytes + SMALL_REPLY_BYTES <= most_bytes
 
 
 class _Reply:

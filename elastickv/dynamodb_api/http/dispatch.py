@@ -228,6 +228,7 @@ class Router:
                 encoded = sliced_json.dumps(result) if result is not None else b""
             if undo_on_error:
                 view.check_size()
+                view.separate_if_large()
         except BaseException as error:
             if undo_on_error:
                 view.undo()

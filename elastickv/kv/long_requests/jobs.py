@@ -38,7 +38,7 @@ from elastickv.kv.long_requests.reader_places import Places
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.fixed_view import FixedView
-from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, USUAL_KEY_BYTES, Reader, View
+from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, Reader, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
@@ -85,6 +85,7 @@ class Job(Reader):
         self.awaited: asyncio.Future[Any] | None = None
         """The fetch, or the result of a thread, that the job waits for."""
         self.has_slept = False
+        self.needs_own_entry = False
         self._measure_at_bytes = jobs.view.most_bytes
         self.expected_bytes = 0
         self.grown_bytes = 0
@@ -177,10 +178,10 @@ class Job(Reader):
         """Abort the job if its layer already exceeds a log entry. An estimate says when measuring is worth its time."""
         view = self.jobs.view
         layer = view.forming
-        estimate = layer.size_bytes + USUAL_KEY_BYTES * len(layer.puts)
+        estimate = layer.most_entry_bytes()
         if estimate <= self._measure_at_bytes or view.depth != 1:  # the job may undo an inner layer
             return
-        size = layer.exact_bytes()
+        size = layer.entry_bytes()
         self._measure_at_bytes = estimate + max(view.most_bytes - size, view.most_bytes // BATCH_SIZE_DIVISOR)
         try:
             view.check_size(size)
@@ -212,15 +213,20 @@ def _run(job: Job) -> None:
         reached("a job is aborted halfway")
     except Exception as error:
         job.result = error
-    if job.writes and job.fault is None and job.jobs.view.cold.is_active:
-        _write_out(job)
+    if job.writes and job.fault is None:
+        _finish_writes(job)
     job.done = True
 
 
-def _write_out(job: Job) -> None:
-    """Encode the job's unwritten records while it can still sleep, because that may read further records."""
+def _finish_writes(job: Job) -> None:
+    """Encode and measure the job's writes while it can still be suspended, because that may read further records."""
+    view = job.jobs.view
     try:
-        job.jobs.view.write_out()
+        view.check_size()
+        if view.needs_own_entry:
+            reached("a large job gets a log entry of its own")
+            job.needs_own_entry = True
+            job.suspend()  # its client first settles its earlier requests
     except Aborted:
         reached("a job is aborted halfway")
     except Exception as error:
@@ -475,6 +481,9 @@ class Jobs:
         started = self.stopwatch_ns()
         job.slice_end = started + THRESHOLDS.slice_ns
         if job.writes:
+            if job.needs_own_entry:
+                view.propose_now()
+                dependency = None
             view.take_up(job.layers)
             self.writer = job
         job.enter()
@@ -553,7 +562,6 @@ class Jobs:
         self.writer = None
         try:
             if job.fault is None:
-                self.view.check_size()
                 self.view.keep()
         except Exception as error:
             job.fault = _fault_of_keeping(error)

@@ -108,6 +108,7 @@ class Executor:
     ) -> None:
         self.view = view
         self.serving = view.writable = False
+        view.propose_now = self._propose_now
         self.lease_reads = 0
         self.confirmed_reads = 0
         self.batches = 0
@@ -230,18 +231,23 @@ class Executor:
 
     # proposing
 
-    def _seal_large(self, batch: Batch) -> None:
+    def _propose_now(self) -> None:
+        if self.serving and self.view.forming:
+            self._seal_large(self.view.forming, at_once=True)
+
+    def _seal_large(self, batch: Batch, *, at_once: bool = False) -> None:
         """Propose the forming batch before other requests add to it. So entries do not become too large, and the
         followers already write this entry while the leader executes the next requests.
 
         If the proposal fails, the batch's requests fail at the end of the turn, because one of them is still being
         executed.
         """
-        if self.refusal is not None or (self._replicator.proposals_paused() and not self.view.batch_is_large):
+        is_paused = self._replicator.proposals_paused()
+        if self.refusal is not None or (is_paused and not (at_once or self.view.batch_is_large)):
             self._schedule(self._seal_turn)
             return
         try:
-            self._propose(batch)
+            self._propose(batch, is_paused)
         except KvError:
             self._schedule(self._seal_turn)
         except Exception as error:
@@ -280,7 +286,7 @@ class Executor:
         else:
             self._replicator.replicate()
 
-    def _propose(self, batch: Batch) -> None:
+    def _propose(self, batch: Batch, is_paused: bool = False) -> None:
         """Log or seal the forming batch and start a new one. If this raises KvError, the batch is kept."""
         view = self.view
         if batch.spoiled:
@@ -292,7 +298,7 @@ class Executor:
         # start at an earlier time, and followers do not show keys that had expired for one of these requests.
         batch.timestamp = view.hybrid_clock.for_entry()
         step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // BATCH_SIZE_DIVISOR)
-        if self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > THRESHOLDS.step_writes:
+        if is_paused or self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > THRESHOLDS.step_writes:
             self._sealed.append(EffectsEncoder(batch, step_bytes))
             if len(self._sealed) == 1:
                 self._schedule(partial(self._log_sealed, self._sealed))

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Protocol
+from itertools import islice
+from typing import Final, Protocol
 
 from elastickv._moved import add_former_names
 from elastickv.kv.views.layers import Layer
+
+MAX_RECORD_FRAME: Final = 9
+"""A log entry has at most this many bytes for a write, besides its key and its value (`kv.replication.effects`)."""
+
+
+def _field_bytes(data: bytes) -> int:
+    """The size of a field of Protobuf: a tag, the length in groups of seven bits, and the data."""
+    size = len(data)
+    return size + 2 if size < 128 else size + 1 + (size.bit_length() + 6) // 7
 
 
 class Unwritten(Protocol):
@@ -35,6 +45,8 @@ class Batch(Layer):
     """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
 
     __slots__ = (
+        "_key_bytes",
+        "_measured_keys",
         "further_clients",
         "index",
         "must_log",
@@ -50,6 +62,8 @@ class Batch(Layer):
 
     def __init__(self, sequence: int = 0) -> None:
         super().__init__()
+        self._key_bytes = self._measured_keys = 0
+        """The size of the first keys of `puts`, and their number."""
         self.sequence = sequence
         """Later batches of the same leader have greater numbers."""
         self.index = 0
@@ -72,6 +86,28 @@ class Batch(Layer):
 
     def __bool__(self) -> bool:
         return bool(self.puts or self.unwritten or self.ranges or self.timestamp or self.must_log)
+
+    def entry_bytes(self) -> int:
+        """The size of the writes in a log entry. Takes time in proportion to their number."""
+        size = self._range_bytes()
+        for key, value in self.puts.items():
+            size += _field_bytes(key) if value is None else _field_bytes(key) + _field_bytes(value)
+        return size
+
+    def most_entry_bytes(self) -> int:
+        """An upper bound for `entry_bytes`, which looks only at the keys that are new since the last call."""
+        new_keys = len(self.puts) - self._measured_keys
+        if new_keys:
+            self._key_bytes += sum(map(len, islice(reversed(self.puts), new_keys)))
+            self._measured_keys += new_keys
+        return self.size_bytes + self._key_bytes + MAX_RECORD_FRAME * len(self.puts) + self._range_bytes()
+
+    def _range_bytes(self) -> int:
+        return sum([_field_bytes(start) + _field_bytes(end) for start, end in self.ranges])
+
+    def clear(self) -> None:
+        super().clear()
+        self._key_bytes = self._measured_keys = 0
 
     def wait(self, waiter: BatchWaiter) -> None:
         """Call `waiter` when the batch is committed or has failed. Two calls in a row with the same waiter count

@@ -40,8 +40,9 @@ from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.free_space import Room
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.interruptions import Cold, TooLong
+from elastickv.kv.keyspace import MAX_ENGINE_KEY
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.views.batch import Batch, Unwritten
+from elastickv.kv.views.batch import MAX_RECORD_FRAME, Batch, Unwritten
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.merging import merged
 from elastickv.kv.views.write_buffer import EngineReader, WriteBuffer
@@ -57,6 +58,10 @@ BATCH_SIZE_DIVISOR: Final = 8
 """A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
 
 _REMEMBERED_RANGES: Final = 256
+_MAX_WRITE_BYTES: Final = MAX_ENGINE_KEY + MAX_RECORD_FRAME
+"""The most that a write adds to a log entry, besides its value."""
+_ENTRY_RESERVE_SHARE: Final = 2048
+"""This fraction of a log entry is left for its timestamp, the counts of keys, and a short receipt."""
 
 NO_ATTEMPT: Final = 0
 READ_ATTEMPT: Final = 1
@@ -130,6 +135,7 @@ class View:
         "now_ms",
         "overloaded",
         "pinned",
+        "propose_now",
         "reader",
         "reserve_is_low",
         "room",
@@ -147,6 +153,8 @@ class View:
         self._removed_bytes: dict[bytes, int] = {}
         self.most_bytes = MAX_BYTES
         """How many bytes one request may write, because all its writes are in one log entry."""
+        self.propose_now: Callable[[], None] = lambda: None
+        """Ends the forming batch, because the next request needs an entry of its own. The executor sets it."""
         self.most_buffered = MAX_BUFFERED
         """An API that limits the size of the data lowers this, because buffered changes count in addition to the values
         that they replace."""
@@ -593,17 +601,47 @@ class View:
         if size < 0:
             self.write_out()
             layer = self.forming
-            size = layer.size_bytes + USUAL_KEY_BYTES * len(layer.puts)
-            if size <= self.most_bytes:
+            writes = len(layer.puts) + 2 * len(layer.ranges)
+            if layer.size_bytes + _MAX_WRITE_BYTES * writes <= self.most_bytes // BATCH_SIZE_DIVISOR:
                 return
-            # The estimate also counts values that were replaced since.
-            size = layer.size_bytes = layer.exact_bytes()
+            size = layer.most_entry_bytes()
+            if size + self._reserved_bytes > self.most_bytes:
+                size = layer.entry_bytes()  # the bound also counts values that were replaced since
+            layer.size_bytes = size  # with the keys, so that `batch_is_large` sees them
+            size += self._reserved_bytes
         if size > self.most_bytes:
             raise KvError(
                 Fault.TOO_LARGE,
                 f"the request writes {size} bytes, and {self.most_bytes} are allowed (--raftMaxEntryBytes); "
-                "nothing was done",
+                "split it into requests with fewer keys, elements or bytes; nothing was done",
             )
+
+    @property
+    def _reserved_bytes(self) -> int:
+        return self.most_bytes // _ENTRY_RESERVE_SHARE
+
+    @property
+    def needs_own_entry(self) -> bool:
+        """Whether the layer of a request, after `check_size`, may not fit into one entry with the forming batch."""
+        if self.depth != 1 or not self.batch_is_large:
+            return False
+        earlier = self.inflight[-1]
+        size = earlier.most_entry_bytes() + self.forming.size_bytes + self._reserved_bytes
+        return bool(earlier) and size > self.most_bytes
+
+    def separate_if_large(self) -> None:
+        """Propose the writes of earlier requests first if the present one `needs_own_entry`. Call this at the end of a
+        request that is no job, and only if the earlier ones are settled."""
+        if self.needs_own_entry:
+            reached("a large request gets a log entry of its own")
+            layers = self.set_aside()
+            attempt, self.reader.attempt = self.reader.attempt, NO_ATTEMPT
+            try:
+                self.propose_now()
+            finally:
+                self.reader.attempt = attempt
+                self.take_up(layers)
+                self.dependency = self.forming
 
     def put_unwritten(self, key: bytes, value: Unwritten) -> None:
         """Like `put`, but the record is encoded as late as possible. Until then it is in `forming.unwritten`."""
