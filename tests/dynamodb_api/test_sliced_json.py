@@ -20,10 +20,10 @@ SCALARS = [*STRINGS, b"0", b"-1.5e3", b"true", b"null"]
 
 class Counting(Job):
     def __init__(self) -> None:
-        self.pauses = 0
+        self.checkpoints = 0
 
     def pause(self) -> None:
-        self.pauses += 1
+        self.checkpoints += 1
 
 
 @pytest.fixture
@@ -69,7 +69,7 @@ def test_random_and_damaged_documents(pace: Counting, monkeypatch: pytest.Monkey
         assert outcome(sliced_json.loads, text) == expected, text
         refused += expected is None
     assert 300 < refused < 750
-    assert pace.pauses > 3000
+    assert pace.checkpoints > 3000
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_encoding(pace: Counting) -> None:
     for _ in range(200):
         value = {"parsed": orjson.loads(document(rng, 4)), "stored": [orjson.Fragment(b'{"a":1}')]}
         assert sliced_json.dumps(value) == orjson.dumps(value)
-    assert pace.pauses > 1000
+    assert pace.checkpoints > 1000
 
 
 @pytest.mark.parametrize("measure", [attributes.check_item, attributes.item_size, plain_size])
@@ -94,4 +94,4 @@ def test_measuring_a_wide_item_pauses(pace: Counting, measure: Callable[[Any], i
     wide = {f"{number:04}": {"S": "x" * 100} for number in range(1000)}
     item = {"item": wide, "M": {"a": {"M": wide}}, "L": {"a": {"L": list(wide.values())}}}[kind]
     assert measure(item) == {"item": 104_000, "M": 105_004, "L": 101_004}[kind]
-    assert pace.pauses == 6 + (measure is attributes.check_item)  # it ends with a checkpoint
+    assert pace.checkpoints == 6 + (measure is attributes.check_item)  # it ends with a checkpoint

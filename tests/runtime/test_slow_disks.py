@@ -9,7 +9,6 @@ from types import SimpleNamespace
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.views.layers import Layer
 from elastickv.problems import Code
 from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.leadership.reports import Trouble
@@ -19,6 +18,7 @@ from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_flushes import SlowFlushes
+from tests.kit.fakes.store import FakeStore
 from tests.kit.small_disk import mounted
 
 KIB = 1 << 10
@@ -309,7 +309,7 @@ async def test_the_changes_of_a_flush_that_has_failed_still_count(tmp_path):
 
 
 def test_writers_get_room_during_a_commit_of_any_length_and_never_reach_the_limit():
-    view = SimpleNamespace(applied=Layer(), frozen=None)
+    view = FakeStore().view
     backlog = Backlog(
         SimpleNamespace(
             clock=SimpleNamespace(monotonic=int), view=view, settings=SimpleNamespace(memtable_bytes=8 << 20)
