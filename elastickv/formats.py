@@ -75,6 +75,8 @@ FORMATS: Final = {
     7: Format(
         "0.7.0",
         "The reply to a forwarded write of a caching client waits for its invalidations. "
+        "Large ranges of sorted sets, lists and pending entries are removed in the background. "
+        "Streams have tallies of their entries. "
         "The state lists the deleted ranges whose records are still in its file. "
         "Followers tell the leader how far their disks are behind, and whether they are full.",
     ),
@@ -159,6 +161,8 @@ class Since:
     """A node of an earlier release would take a fence (`redis_api.messages.unsent_reads`) for a changed key."""
     DELETED_RANGES: Final = 7
     """An earlier release cannot read a mark with `storage.deleted_ranges`."""
+    LARGE_REMOVALS: Final = 7
+    """Ranges of collections that wait for the purge (`redis_api.values.removals`), and the tallies of streams."""
 
 
 def needs_finalize(what: str, version: int) -> str:

@@ -182,9 +182,11 @@ class Thresholds:
     toggled_entries: int = _threshold(500, least=1)
     """If a batch changes more entries below a node, they are written to the leaves at once."""
     deleted_singly: int = _threshold(1000, least=0)
-    """Up to this many records of a stream are deleted one by one, because a deleted range slows down reads."""
+    """Up to this many records of a collection are deleted one by one, and more as a range or by the purge."""
     trimmed_singly: int = _threshold(4096, least=0)
     """Like `deleted_singly`, for trimming, which is more frequent."""
+    uncounted_units: int = _threshold(16_384, least=1)
+    """A trim reads this many units of entries that go, or four times as many that stay, before it has them counted."""
     few_pending: int = _threshold(128, least=1)
     """A trim reads this many pending entries before it skips any. This is more than a node of Redis has by default."""
     draw_cost: int = _threshold(16, least=1)

@@ -52,6 +52,12 @@ class DiskWaits:
             self.wanted += cold.wanted
             raise
 
+    def widen_scans(self, records: int) -> None:
+        self.wanted = [
+            part._replace(records=records) if isinstance(part, Span) and part.records < records else part
+            for part in self.wanted
+        ]
+
     def start(self, resume: Callable[[], None]) -> None:
         """Fetch what is `wanted`, and call `resume` in a later turn of the event loop."""
         self.fetch = self._view.cold.fetches.start(self._view.flushed, self._count_wait(), resume, is_own=self._is_own)

@@ -199,7 +199,9 @@ async def test_a_job_counts_with_what_the_process_grows_during_its_slices(cluste
     await configure(cluster, ["n1"], "maxmemory-clients", "8mb")
     cluster.store("n1").budget.resident = count(100 * MB, MB).__next__
     set_thresholds(slice_ns=0)
-    await closed_after(cluster, "n1", pipeline("INCR done"))
+    async with cluster.client("n1") as client:
+        assert "more memory than the node has left for clients; split it" in str(await client.call("INCR", "done"))
+        await client.ask("PING", "+PONG")
     assert begun.is_set()
 
 

@@ -14,7 +14,7 @@ from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import until_idle
 
 MAX_ENTRY_BYTES = 100_000
-REFUSED = b"are allowed (--raftMaxEntryBytes); nothing was done\r\n"
+REFUSED = b"(--raftMaxEntryBytes); split it into requests with fewer keys, elements or bytes; nothing was done\r\n"
 WRITES = b"for n = 1, 5 do redis.call('set', 'k' .. n, string.rep('x', 30000)) end return 'done'"
 
 

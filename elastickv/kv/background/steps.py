@@ -63,8 +63,10 @@ def is_cut_short(view: View) -> bool:
 class Step:
     """A part of the present step on this view. All parts share the step's time."""
 
-    def __init__(self, view: View) -> None:
+    def __init__(self, view: View, ahead: int = 0) -> None:
+        """If a scan ends at a cold record, about `ahead` records are fetched, instead of the usual few."""
         self._view = view
+        self._ahead = ahead
         self._limits = limits_of(view)
         self.is_cut_short = False
         """Whether a scan or a loop of this object has ended early, so that work may be left."""
@@ -90,6 +92,7 @@ class Step:
             return limits.waits.attempt(read)
         except Cold:
             reached("a step of background work ends at a cold record")
+            limits.waits.widen_scans(self._ahead)
             self.is_cut_short = limits.is_cut_short = True
             return None
 

@@ -85,6 +85,8 @@ class Job(Reader):
         self.awaited: asyncio.Future[Any] | None = None
         """The fetch, or the result of a thread, that the job waits for."""
         self.has_slept = False
+        self.is_measured = writes
+        """Whether the job is aborted when its writes exceed a log entry."""
         self.needs_own_entry = False
         self._measure_at_bytes = jobs.view.most_bytes
         self.expected_bytes = 0
@@ -168,7 +170,7 @@ class Job(Reader):
 
     def pause(self) -> None:
         """Let the event loop continue if the slice is over. Raises Aborted."""
-        if self.writes:
+        if self.is_measured:
             self._refuse_if_too_large()
         if self.fault is not None or self.jobs.stopwatch_ns() >= self.slice_end:
             self.jobs.view.cold.notice_faults()
@@ -176,7 +178,7 @@ class Job(Reader):
 
     def _refuse_if_too_large(self) -> None:
         """Abort the job if its layer already exceeds a log entry. An estimate says when measuring is worth its time."""
-        view = self.jobs.view
+        view = self.jobs.view if self.fixed_view is None else self.fixed_view
         layer = view.forming
         estimate = layer.most_entry_bytes()
         if estimate <= self._measure_at_bytes or view.depth != 1:  # the job may undo an inner layer

@@ -99,6 +99,13 @@ class Reader:
         reached("a request is interrupted at a cold record")
         raise Cold(wanted)
 
+    def prepare(self, step: Callable[[View], bool]) -> None:
+        """Offer background work that makes the request much shorter; `step` returns whether it needs a further call.
+        A reader that can begin again afterwards is unwound. For any other, this returns."""
+
+    def note_draw(self) -> None:
+        """The reader chooses records at random, so it would choose others if it began again."""
+
 
 @mypyc_attr(allow_interpreted_subclasses=True)
 class View:
@@ -557,6 +564,7 @@ class View:
         records, and so would hardly ever return the others. A job keeps its choice while it waits for the disk."""
         if self.reader.attempt == READ_ATTEMPT and self.cold.is_active:
             raise TooLong
+        self.reader.note_draw()
 
     def before_change(self, units: int) -> None:
         """Like `will_read`, but also for a write that is executed at once. It must not have changed anything yet."""

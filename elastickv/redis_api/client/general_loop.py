@@ -218,6 +218,7 @@ class GeneralLoop(Requester):
         self._commits.repeat(argv if self._transaction is None else self._transaction, self._before)
 
     def continue_after_disk(self, argv: Words) -> None:
+        self._output.reply_owed = False  # its job may have given way
         if not self.session.closing:
             self._backlog.appendleft(argv)
         self._commits.proceed()

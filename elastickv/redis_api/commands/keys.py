@@ -213,7 +213,7 @@ def copy(call: Call) -> Reply:
     if record is None or (b"REPLACE" not in options.given and target.exists(destination)):
         return 0
     with replacing(target, destination):
-        target.copy_record(destination, record)
+        KINDS[record.type].copy(target, destination, record)
     target.notify(events.GENERIC, b"copy_to", destination)
     return 1
 

@@ -180,6 +180,7 @@ def spop(call: Call) -> Reply:
         if found is None:
             return None
         alone = len(found) == 1
+        call.view.reader.note_draw()
         member = found.pop()
         _notify(call, emptied=alone)
         return member
@@ -189,6 +190,7 @@ def spop(call: Call) -> Reply:
         return Members()
     before = len(found)
     call.view.before_change(min(count, before))
+    call.view.reader.note_draw()
     members = found.draw_distinct(count)
     found.remove(members)
     _notify(call, emptied=len(members) == before)

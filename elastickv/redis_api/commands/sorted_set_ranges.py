@@ -283,9 +283,9 @@ def _remove(call: Call, bounds: Range, event: bytes) -> Reply:
     start, stop = bounds.ranks(found)
     if start >= stop:
         return 0
-    removed = len(found.cut(start, stop))
+    found.remove(start, stop)
     close_set(call, name, found, event)
-    return removed
+    return stop - start
 
 
 add_former_names(globals())

@@ -19,7 +19,8 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.groups import Consumer, Group, PendingEntry, find_group
+from elastickv.redis_api.values.stream.groups import Consumer, Group, find_group
+from elastickv.redis_api.values.stream.pending_records import PendingEntry
 from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 from elastickv.thresholds import THRESHOLDS
 

@@ -20,7 +20,8 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, PendingEntry, find_group
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, find_group
+from elastickv.redis_api.values.stream.pending_records import PendingEntry
 from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 
 _SYNTAX: Final = Syntax("BLOCK ms", "COUNT count", "CLAIM ms", "GROUP group consumer", "NOACK", "STREAMS key")

@@ -104,6 +104,8 @@ class _Options:
                 stream.db.view.before_change((excess + References(stream).pending) * stream.groups)
         elif not self.approximate:
             stream.db.view.before_change(excess)
+        elif self.limit is not None:
+            stream.db.view.before_change(min(excess, self.limit or excess))
 
     def trim(self, call: Call, stream: Stream) -> int:
         limit = self.limit
@@ -114,9 +116,10 @@ class _Options:
                 limit = 10_000 if limit <= 0 else min(limit, _MAX_LIMIT)
         if self.on_references in (b"DELREF", b"ACKED"):
             references = References(stream)
+            removed = 0 if limit else references.trim_unreferenced(stream, self.most, self.min_id, self.on_references)
             if self.on_references == b"ACKED":
-                return references.trim_acknowledged(stream, self.most, self.min_id, limit)
-            removed = stream.trim_if(stream.stored(0, ids.LAST), references.remove, self.most, self.min_id, limit)
+                return removed + references.trim_acknowledged(stream, self.most, self.min_id, limit)
+            removed += stream.trim_if(stream.stored(0, ids.LAST), references.remove, self.most, self.min_id, limit)
             references.save()
             return removed
         return stream.trim(most=self.most, min_id=self.min_id, approximate=self.approximate, limit=limit)
@@ -412,6 +415,7 @@ def xsetid(call: Call) -> Reply:
             raise _SETID_TOO_FEW
     if id < stream.last:
         Backlog(stream).forget()  # new entries may get IDs that it has passed
+        stream.forget_tallies()
     stream.last = id
     if added != -1:
         stream.added = added

@@ -1,7 +1,8 @@
 """Lets a command wait until its keys are in the page cache (`kv.disk_waits`), so that no other client waits with it.
 
 A read is simply interrupted at a cold record. A write, a script or a transaction cannot be, so its keys are read once
-before it begins. If it needs further records, such as the elements of a list, it runs as a job, which can sleep.
+before it begins. If it needs further records, such as the elements of a list, it runs as a job, which gives way at a
+cold record or sleeps (`jobs.WriteJob`).
 """
 
 from __future__ import annotations
@@ -47,6 +48,8 @@ def expect_keys(call: Call) -> None:
 
 def add_later_keys(call: Call, waiting: AwaitsDisk, backlog: Iterable[object]) -> None:
     """Let a command that waits for the disk also fetch the keys of the next commands of its pipeline."""
+    if not waiting.wanted:
+        return
     commands = [entry for entry in islice(backlog, THRESHOLDS.fetched_ahead_commands) if isinstance(entry, list)]
     keys = islice(_physical_keys(call, commands), max(0, THRESHOLDS.fetched_ahead_keys - len(waiting.wanted)))
     waiting.wanted += [key for key in keys if not call.view.is_in_memory(key)]

@@ -171,7 +171,7 @@ def _begin(call: Call, route: Route) -> object:
         return run_search(call, lambda call: _in_job(route, call), None)
     # No key may change between the reads of a blocking command and the registration of its `KeySet`.
     exclusive = route.attempt == WRITE_ATTEMPT or (route.blocking and len(call.argv) > THRESHOLDS.watched_singly)
-    return run_job(call, lambda call: _in_job(route, call), exclusive)
+    return run_job(call, lambda call: _in_job(route, call), exclusive, [call.argv] if route.write else None)
 
 
 def _check_words(session: Session, route: Route, argv: list[bytes]) -> None:

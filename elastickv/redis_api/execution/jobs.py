@@ -20,9 +20,11 @@ from collections import deque
 from collections.abc import Callable
 from functools import partial
 from random import Random
+from typing import Final
 
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
+from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.interruptions import Aborted
 from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.ports import Store
@@ -32,13 +34,19 @@ from elastickv.marks import reached
 from elastickv.process.activity import ACTIVITY
 from elastickv.redis_api.codecs.errors import SEARCH_TIMED_OUT
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
-from elastickv.redis_api.execution.session import Call, Unfinished
+from elastickv.redis_api.execution.session import AwaitsDisk, Call, Unfinished
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
+
+_GIVES_WAY: Final = KvError(Fault.OVERLOAD, "the write begins again when its records are fetched")
+_TOO_LARGE_FOR_MEMORY: Final = (
+    "the request needs more memory than the node has left for clients; "
+    "split it into requests with fewer keys, elements or bytes; nothing was done"
+)
 
 
 class Suspended(Unfinished):
@@ -48,9 +56,15 @@ class Suspended(Unfinished):
         self.job = job
 
 
-def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> object:
-    """Return or raise what the handler does, or return `Suspended`. As in Redis, writes before an error stay."""
-    job = WriteJob(call, handler) if writes else ReadJob(call, handler)
+def run_job(
+    call: Call, handler: Callable[[Call], object], writes: bool, commands: list[list[bytes]] | None = None
+) -> object:
+    """Return or raise what the handler does, or return `Suspended`. As in Redis, writes before an error stay.
+
+    A write whose `commands` are given may also end with `AwaitsDisk`, and has then had no effect."""
+    if call.rehearsed is not None:
+        commands, call.rehearsed = None if call.rehearsed is call.argv else commands, None
+    job = WriteJob(call, handler, commands) if writes else ReadJob(call, handler)
     job.jobs.start(job)
     if not job.done:
         return Suspended(job)
@@ -215,16 +229,66 @@ class SearchJob(ReadJob):
 
 
 class WriteJob(RequestJob):
-    """A job that writes. It has the databases to itself: other clients, expiry and eviction wait."""
+    """A job that writes. It has the databases to itself: other clients, expiry and eviction wait.
 
-    def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
+    So if it can, it *gives way* at a cold record instead of sleeping: it is discarded, and its client waits alone."""
+
+    def __init__(
+        self, call: Call, handler: Callable[[Call], object], commands: list[list[bytes]] | None = None
+    ) -> None:
         super().__init__(call, handler, True)
+        self._commands = commands
+        self._waiting: AwaitsDisk | None = None
+        self._commands_before = call.session.commands
         assert self.jobs.writer is None, "requests wait for the job that writes"
         call.databases.save_sizes()  # those that earlier requests have changed
         self._now_ms = call.view.now_ms
         self._before = call.session.save()
         self._dirty: dict[Database, None] | None = None
         self._left_at = 0
+
+    def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
+        # After a whole slice of work, repeating it for each further record would hold up others for too long.
+        self._give_way(AwaitsDisk([] if self.slices else wanted))
+        super().wait_for(state, wanted)
+
+    def prepare(self, step: Callable[[View], bool]) -> None:
+        waiting = AwaitsDisk([])
+        waiting.preparation = step
+        self._give_way(waiting)
+
+    def note_draw(self) -> None:
+        self._commands = None
+
+    def _give_way(self, waiting: AwaitsDisk) -> None:
+        """Raise Aborted, unless the job cannot begin again."""
+        commands = self._commands
+        if commands is None or self.fault is not None or self._keys_of(commands) is None:
+            self._commands = None
+            return
+        reached("a job that writes gives way")
+        waiting.commands, self._waiting = commands, waiting
+        self.abort(_GIVES_WAY)
+        raise Aborted
+
+    def _keys_of(self, commands: list[list[bytes]]) -> list[bytes] | None:
+        """Return None if one of the commands may change anything but its keys."""
+        keys: list[bytes] = []
+        for argv in commands:
+            route = self.state.routes.get(argv)
+            if route is None or not route.uses_only_data or not (named := route.command.keys_of(argv)):
+                return None
+            keys += named
+        return keys
+
+    def outcome(self) -> object:
+        return self._waiting if self.fault is _GIVES_WAY else super().outcome()
+
+    def shed(self) -> str:
+        if self.expected_bytes >= self.grown_bytes:  # as in Valkey, a client with a large reply is evicted
+            return super().shed()
+        self.abort(KvError(Fault.OVERLOAD, _TOO_LARGE_FOR_MEMORY))
+        return "a request was aborted"
 
     def enter(self) -> None:
         super().enter()
@@ -248,7 +312,9 @@ class WriteJob(RequestJob):
             state.view.dependency = dependency
             self._left_at = state.stopwatch_ns()
             return
-        if self.fault is not None:
+        if self.fault is _GIVES_WAY:
+            self._undo_commands()
+        elif self.fault is not None:
             self.discard()
         while state.deferred:
             state.deferred.popleft()()
@@ -260,6 +326,22 @@ class WriteJob(RequestJob):
             self.state.users.reload()
         except NotServing as damage:
             self.abort(damage)
+
+    def _undo_commands(self) -> None:
+        """Like `discard`, but without reading everything again, because this may happen for each request."""
+        databases, session, commands = self.state.databases, self.call.session, self._commands or []
+        keys = (self._keys_of(commands) or []) if databases.indexing.prefixes else []
+        if any(db.may_be_indexed(key, 0) for db in databases.numbered if db.indexed_prefixes for key in keys):
+            self.discard()
+        else:
+            try:
+                databases.reload_sizes()
+            except NotServing:
+                self.discard()
+        session.commands = self._commands_before  # the count tells the waits of one request from those of the next
+        if self.argv[0].lower() == b"exec":
+            session.open_queue(commands)
+            session.update_mode()
 
     def discard(self) -> None:
         self.state.deferred.clear()

@@ -16,6 +16,7 @@ from elastickv.redis_api.execution.blocking import BlockedClient, Blocking, Clie
 from elastickv.redis_api.execution.dispatch import failure, finish
 from elastickv.redis_api.execution.footprint import FETCHED_KEY_BYTES
 from elastickv.redis_api.execution.jobs import Suspended
+from elastickv.redis_api.execution.rehearsals import get_ready
 from elastickv.redis_api.execution.session import AsyncReply, AwaitsDisk, AwaitsWork, Block, Session, Unfinished
 from elastickv.thresholds import THRESHOLDS
 
@@ -69,6 +70,9 @@ class Requester(Client):
             waits = self._waits = DiskWaits(view, has_job=True)
             self._commands_before = session.commands
         session.call.argv, session.blocked_bytes = waiting.original, FETCHED_KEY_BYTES * len(waiting.wanted)
+        if waiting.commands and (waits.is_exhausted or not waiting.wanted):
+            self.task = asyncio.get_running_loop().create_task(self._rehearse(waiting))
+            return
         waits.wanted, waiting.wanted = waiting.wanted, []
         waits.start(partial(self._fetched, waiting, waits))
         self.state.budget.note(session.blocked_bytes)
@@ -81,6 +85,21 @@ class Requester(Client):
             session.call.too_long = waiting.original
         session.blocked = None
         self._drop_fetch()
+        self.continue_after_disk(waiting.original)
+
+    async def _rehearse(self, waiting: AwaitsDisk) -> None:
+        session = self.session
+        refusal = await get_ready(session.call, waiting) if session.blocked is waiting else None
+        if session.blocked is not waiting:
+            return
+        session.blocked_bytes = 0
+        if refusal is not None:
+            self._resume(waiting, refusal)
+            return
+        session.call.rehearsed = waiting.original
+        if self.state.view.cold.is_active:
+            session.call.too_long = waiting.original
+        session.blocked = self.task = None
         self.continue_after_disk(waiting.original)
 
     def _drop_fetch(self) -> None:
@@ -113,7 +132,7 @@ class Requester(Client):
             if isinstance(outcome, Block):
                 self._block_after_job(unfinished, outcome)
                 return
-            if isinstance(outcome, AwaitsWork):
+            if isinstance(outcome, (AwaitsWork, AwaitsDisk)):
                 outcome.route, outcome.original, outcome.spent_ns = unfinished.route, argv, unfinished.spent_ns
                 self.wait(outcome)
                 return

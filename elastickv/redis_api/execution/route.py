@@ -56,6 +56,7 @@ class Route(CommandStats):
         "skip_slow_log",
         "stores_arguments",
         "subroutes",
+        "uses_only_data",
         "uses_session",
         "while_subscribed",
         "write",
@@ -108,6 +109,10 @@ class Route(CommandStats):
         self.attempt = _attempt(command.flags)
         self.job = self.runs_script or (self.write and not self.flag_bits & _NO_JOB)
         self.plain = not (command.subcommands or self.job or self.irreversible or self.flag_bits & _NOT_PLAIN)
+        self.uses_only_data = (self.write or self.readonly) and not (
+            self.runs_script or self.searches or self.uses_session or self.local or command.group == "search"
+        )
+        """With keys, the command reads and changes nothing but these, so it can be rehearsed (`rehearsals`)."""
         self.subroutes: dict[bytes, Route] = {}
         for name, sub in command.subcommands.items():
             self.subroutes[name.encode()] = self.subroutes[name.upper().encode()] = Route(sub)

@@ -54,6 +54,7 @@ class Call:
         "interrupted",
         "is_confirmed",
         "protocol",
+        "rehearsed",
         "resumed",
         "script_time_us",
         "session",
@@ -75,6 +76,8 @@ class Call:
         """Set when a blocking command is run again: what it returned the last time."""
         self.too_long: list[bytes] | None = None
         """The command that was interrupted last, so that it is not attempted again."""
+        self.rehearsed: list[bytes] | None = None
+        """The command whose records have been fetched, so that its job does not give way again."""
         self.interrupted: AwaitsDisk | None = None
         """What the command waits for that the hot loop has just given up at a cold record."""
         self.is_confirmed = False
@@ -250,10 +253,15 @@ class AwaitsWork(Unfinished):
 class AwaitsDisk(Unfinished):
     """The command has changed nothing, and is executed again when these records are in the page cache."""
 
-    __slots__ = ("wanted",)
+    __slots__ = ("commands", "preparation", "wanted")
 
     def __init__(self, wanted: list[bytes | Span]) -> None:
         self.wanted = wanted
+        """Empty if the command is to be rehearsed at once."""
+        self.commands: list[list[bytes]] = []
+        """If a job that writes has given way: its commands, which can be rehearsed (`rehearsals`)."""
+        self.preparation: Callable[[View], bool] | None = None
+        """See `Reader.prepare`."""
 
 
 Settings = tuple[Database, int, bytes, bool, bytes, bytes, bytes, bool, bool]

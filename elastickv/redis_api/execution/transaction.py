@@ -56,8 +56,12 @@ class PartialReplies:
 
 
 def run_queue(call: Call, queue: list[Words], watched: Watches | None) -> object:
-    """Return the reply, `PartialReplies` or `Suspended`. The reply is nil if one of the watched keys has expired."""
-    return run_job(call, lambda call: _run_all(call, queue, watched), True) if queue or watched else _joined([])
+    """Return the reply, `PartialReplies`, `Suspended` or `AwaitsDisk`. It is nil if a watched key has expired."""
+    if not (queue or watched):
+        return _joined([])
+    # Its watches have ended by now, and MONITOR would show its commands again.
+    may_begin_again = watched is None and not call.state.monitors
+    return run_job(call, lambda call: _run_all(call, queue, watched), True, queue if may_begin_again else None)
 
 
 def _run_all(call: Call, queue: list[Words], watched: Watches | None) -> object:

@@ -2,16 +2,18 @@
 
 Each deadline has an index entry (`keyspace.expiry_key`), so expired keys are found without reading other records.
 FLUSHDB leaves the records of the old generation in the store, and deleting a split collection leaves its elements.
-Each time, one marker record says what is to be removed, and `purge` removes it in steps.
+Each time, one marker record says what is to be removed, and `purge` removes it in steps. The same holds for a large
+range of a collection (`removals`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from itertools import chain, islice
 from typing import Final
 
-from elastickv.kv.background.steps import Step
+from elastickv.kv.background.steps import Step, attempt, is_cut_short
 from elastickv.kv.keyspace import (
     ELEMENT,
     EXPIRY,
@@ -30,6 +32,7 @@ from elastickv.kv.keyspace import (
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import elements, incarnations_of
 from elastickv.redis_api.values.records import FIELD_DEADLINES, HAS_DEADLINE, summary_of
+from elastickv.redis_api.values.removals import PURGERS, REMOVAL_PREFIX, Removal
 from elastickv.thresholds import THRESHOLDS
 
 INDEXED_AT: Final = len(EXPIRY) + 8
@@ -70,6 +73,13 @@ def due_entries(view: View, index: bytes, start: bytes, end: bytes, limit: int) 
     if step.is_cut_short:
         return due, due[-1] + b"\0" if due else start
     return due, last
+
+
+def _purge_part(removal: Removal, limit: int, view: View) -> int:
+    if view.get(DROP_PREFIX + removal.incarnation) is None:
+        return PURGERS[removal.type](view, removal, limit)
+    view.delete(removal.marker)  # some of the records that it needs may be gone
+    return 0
 
 
 class Clearing:
@@ -132,6 +142,11 @@ class Clearing:
         self.refilled_by = self.refilled_by or (ELEMENT,)
         self._view.put(DROP_PREFIX + incarnation, b"")
 
+    def add_removal(self, marker: bytes, progress: bytes) -> None:
+        self.purgeable = True
+        self.refilled_by = self.refilled_by or (ELEMENT,)
+        self._view.put(marker, progress)
+
     def release(self, old: bytes, new: bytes | None = None) -> None:
         """Drop the elements of a record that is removed, unless the record that replaces it refers to them."""
         for incarnation in incarnations_of(old):
@@ -166,13 +181,24 @@ class Clearing:
         for purge_key, _ in step.scan(PURGE_PREFIX, prefix_end(PURGE_PREFIX)):
             return max(self._purge_generation(purge_key, limit), 1)
         removed = 0 if step.is_cut_short else self._purge_elements(step, limit)
-        self.purgeable = removed > 0 or step.is_cut_short
+        if removed < limit and not (step.is_cut_short or is_cut_short(self._view)):
+            removed += self._purge_removal(step, limit - removed)
+        self.purgeable = removed > 0 or step.is_cut_short or is_cut_short(self._view)
         return removed
 
     def waiting_for_purge(self, most: int) -> int:
-        """Number of large collections and flushed databases that wait for the purge; counting stops at `most`."""
-        waiting = (self._view.scan(prefix, prefix_end(prefix)) for prefix in (DROP_PREFIX, PURGE_PREFIX))
+        """Count the large collections, ranges and flushed databases that wait for the purge, up to `most`."""
+        waiting = (
+            self._view.scan(prefix, prefix_end(prefix)) for prefix in (DROP_PREFIX, PURGE_PREFIX, REMOVAL_PREFIX)
+        )
         return sum(1 for _ in islice(chain.from_iterable(waiting), most))
+
+    def _purge_removal(self, step: Step, limit: int) -> int:
+        for marker, progress in step.scan(REMOVAL_PREFIX, prefix_end(REMOVAL_PREFIX)):
+            removed = attempt(self._view, partial(_purge_part, Removal(marker, progress), limit))
+            self.purged += removed is not None and self._view.forming.puts.get(marker, b"") is None
+            return max(removed or 0, 1)
+        return 0
 
     def _purge_generation(self, purge_key: bytes, limit: int) -> int:
         prefix = redis_prefix(read_u32(purge_key, len(PURGE_PREFIX)))

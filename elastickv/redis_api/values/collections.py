@@ -117,14 +117,20 @@ def incarnations_of(raw: bytes) -> list[bytes]:
     return [incarnation, raw[at : at + 8]]
 
 
-def copy_elements(view: View, record: Record, new_incarnation: Callable[[], bytes]) -> bytes:
+def copy_elements(
+    view: View,
+    record: Record,
+    new_incarnation: Callable[[], bytes],
+    keeps: Callable[[bytes, bytes], bool] | None = None,
+) -> bytes:
     """Copy the elements of a split collection. Returns the payload of the record that refers to the copies."""
     payload = record.payload
     for at, incarnation in zip((1, SECOND_INCARNATION_AT), incarnations_of(record.raw), strict=False):
         copy = new_incarnation()
         source, target = elements(incarnation), elements(copy)
         for physical, value in view.scan(source, prefix_end(source)):
-            view.put(target + physical[_PREFIX_LENGTH:], value)
+            if keeps is None or keeps(physical, value):
+                view.put(target + physical[_PREFIX_LENGTH:], value)
         payload = payload[:at] + copy + payload[at + len(copy) :]
     return payload
 

@@ -446,14 +446,15 @@ class Database:
         record = self._converted(record)
         self.store(key, record.type, record.view, record.deadline, flags=record.raw[0] & _KEPT_FLAGS)
 
-    def copy_record(self, key: bytes, record: Record) -> None:
-        """Store a copy of another key's record under `key`. The elements of a split collection are copied, too."""
+    def copy_record(self, key: bytes, record: Record, keeps: Callable[[bytes, bytes], bool] | None = None) -> None:
+        """Store a copy of another key's record under `key`. The elements of a split collection are copied, too,
+        or those for whose key and value `keeps` returns True."""
         if incarnation_of(record.raw) is None:
             self.store_record(key, record)
             return
         chunks = self._chunks_in(record.raw)
         if chunks is None:
-            payload = copy_elements(self.view, record, self.databases.new_incarnation)
+            payload = copy_elements(self.view, record, self.databases.new_incarnation, keeps)
         else:
             copy = self.new_chunks(b"")
             copy.copy_from(chunks)
@@ -749,6 +750,12 @@ class Databases:
             seed = u64(self.rng.getrandbits(64))
             self.view.put(_SEED_KEY, seed)
         self._use(seed or u64(0), self.view.get(_CATALOG_KEY))
+
+    def reload_sizes(self) -> None:
+        """Read the counts again that have changed since `save_sizes`, because their writes were undone."""
+        for database in self.dirty:
+            database.use_generation(database.generation)
+        self.dirty.clear()
 
     def touch(self, name: bytes) -> None:
         """Call back the watchers of a changed key. During a job, the callbacks wait for `end_job`."""

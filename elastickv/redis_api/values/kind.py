@@ -27,6 +27,7 @@ RECORD_OVERHEAD: Final = 96
 """The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
 _LEAST_MEMBER_BYTES: Final = 16
 """Each member of a large set, hash or sorted set is a record, which takes more than this."""
+_LEAST_LOGGED_MEMBER_BYTES: Final = 21
 _TYPICAL_ELEMENTS: Final = 8
 _MAX_FRAME_BYTES: Final = 16
 """The maximum size of the type, the count and the footer of a DUMP payload together."""
@@ -81,6 +82,12 @@ class Kind:
     @abstractmethod
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
         """Store a value from `restore`, whatever the key held before."""
+
+    def copy(self, target: Database, key: bytes, record: Record) -> None:
+        """COPY. The record may be one of another database."""
+        if self.members_infix is not None and incarnation_of(record.raw) is not None:
+            target.view.check_size(read_split(record.payload)[1] * _LEAST_LOGGED_MEMBER_BYTES)
+        target.copy_record(key, record)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         """The bytes of the elements of a split record for MEMORY USAGE, estimated from `samples` (0: from all)."""

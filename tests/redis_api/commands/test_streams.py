@@ -187,6 +187,8 @@ def test_huge_pending_lists_are_never_rewritten(redis: DirectClient) -> None:
     assert written == [4, 7], "two indexes, the group, the consumers, and for a new one its name"
     assert redis.run("XPENDING", "s", "g") == [1999, b"1-0", b"2000-0", [[b"a", b"1998"], [b"b", b"1"]]]
     assert redis.run("XGROUP", "DELCONSUMER", "s", "g", "a") == 1998
+    while redis.store.run(lambda _: redis.databases.purge(1000)):
+        pass
     assert records(redis).count(b"p") == records(redis).count(b"q") == 1
 
 

@@ -11,7 +11,8 @@ Under the prefix of the list:   r -> next page:4, then for each page  id:4 eleme
 
 from __future__ import annotations
 
-from itertools import chain
+from bisect import bisect_right
+from itertools import accumulate, chain
 from struct import Struct
 from typing import Final
 
@@ -21,6 +22,7 @@ from elastickv.kv.views.view import View
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.thresholds import THRESHOLDS, Thresholds
 
+CHUNK: Final = b"c"
 _ROOT: Final = b"r"
 _PAGE: Final = b"p"
 _ROOT_ENTRY: Final = Struct(">IQ")
@@ -33,11 +35,19 @@ Chunk = tuple[int, int]
 """(ID, number of elements)."""
 
 
+def page_key(prefix: bytes, page: int) -> bytes:
+    return prefix + _PAGE + u32(page)
+
+
+def chunks_of_page(stored: bytes) -> tuple[Chunk, ...]:
+    return tuple(_PAGE_ENTRY.iter_unpack(stored))
+
+
 class Directory:
     """The directory of one list. Pages are read when they are needed, and written by `save`."""
 
-    def __init__(self, view: View, prefix: bytes, cache: DecodedCache, *, empty: bool) -> None:
-        """`empty`: the list has no chunks between its ends, so there is nothing to read."""
+    def __init__(self, view: View, prefix: bytes, cache: DecodedCache, *, empty: bool, first_page: int = 0) -> None:
+        """`empty`: the list has no chunks between its ends, so nothing is read, and IDs begin at `first_page`."""
         self._view = view
         self._cache = cache
         self._prefix = prefix
@@ -51,7 +61,7 @@ class Directory:
         """The IDs of all pages in order."""
         self.totals: list[int] = []
         """The number of elements in each page, in the same order."""
-        self._next = 0
+        self._next = first_page
         if not empty:
             root = view.get(prefix + _ROOT)
             assert root is not None, "a list with more than two chunks has a directory"
@@ -65,12 +75,12 @@ class Directory:
         page = self.order[page_index]
         chunks = self._pages.get(page)
         if chunks is None:
-            key = self._prefix + _PAGE + u32(page)
+            key = page_key(self._prefix, page)
             stored = self._view.get(key)
             assert stored is not None, "every page in the root exists"
             known: tuple[Chunk, ...] | None = self._cache.known(key, stored)
             if known is None:
-                known = tuple(_PAGE_ENTRY.iter_unpack(stored))
+                known = chunks_of_page(stored)
                 self._cache.put(key, stored, known, _DECODED * len(stored))
             chunks = self._pages[page] = list(known)
         return chunks
@@ -123,6 +133,18 @@ class Directory:
         self.replace(page_index, len(page) - 1, [])
         return chunk
 
+    def pages_within(self, elements: int, *, left: bool) -> int:
+        """How many pages at this end have at most this many elements together."""
+        return bisect_right(list(accumulate(self.totals if left else reversed(self.totals))), elements)
+
+    def cut_off(self, pages: int, *, left: bool) -> tuple[list[int], int]:
+        """Take unchanged pages out of the root, and leave their records. Returns their IDs and number of elements."""
+        start = 0 if left else len(self.order) - pages
+        taken, elements = self.order[start : start + pages], sum(self.totals[start : start + pages])
+        del self.order[start : start + pages], self.totals[start : start + pages]
+        self._root_changed = True
+        return taken, elements
+
     def _insert_page(self, page_index: int, chunks: list[Chunk]) -> None:
         page = self._next
         self._next += 1
@@ -154,10 +176,10 @@ class Directory:
             return
         view, prefix = self._view, self._prefix
         for page in self._gone:
-            view.delete(prefix + _PAGE + u32(page))
+            view.delete(page_key(prefix, page))
         for page in self._changed:
             chunks = self._pages[page]
-            view.put(prefix + _PAGE + u32(page), _PAGES_ENTRIES[len(chunks)].pack(*chain.from_iterable(chunks)))
+            view.put(page_key(prefix, page), _PAGES_ENTRIES[len(chunks)].pack(*chain.from_iterable(chunks)))
         if self.order:
             entries = map(_ROOT_ENTRY.pack, self.order, self.totals)
             view.put(prefix + _ROOT, u32(self._next) + b"".join(entries))

@@ -13,7 +13,8 @@ from elastickv.kv.keyspace import u64
 from elastickv.redis_api.values.collections import INLINE, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list import chunks
-from elastickv.redis_api.values.list.lists import CHUNK, INLINE_HEAD, LAYOUT
+from elastickv.redis_api.values.list.directory import CHUNK
+from elastickv.redis_api.values.list.lists import INLINE_HEAD, LAYOUT
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.thresholds import THRESHOLDS
 

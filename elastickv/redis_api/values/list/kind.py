@@ -12,6 +12,7 @@ from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kind import Kind, measure_memory
 from elastickv.redis_api.values.list.lists import List, store_list
+from elastickv.redis_api.values.list.removed_pages import first_free_page
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 
@@ -47,6 +48,13 @@ class ListKind(Kind):
 
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
         store_list(db, key, value, deadline)
+
+    def copy(self, target: Database, key: bytes, record: Record) -> None:
+        incarnation = incarnation_of(record.raw)
+        if incarnation is not None and first_free_page(target.view, incarnation):
+            store_list(target, key, iter(List(target, b"", record)), record.deadline)
+        else:
+            super().copy(target, key, record)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         return measure_memory(db, record)  # there are few records, each with many elements

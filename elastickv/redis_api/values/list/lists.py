@@ -18,14 +18,15 @@ from elastickv.kv.keyspace import u64
 from elastickv.redis_api.values.collections import INLINE, SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list import chunks
-from elastickv.redis_api.values.list.directory import Directory
+from elastickv.redis_api.values.list.directory import CHUNK, Directory
+from elastickv.redis_api.values.list.removed_pages import first_free_page, leave_to_purge
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.removals import is_left_to_purge
 from elastickv.thresholds import THRESHOLDS
 
 LAYOUT: Final = Struct(f">{SPLIT_FIELDS}QQHQH")
 """The payload of a split list."""
 INLINE_HEAD: Final = bytes((INLINE,))
-CHUNK: Final = b"c"
 
 _SAMPLE_SHARE: Final = 8
 """The distance between two sampled chunks is this fraction of those before them, so a million need about 100 reads."""
@@ -155,8 +156,11 @@ class List:
     def _middle(self) -> Directory:
         directory = self._directory
         if directory is None:
+            view, empty = self.db.view, not self._had_middle
+            was_split = self.record is not None and self.record.raw[self.record.start] == SPLIT
+            first_page = first_free_page(view, self._incarnation) if empty and was_split else 0
             self._split()
-            directory = Directory(self.db.view, self._prefix, self.db.databases.decoded, empty=not self._had_middle)
+            directory = Directory(view, self._prefix, self.db.databases.decoded, empty=empty, first_page=first_page)
             self._directory = directory
         return directory
 
@@ -279,8 +283,29 @@ class List:
 
     def trim(self, start: int, end: int) -> None:
         """Remove all elements except those from `start` to `end`, which is excluded."""
-        self._cut(self.count - end, left=False)
+        if start >= end:
+            self.count = 0  # `save` deletes the key
+            return
+        after = self.count - end
+        self.db.view.before_change((start + after) // THRESHOLDS.chunk_elements)
+        after -= self._cut_pages(after - self._tail_count, left=False)
+        start -= self._cut_pages(start - self._head_count, left=True)
+        self._cut(after, left=False)
         self._cut(start, left=True)
+
+    def _cut_pages(self, most: int, *, left: bool) -> int:
+        """If the outer `most` elements of the middle fill many pages, leave those to the purge. Returns the number of
+        their elements. The list must not have been changed otherwise."""
+        if most <= 0 or not self._has_middle_chunks():
+            return 0
+        directory = self._middle()
+        pages = directory.pages_within(most, left=left)
+        if not is_left_to_purge(self.db.view, pages * THRESHOLDS.page_chunks):
+            return 0
+        taken, removed = directory.cut_off(pages, left=left)
+        leave_to_purge(self.db.databases, self._incarnation, taken)
+        self.count -= removed
+        return removed
 
     def _cut(self, count: int, *, left: bool) -> None:
         """Remove `count` elements from one end, without reading chunks that are removed completely.

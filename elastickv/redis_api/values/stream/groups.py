@@ -16,23 +16,33 @@ is pending, so scans begin there and skip deleted records. Long names are shorte
 Format 2 has added the fields in brackets and the records `t`. An entry that XNACK has released belongs to the consumer
 number 0, which has no record. Only XREADGROUP CLAIM needs the order of delivery, so a group has the records `t` from
 its first CLAIM on. The highest bit of a group's number says whether it has the further fields, and the next bit
-whether it reports its acknowledgements to `backlog`.
+whether it reports its acknowledgements to `backlog`. Format 7 has added a third bit: pending entries of deleted
+consumers may wait for the purge (`pending_records`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
 from struct import Struct
 from typing import Final
 
 from elastickv._moved import add_former_names
 from elastickv.formats import Since
-from elastickv.kv.keyspace import prefix_end, u32
-from elastickv.redis_api.codecs.arguments import INT64_MAX
+from elastickv.kv.keyspace import prefix_end, read_u32, u32
 from elastickv.redis_api.values.collections import folded
+from elastickv.redis_api.values.removals import is_left_to_purge
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.backlog import Backlog
+from elastickv.redis_api.values.stream.pending_records import (
+    ORDERED,
+    PENDING,
+    PendingEntry,
+    leave_to_purge,
+    read_pending,
+)
 from elastickv.redis_api.values.stream.streams import Stream
+from elastickv.thresholds import THRESHOLDS
 
 UNKNOWN: Final = -1
 """The value of `entries_read` when it cannot be determined."""
@@ -41,39 +51,10 @@ NEVER: Final = -1
 _LONG_NAME: Final = 384
 _GROUP: Final = Struct(">I16sqQ16sI")
 _CONSUMER: Final = Struct(">IQqQ")
-_PENDING: Final = Struct(">IQQ")
-_ORDERED: Final = Struct(">IQQQ")
 _FURTHER: Final = Struct(">Q16s16s")
 _HAS_FURTHER: Final = 1 << 31
 _REPORTS: Final = 1 << 30
-
-
-class PendingEntry:
-    """An entry that was delivered but not acknowledged."""
-
-    __slots__ = ("consumer", "count", "delivered_ms", "id", "place")
-
-    def __init__(self, id: int, consumer: int, delivered_ms: int, count: int, order: int = 0) -> None:
-        self.id = id
-        self.consumer = consumer
-        """The number of the consumer that owns the entry; 0 if XNACK has released the entry."""
-        self.delivered_ms = delivered_ms
-        self.count = count
-        """The number of deliveries."""
-        self.place = (delivered_ms + 1 << 64 if consumer else 0) | order
-        """The entry's sort key in the order of delivery, as it is stored. Released entries come first."""
-
-    def is_idle(self, now_ms: int, at_least_ms: int) -> bool:
-        return not at_least_ms or not self.consumer or now_ms - self.delivered_ms >= at_least_ms
-
-    def count_delivery(self) -> None:
-        """Increment the delivery count, unless it is at the maximum, which XNACK FATAL sets."""
-        self.count = min(self.count + 1, INT64_MAX)
-
-
-def _pending(id: int, raw: bytes) -> PendingEntry:
-    fields = (_PENDING if len(raw) == _PENDING.size else _ORDERED).unpack(raw)
-    return PendingEntry(id, fields[0], fields[1], fields[2], fields[3] if len(fields) > 3 else 0)
+_HAS_ORPHANS: Final = 1 << 29
 
 
 class Consumer:
@@ -94,6 +75,7 @@ class Group:
 
     __slots__ = (
         "_consumers",
+        "_has_orphans",
         "_indexed",
         "_next_consumer",
         "_number",
@@ -127,7 +109,9 @@ class Group:
         """A lower bound for the places of the records `t`, at which scans begin."""
         self.reports = bool(self._number & _REPORTS)
         """Whether the stream may have a `Backlog`."""
-        self._number &= ~_REPORTS
+        self._has_orphans = bool(self._number & _HAS_ORPHANS)
+        """Whether there may be records of pending entries whose consumer is deleted."""
+        self._number &= ~(_REPORTS | _HAS_ORPHANS)
         if self._number & _HAS_FURTHER:
             self._number ^= _HAS_FURTHER
             self.no_owner.pending, indexed, oldest = _FURTHER.unpack_from(raw, _GROUP.size)
@@ -137,6 +121,8 @@ class Group:
         if not self.pending:
             self.floor = self.last
         number, further = self._number | (_REPORTS if self.reports else 0), b""
+        if self._has_orphans:
+            number |= _HAS_ORPHANS
         if self.no_owner.pending or self._indexed:
             number |= _HAS_FURTHER
             further = _FURTHER.pack(self.no_owner.pending, self._indexed.to_bytes(16), self._oldest.to_bytes(16))
@@ -211,11 +197,22 @@ class Group:
         return sorted(found, key=lambda consumer: consumer.name)
 
     def delete_consumer(self, consumer: Consumer) -> None:
-        for id in list(self.pending_ids(consumer, 0, ids.LAST)):
-            if self._indexed and (pending := self.find(id)) is not None:
-                self._unplace(pending)
-            self._delete_pending(id)
-            self._view.delete(self._owned_key(consumer.number, id))
+        stream = self._stream
+        if consumer.pending == self.pending > THRESHOLDS.deleted_singly:
+            self._delete_all_pending()
+        elif is_left_to_purge(self._view, consumer.pending):
+            has_places, self._has_orphans = self._indexed > 0, True
+            leave_to_purge(
+                stream.db.databases, stream.incarnation, self._number, consumer.number, has_places=has_places
+            )
+            if self.reports:
+                Backlog(stream).forget()
+        else:
+            for id in list(self.pending_ids(consumer, 0, ids.LAST)):
+                if self._indexed and (pending := self.find(id)) is not None:
+                    self._unplace(pending)
+                self._delete_pending(id)
+                self._view.delete(self._owned_key(consumer.number, id))
         self.pending -= consumer.pending
         self._view.delete(self._consumer_key(consumer.name))
         self._view.delete(self._name_key(consumer.number))
@@ -231,17 +228,25 @@ class Group:
 
     def find(self, id: int) -> PendingEntry | None:
         raw = self._view.get(self._pending_key(id))
-        return None if raw is None else _pending(id, raw)
+        if raw is None:
+            return None
+        pending = read_pending(id, raw)
+        return None if self._has_orphans and self._is_deleted(pending.consumer) else pending
+
+    def _is_deleted(self, consumer: int) -> bool:
+        return consumer > 0 and consumer not in self._consumers and self._view.get(self._name_key(consumer)) is None
 
     def put(self, pending: PendingEntry, *, new: bool = False) -> None:
         """Store the changes to a pending entry, except a change of the consumer (`change_owner`)."""
         view = self._view
         consumer, delivered_ms, count = pending.consumer, pending.delivered_ms, pending.count
         if view.format_version < Since.STREAM_RECORDS:
-            view.put(self._pending_key(pending.id), _PENDING.pack(consumer, delivered_ms, count))
+            view.put(self._pending_key(pending.id), PENDING.pack(consumer, delivered_ms, count))
             return
+        if new and self._has_orphans and self._indexed and (orphan := view.get(self._pending_key(pending.id))):
+            self._unplace(read_pending(pending.id, orphan))
         order = view.timestamp()
-        view.put(self._pending_key(pending.id), _ORDERED.pack(consumer, delivered_ms, count, order))
+        view.put(self._pending_key(pending.id), ORDERED.pack(consumer, delivered_ms, count, order))
         if self._indexed and pending.id <= self._indexed:
             if not new:
                 self._unplace(pending)
@@ -304,8 +309,12 @@ class Group:
         if not self.pending or start > end:
             return
         low, high = self._pending_key(start), self._pending_key(end) + b"\0"
+        deleted = b""  # the consumer of the last orphan, because the next one is likely to have the same
         for key, raw in self._view.scan(low, high, reverse=reverse):
-            yield _pending(ids.id_of(key[-16:]), raw)
+            if self._has_orphans and (raw[:4] == deleted or self._is_deleted(read_u32(raw))):
+                deleted = raw[:4]
+            else:
+                yield read_pending(ids.id_of(key[-16:]), raw)
 
     def pending_ids(self, consumer: Consumer, start: int, end: int) -> Iterator[int]:
         start = max(start, self.floor)
@@ -361,9 +370,9 @@ class Group:
             id = ids.id_of(key[-16:])
             if not found:
                 self._oldest = int.from_bytes(key[-32:-16])
-            if self._stream.has(id):
+            if self._stream.has(id) and (pending := self.find(id)) is not None:
                 found = True
-                yield self.find(id)
+                yield pending
             else:
                 self._view.delete(key)
                 yield None
@@ -372,12 +381,17 @@ class Group:
 
     def destroy(self) -> None:
         """Delete all records of the group. The caller must save the stream."""
-        for mark in (b"k", b"n", b"t"):
+        for mark in (b"k", b"n"):
             self._stream.delete_records(mark + u32(self._number))
-        for mark in (b"p", b"q"):
-            self._stream.delete_records(mark + u32(self._number), self.pending)
+        self._delete_all_pending()
         self._view.delete(_group_key(self._stream, self.name))
         self._stream.groups -= 1
+
+    def _delete_all_pending(self) -> None:
+        self._stream.delete_records(b"t" + u32(self._number))
+        for mark in (b"p", b"q"):
+            self._stream.delete_records(mark + u32(self._number), self.pending)
+        self._has_orphans = False
         if self.reports:
             Backlog(self._stream).forget()
 
@@ -445,6 +459,14 @@ class References:
         be deleted."""
         self._changed.update([group for group in self._groups if group.acknowledge(id)])
         return True
+
+    def trim_unreferenced(self, stream: Stream, most: int | None, min_id: int, option: bytes) -> int:
+        """Begin a large trim with the entries before the first pending one, which need not be looked at one by one."""
+        if stream.count - (most or 0) <= THRESHOLDS.trimmed_singly:
+            return 0
+        oldest = [entry.id for group in self._groups for entry in islice(group.all_pending(0, ids.LAST), 1)]
+        before = min([*oldest, (self.delivered if option == b"ACKED" else ids.LAST) + 1])
+        return stream.trim(most=most, min_id=min_id, before=before)
 
     def trim_acknowledged(self, stream: Stream, most: int | None, min_id: int, limit: int) -> int:
         """`Stream.trim` for ACKED."""

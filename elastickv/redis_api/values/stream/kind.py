@@ -20,7 +20,8 @@ from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.stream import ids, rdb_streams
 from elastickv.redis_api.values.stream.following import REPLICATION_RULES
-from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, PendingEntry, all_groups, new_group
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, all_groups, new_group
+from elastickv.redis_api.values.stream.pending_records import PendingEntry, live_records
 from elastickv.redis_api.values.stream.producers import Producers, message_of
 from elastickv.redis_api.values.stream.streams import Stream
 from elastickv.redis_api.values.stream.values import (
@@ -35,6 +36,8 @@ PENDING_AT_ONCE = 5000
 """Up to this many pending entries of a stream are restored together with its groups."""
 _NODES: Final = "*ss"
 """The layout of the entries, with which all RDB types of streams begin."""
+_LEAST_ENTRY_BYTES: Final = 46
+"""What an entry with an empty field and value takes in a log entry."""
 _PENDING_BYTES: Final = 92 + 2 * RECORD_OVERHEAD
 """The memory of the two records of a pending entry."""
 
@@ -69,6 +72,11 @@ class StreamKind(Kind):
             record = db.lookup(key)
             assert record is not None, "it was just stored"
             db.set_deadline(record, deadline)
+
+    def copy(self, target: Database, key: bytes, record: Record) -> None:
+        stream = Stream(target, b"", record)
+        target.view.check_size(stream.count * _LEAST_ENTRY_BYTES)
+        target.copy_record(key, record, live_records(target.view, stream.incarnation))
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         if samples:

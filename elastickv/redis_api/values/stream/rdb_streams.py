@@ -24,9 +24,10 @@ from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values.rdb_forms import WORDS_BETWEEN_PAUSES, Part, Pause
 from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.entries import size_of_words, words_of
 from elastickv.redis_api.values.stream.groups import NEVER, UNKNOWN, Consumer, Group, all_groups
 from elastickv.redis_api.values.stream.producers import MAX_DURATION, MAX_SIZE, Producers
-from elastickv.redis_api.values.stream.streams import Entry, Stream, size_of_words, words_of
+from elastickv.redis_api.values.stream.streams import Entry, Stream
 from elastickv.redis_api.values.stream.values import (
     ConsumerValue,
     GroupValue,

@@ -12,8 +12,8 @@ here, each entry has the number of the node in which it would be in Redis. The h
 an XADD with MAXLEN reads entries only when it removes some. It also has the first ID, so that scans skip deleted
 entries.
 
-Consumer groups are in `groups`, what XADD IDMP remembers in `producers`, and what trimming with ACKED remembers in
-`backlog`.
+Consumer groups are in `groups`, what XADD IDMP remembers in `producers`, what trimming with ACKED remembers in
+`backlog`, and what a large trim has counted in `tallies`.
 """
 
 from __future__ import annotations
@@ -29,6 +29,9 @@ from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, Encoding
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.entries import ENTRY, packed_entry, size_of_words, words_of
+from elastickv.redis_api.values.stream.tallies import TALLY, note_deletion
+from elastickv.redis_api.values.stream.trimming import AFTER_ALL, Cut
 from elastickv.thresholds import THRESHOLDS
 
 _YOUNG: Final = Struct(f">{SPLIT_FIELDS}QQQQI")
@@ -45,11 +48,6 @@ _YOUNG_LENGTH: Final = 1 + _YOUNG.size
 _OLD_LENGTH: Final = _OLD_RECORD.size
 _TOTAL_LENGTH: Final = 8
 _UNLIMITED: Final = 1 << 61
-ENTRY: Final = b"e"
-"""The byte before the ID in the key of an entry's record."""
-_ENTRY_HEADS: Final = [Struct(f">{2 + count}I").pack for count in range(64)]
-"""For each number of words, the function that packs the header of such an entry."""
-_LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
 
 Entry = tuple[int, list[bytes]]
 """(ID, [field, value, field, …])."""
@@ -211,6 +209,7 @@ class Stream:
     def _remove(self, id: int, stored: bytes) -> None:
         self.db.view.delete(self._key(id))
         self._change_size(-1, -size_of_words(stored))
+        note_deletion(self.db.view, self.prefix, id, size_of_words(stored))
 
     def _key(self, id: int) -> bytes:
         return self.prefix + ENTRY + id.to_bytes(16)
@@ -282,43 +281,62 @@ class Stream:
 
     # trimming
 
-    def trim(self, *, most: int | None = None, min_id: int = 0, approximate: bool = False, limit: int = 0) -> int:
+    def trim(
+        self,
+        *,
+        most: int | None = None,
+        min_id: int = 0,
+        approximate: bool = False,
+        limit: int = 0,
+        before: int = AFTER_ALL,
+    ) -> int:
         """Remove the oldest entries, until at most `most` are left or all IDs are at least `min_id`.
 
-        `approximate` removes only complete nodes, and at most `limit` entries (0: any number). Returns how many entries
-        were removed.
+        `approximate` removes only complete nodes, and at most `limit` entries (0: any number). No entry from the ID
+        `before` on is removed. Returns how many entries were removed.
         """
-        if approximate:
-            return self._trim_nodes(most, min_id, limit)
-        if not self.count or (self.count <= most if most is not None else self.first >= min_id):
+        if not self.count:
             return 0
+        least, oldest = (self._first_node_entries, self._first_node_last) if approximate else (1, self.first)
+        most_entries = min(self.count - (most or 0), limit or self.count) if approximate else self.count - (most or 0)
+        end = min(min_id if most is None else AFTER_ALL, before)
+        if most_entries < least or oldest >= end:
+            return 0
+        cut = Cut(self.db.view, self.incarnation, self.first, most_entries, end)
+        if self._keeps_few(most_entries, end) and cut.measure_from_end(self.count, self.word_bytes or 0):
+            if self.word_bytes is None:
+                self.word_bytes = 0  # so it becomes the size of what stays
+        else:
+            cut.measure_from_start()
+        if approximate:
+            cut.keep_incomplete_node(self.first)
+        self._delete_cut(cut)
+        return cut.entries
+
+    def _keeps_few(self, most_entries: int, end: int) -> bool:
+        """Whether a large trim probably leaves less than it removes. The guess assumes evenly spread IDs."""
+        from_end = self.count * max(0, self.last + 1 - end) // (self.last + 1 - self.first)
+        kept = max(self.count - most_entries, from_end)
+        return self.count - kept > max(kept, THRESHOLDS.trimmed_singly) and kept <= 4 * THRESHOLDS.uncounted_units
+
+    def _delete_cut(self, cut: Cut) -> None:
         view = self.db.view
-        end = self._key(min_id) if most is None else prefix_end(self.prefix + ENTRY)
-        start = last = self._key(self.first)
-        keys = []
-        word_bytes_before = self.word_bytes
-        if most is not None and self.count - most > max(most, THRESHOLDS.trimmed_singly):  # fewer entries stay than go
-            removed = self.count - most
-            newest = view.scan(start, end, reverse=True)
-            self.count, self.word_bytes = most, sum(size_of_words(stored) for _, stored in islice(newest, most))
-            last = next(newest)[0]
-        else:
-            removed = 0
-            for last, stored in islice(view.scan(start, end), self.count - (most or 0)):
-                self._change_size(-1, -size_of_words(stored))
-                removed += 1
-                if removed <= THRESHOLDS.trimmed_singly:
-                    keys.append(last)
-        if removed > THRESHOLDS.trimmed_singly:
-            word_bytes = 0 if word_bytes_before is None else word_bytes_before - (self.word_bytes or 0)
-            key, stored = next(view.scan(start, end))  # all entries probably have as many fields as this one
-            size_bytes = word_bytes + removed * (len(key) + len(stored) - size_of_words(stored))
-            view.delete_range(start, last + b"\0", size_bytes)
-        else:
-            for key in keys:
+        if cut.entries <= len(cut.keys):
+            for key in cut.keys[: cut.entries]:
                 view.delete(key)
-        self._find_first_node(ids.id_of(last[-16:]) + 1)
-        return removed
+        else:
+            start, end = cut.key_of(self.first), cut.key_of(cut.next)
+            key, stored = next(view.scan(start, end))  # all entries probably have as many fields as this one
+            frame_bytes = len(key) + len(stored) - size_of_words(stored)
+            view.delete_range(start, end, max(cut.word_bytes, 0) + cut.entries * frame_bytes)
+        if cut.used_tallies:
+            self.forget_tallies()
+        self._change_size(-cut.entries, -cut.word_bytes)
+        self._find_first_node(cut.next)
+
+    def forget_tallies(self) -> None:
+        if self.db.view.get(self.prefix + TALLY) is not None:
+            self.delete_records(TALLY)
 
     def trim_if(
         self,
@@ -366,20 +384,6 @@ class Stream:
             count += 1
         return count
 
-    def _trim_nodes(self, most: int | None, min_id: int, limit: int) -> int:
-        removed = 0
-        while self.count:
-            node_entries = self._first_node_entries
-            stays = self.count - node_entries < most if most is not None else self._first_node_last >= min_id
-            if stays or (limit and removed + node_entries > limit):
-                break
-            last = self._first_node_last
-            for id, stored in self.stored(0, last):
-                self._remove(id, stored)
-            removed += node_entries
-            self._find_first_node(last + 1)
-        return removed
-
     def size_of_entries(self) -> int | None:
         """The bytes of the entries' records, if all have as many fields as the first one. None if it is not known."""
         if self.word_bytes is None:
@@ -416,32 +420,6 @@ class Stream:
             if id == self.first:
                 return self.added - self.count + 1
         return -1
-
-
-def packed_entry(node: int, words: Sequence[bytes]) -> bytes:
-    count = len(words)
-    head = [node, count]
-    for word in words:
-        head.append(len(word))
-    pack = _ENTRY_HEADS[count] if count < len(_ENTRY_HEADS) else Struct(f">{2 + count}I").pack
-    return pack(*head) + b"".join(words)
-
-
-def words_of(stored: bytes) -> list[bytes]:
-    count = int.from_bytes(stored[4:8])
-    lengths = (_LENGTHS[count] if count < len(_LENGTHS) else Struct(f">{count}I")).unpack_from(stored, 8)
-    at = 8 + 4 * count
-    words = []
-    for length in lengths:
-        words.append(stored[at : at + length])
-        at += length
-    return words
-
-
-def size_of_words(stored: bytes) -> int:
-    # Compiled, this is several times as fast as `int.from_bytes`.
-    count = ((stored[4] * 256 + stored[5]) * 256 + stored[6]) * 256 + stored[7]
-    return len(stored) - 8 - 4 * count
 
 
 def is_full(limits: EncodingLimits, entries: int, node_bytes: int) -> bool:

@@ -211,12 +211,22 @@ class CountedTree:
             entries = self.slice(start, stop)
             self.change([], entries)
             return entries
+        return self._cut(start, stop, None)
+
+    def cut_off(self, start: int, stop: int) -> tuple[list[bytes], list[Node]]:
+        """Like `cut`, but a node that is completely in the range is neither read nor deleted. Returns the entries of
+        the other leaves, and these nodes. The records of such a leaf lack its `toggled` entries."""
+        self._store.write(self._root)
+        nodes: list[Node] = []
+        return self._cut(start, stop, nodes), nodes
+
+    def _cut(self, start: int, stop: int, cut_off: list[Node] | None) -> list[bytes]:
         removed: list[bytes] = []
         root = self._root
         if isinstance(root, Leaf):
             self._cut_leaf(root, start, stop, removed)
             return removed
-        if self._cut_inner(root, start, stop, removed):
+        if self._cut_inner(root, start, stop, removed, cut_off):
             self._root = self._store.new_leaf([])
             return removed
         self._lower_root()
@@ -395,7 +405,7 @@ class CountedTree:
         leaf.size_bytes -= sum(map(len, gone))
         leaf.rewritten = True
 
-    def _cut_inner(self, node: Inner, start: int, stop: int, removed: list[bytes]) -> bool:
+    def _cut_inner(self, node: Inner, start: int, stop: int, removed: list[bytes], cut_off: list[Node] | None) -> bool:
         """Remove a range below `node`. Returns whether the node became empty and was deleted."""
         if not node.children:
             self._store.load_inner(node)
@@ -406,14 +416,17 @@ class CountedTree:
             count = node.counts[at]
             low, high = max(start - before, 0), min(stop - before, count)
             child = node.children[at]
-            if isinstance(child, Leaf):
+            if cut_off is not None and high - low == count:
+                cut_off.append(child)
+                empty.append(at)
+            elif isinstance(child, Leaf):
                 if high - low == count:
                     removed += self._store.entries(child)
                     self._store.free(child)
                     empty.append(at)
                 else:
                     self._cut_leaf(child, low, high, removed)
-            elif self._cut_inner(child, low, high, removed):
+            elif self._cut_inner(child, low, high, removed, cut_off):
                 empty.append(at)
             node.counts[at] = count - (high - low)
             before += count

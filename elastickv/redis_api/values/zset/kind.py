@@ -20,8 +20,9 @@ from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, estimate_memo
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
+from elastickv.redis_api.values.zset.removed_ranges import MEMBERS_INFIX
 from elastickv.redis_api.values.zset.score_keys import member_of, score_key, score_of
-from elastickv.redis_api.values.zset.sorted_sets import ENCODINGS, MEMBERS_INFIX, opened, store
+from elastickv.redis_api.values.zset.sorted_sets import ENCODINGS, SplitSet, opened, store
 
 _DOUBLE: Final = Struct("<d")
 _SLICE: Final = 32
@@ -43,6 +44,13 @@ class SortedSetKind(Kind):
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
         entries = [score_key(score) + member for member, score in db.view.counted(value)]
         store(db, key, paced_sorted(db.view, entries), deadline)
+
+    def copy(self, target: Database, key: bytes, record: Record) -> None:
+        found = opened(target, b"", record)
+        if isinstance(found, SplitSet) and found.awaits_purge:
+            found.copy_members(target, key)
+        else:
+            super().copy(target, key, record)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
         # Each member is in the tree, and in its own record "m".

@@ -9,7 +9,8 @@ deletes the key when no members are left.
             m <hash> <member>  the score key of a member (see `collections.member_key`)
 
 `encoding` is the one that Redis would use, for OBJECT ENCODING. The layout depends only on the size in bytes, because
-every change writes the complete inline record.
+every change writes the complete inline record. From format 7 on, its highest bit says that the records of removed
+members may still exist (`removed_ranges`).
 """
 
 from __future__ import annotations
@@ -32,8 +33,16 @@ from elastickv.redis_api.values.collections import (
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.removals import is_left_to_purge
 from elastickv.redis_api.values.tree.counted_tree import CountedTree
-from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts
+from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts, separator
+from elastickv.redis_api.values.zset.removed_ranges import (
+    ABOVE_ALL,
+    MEMBERS_INFIX,
+    RemovedRanges,
+    leave_to_purge,
+    removed_ranges,
+)
 from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES
 from elastickv.thresholds import THRESHOLDS
 
@@ -43,7 +52,9 @@ ENCODINGS: Final = {LISTPACK: b"listpack", SKIPLIST: b"skiplist"}
 
 
 _INLINE_HEADER: Final = bytes((INLINE,))
-MEMBERS_INFIX: Final = b"m"
+_HAS_REMOVED: Final = 0x80
+_LEAST_MEMBER_BYTES: Final = 38
+"""What an empty member of a split set takes in a log entry."""
 _Entries = set[bytes]
 """An alias for annotations in `SplitSet`, where the name `set` is a method."""
 
@@ -81,6 +92,10 @@ class SortedSet(ABC):
     @abstractmethod
     def cut(self, start: int, stop: int) -> list[bytes]:
         """Remove the entries of `slice` and return them."""
+
+    def remove(self, start: int, stop: int) -> None:
+        """Like `cut`, for a caller that does not need the entries."""
+        self.cut(start, stop)
 
     @abstractmethod
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[bytes]]:
@@ -195,8 +210,10 @@ class SplitSet(SortedSet):
         "_changed",
         "_count",
         "_db",
+        "_has_removed",
         "_incarnation",
         "_members",
+        "_ranges",
         "_record",
         "_removed",
         "_tree",
@@ -214,7 +231,10 @@ class SplitSet(SortedSet):
         payload = record.raw[record.start :]
         self._incarnation: bytes
         self._count: int
-        _, self._incarnation, self._count, self.encoding, _ = MEMBERS_HEADER.unpack_from(payload)
+        _, self._incarnation, self._count, encoding, _ = MEMBERS_HEADER.unpack_from(payload)
+        self.encoding = encoding & ~_HAS_REMOVED
+        self._has_removed = bool(encoding & _HAS_REMOVED)
+        self._ranges: RemovedRanges | None = None
         self._members = ELEMENT + self._incarnation + MEMBERS_INFIX
         cache = db.databases.trees
         tree = cache.get(self._incarnation, payload)
@@ -230,7 +250,24 @@ class SplitSet(SortedSet):
         return self._count
 
     def key_of(self, member: bytes) -> bytes | None:
-        return members.get(self._view, self._members, member)
+        stored = members.get(self._view, self._members, member)
+        if stored is None or (self._has_removed and self._is_stale(member, stored)):
+            return None
+        return stored if len(stored) == SCORE_BYTES else stored[:SCORE_BYTES]
+
+    def _removed_ranges(self) -> RemovedRanges | None:
+        if self._has_removed and self._ranges is None:
+            self._ranges = removed_ranges(self._db.databases, self._incarnation)
+            self._has_removed = self._ranges is not None
+        return self._ranges
+
+    def _is_stale(self, member: bytes, stored: bytes) -> bool:
+        ranges = self._removed_ranges()
+        return ranges is not None and ranges.is_stale(member, stored)
+
+    @property
+    def awaits_purge(self) -> bool:
+        return self._removed_ranges() is not None
 
     def _changes(self) -> None:
         self._db.databases.trees.forget(self._incarnation)
@@ -239,7 +276,8 @@ class SplitSet(SortedSet):
     def set(self, member: bytes, old: bytes | None, new: bytes) -> None:
         if not self._changed:
             self._changes()
-        members.put(self._view, self._members, member, new)
+        ranges = self._removed_ranges() if self._has_removed else None
+        members.put(self._view, self._members, member, new if ranges is None else ranges.to_store(member, new))
         if old is None:
             self._count += 1
         else:
@@ -283,26 +321,61 @@ class SplitSet(SortedSet):
         return self._ordered().slice(start, stop)
 
     def cut(self, start: int, stop: int) -> list[bytes]:
+        removed = self._ordered().slice(start, stop)
+        self.remove(start, stop)
+        return removed
+
+    def remove(self, start: int, stop: int) -> None:
         if stop - start == self._count:
-            # The key will be deleted with all its elements, so they need not be removed one by one.
-            self._count = 0
-            return self._ordered().slice(start, stop)
+            self._count = 0  # the key will be deleted with all its elements
+            return
         if not self._changed:
             self._changes()
-        removed = self._ordered().cut(start, stop)
-        self._count -= len(removed)
+        if is_left_to_purge(self._view, stop - start) and not ((ranges := self._removed_ranges()) and ranges.is_full):
+            removed = self._cut_off(start, stop)
+        else:
+            removed = self._ordered().cut(start, stop)
+        self._count -= stop - start
         for entry in removed:
             self._view.delete(member_key(self._view, self._members, entry[SCORE_BYTES:]))
+
+    def _cut_off(self, start: int, stop: int) -> list[bytes]:
+        """Leave the whole nodes of a range to the purge, and return the other entries."""
+        tree = self._ordered()
+        low = separator(*tree.slice(start - 1, start + 1)) if start else b""
+        high = separator(*tree.slice(stop - 1, stop + 1)) if stop < self._count else ABOVE_ALL
+        removed, nodes = tree.cut_off(start, stop)
+        sweeps = members.reads_all(self._count, stop - start)
+        leave_to_purge(self._db.databases, self._incarnation, low, high, nodes, sweeps=sweeps)
+        self._has_removed, self._ranges = True, None
         return removed
 
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[bytes]]:
         following, found = members.scan_step(self._view, self._members, cursor, count)
-        return following, [key + member for member, key in found]
+        return following, [key[:SCORE_BYTES] + member for member, key in found if not self._is_stale(member, key)]
 
     def entries(self) -> Iterator[bytes]:
         self._db.view.will_read(self._count)
+        if self.awaits_purge:  # there may be far more records than members
+            yield from self.in_order()
+            return
         for member, key in members.items(self._view, self._members):
-            yield key + member
+            yield key[:SCORE_BYTES] + member
+
+    def in_order(self) -> Iterator[bytes]:
+        step = THRESHOLDS.combined_at_once
+        for start in range(0, self._count, step):
+            yield from self._view.counted(self._ordered().slice(start, min(start + step, self._count)))
+
+    def copy_members(self, target: Database, key: bytes) -> None:
+        """Store a copy that lacks the records of removed members."""
+        entries, size = [], 0
+        self._view.check_size(self._count * _LEAST_MEMBER_BYTES)
+        for entry in self.in_order():
+            entries.append(entry)
+            size += len(entry)
+            self._view.check_size(size)
+        target.store(key, RecordType.ZSET, _split(target, self.encoding, entries), self.deadline)
 
     def save(self) -> None:
         if self._count:
@@ -314,7 +387,8 @@ class SplitSet(SortedSet):
     def written(self) -> bytes:
         """The header record, for the view."""
         db, record = self._db, self._record
-        payload = _split_payload(db, self._incarnation, self._count, self.encoding, self._ordered())
+        encoding = self.encoding | _HAS_REMOVED if self._has_removed else self.encoding
+        payload = _split_payload(db, self._incarnation, self._count, encoding, self._ordered())
         db.databases.trees.put(self._incarnation, payload, self._tree)
         self._changed = False
         return record.raw[: record.start] + payload
