@@ -76,6 +76,7 @@ FORMATS: Final = {
         "0.7.0",
         "The reply to a forwarded write of a caching client waits for its invalidations. "
         "The state lists the deleted ranges whose records are still in its file. "
+        "It has the positions of DynamoDB indexes and restored tables that are being filled. "
         "Followers tell the leader how far their disks are behind, and whether they are full.",
     ),
 }
@@ -155,6 +156,8 @@ class Since:
     """A leader of an earlier release does not know RawBatchGet and RawBatchWrite."""
     SEPARATE_TOMBSTONES: Final = 6
 
+    DYNAMODB_POSITIONS: Final = 7
+    """A leader of an earlier release would not delete the position of a filling (`dynamodb_api.items.positions`)."""
     INVALIDATION_FENCES: Final = 7
     """A node of an earlier release would take a fence (`redis_api.messages.unsent_reads`) for a changed key."""
     DELETED_RANGES: Final = 7

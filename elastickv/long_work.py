@@ -12,10 +12,12 @@ from __future__ import annotations
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final, Self
+from typing import Final, Generic, Self, TypeVar
+
+K = TypeVar("K")
 
 STALL_SECONDS: Final = 120.0
 """Whoever waits for work gives up when it has made no progress for this long. A machine can reboot in this time."""
@@ -35,6 +37,7 @@ class Kind(StrEnum):
     DIGEST = "digest"
     COMPARISON = "comparison"
     DEFRAG = "defrag"
+    FILLING = "filling"
     RESTORE = "restore"
     VERIFY = "verify"
 
@@ -95,6 +98,13 @@ class Work:
         with self._lock:
             self._total_bytes += size_bytes
 
+    def move_to(self, done_bytes: int, total_bytes: int) -> None:
+        """Set both figures of the present step. Only a change of `done_bytes` is progress."""
+        with self._lock:
+            self._total_bytes, more_bytes = total_bytes, done_bytes - self._done_bytes
+        if more_bytes:
+            self.advance(more_bytes)
+
     def extrapolate(self, done_items: int, total_items: int) -> None:
         """Estimate the total of this step, if only the number of its items is known, and they come in random order."""
         with self._lock:
@@ -132,3 +142,26 @@ class LongWork:
 
     def progress(self) -> list[Progress]:
         return [work.progress() for work in self._running if not work.has_ended]
+
+
+class Fillings(Generic[K]):
+    """The indexes and tables that a chore of the leader fills, by any key. Must be used on the event loop."""
+
+    def __init__(self, long_work: LongWork) -> None:
+        self._long_work = long_work
+        self._works: dict[K, Work] = {}
+
+    def show(self, key: K, name: str, done_bytes: int, total_bytes: int) -> None:
+        if key in self._works:
+            self._works[key].move_to(done_bytes, total_bytes)
+        else:
+            self._works[key] = work = self._long_work.begin(Kind.FILLING)
+            work.begin_step(name, total_bytes, done_bytes)
+
+    def end(self, key: K) -> None:
+        if key in self._works:
+            self._works.pop(key).end()
+
+    def keep_only(self, keys: Container[K]) -> None:
+        for key in [key for key in self._works if key not in keys]:
+            self.end(key)

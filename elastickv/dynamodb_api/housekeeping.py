@@ -44,7 +44,8 @@ class Housekeeping:
         self._scheduler = scheduler
         self._idle_seconds = idle_seconds
         self._purge = Purge()
-        self._backfill = Backfill()
+        self._backfill = Backfill(store.long_work)
+        store.hooks.on_not_serving.append(self._backfill.reset)
         self._versions = Trim()
         self.expiry = Expiry()
         self._purged_version = self._filled_version = (-1, 0)

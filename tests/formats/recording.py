@@ -669,10 +669,23 @@ def _write_dynamodb(version: int) -> tuple[Data, Replies]:
         ClientRequestToken="token",
         TransactItems=[{"Put": {"TableName": "table", "Item": {"pk": {"S": "other"}, "sk": {"N": "3"}}}}],
     )
+    if version >= 7:
+        _begin_filling(store)
     options = {"secret": "secret", "permission": "write", "tables": ["table", "shop-*"]}
     store.view.run(lambda view: access_keys.change(view, "shop", **options))
     data = store.view.dump()
     return data, _read_dynamodb(data)
+
+
+def _begin_filling(store: DynamoStore) -> None:
+    """Leave the position of an index that has the first of two items."""
+    store.table("filling", "pk:S")
+    for name in "ab":
+        store.call("PutItem", TableName="filling", Item={"pk": {"S": name}})
+    with mock.patch.object(THRESHOLDS, "filled_items", 1):
+        store.call(
+            "UpdateTimeToLive", TableName="filling", TimeToLiveSpecification={"AttributeName": "ttl", "Enabled": True}
+        )
 
 
 BACKUP = "arn:aws:dynamodb:us-east-1:123456789012:table/table/backup/01700000000000-00000000"

@@ -12,6 +12,7 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.cold import cluster as cold
 from tests.kit.sim.cold.cluster import LOADS, ColdCluster
 from tests.kit.sim.cold.loads import FlushAll, LargeMgets, LargeWrites, MassExpiry
+from tests.kit.sim.cold.other_apis import DynamoItems
 from tests.kit.sim.page_cache import draw_slow_disk
 from tests.kit.sim.pinned import not_reached
 from tests.kit.sim.runner import first_violation, run_seed
@@ -73,6 +74,11 @@ def test_the_seeds_reach_the_paths_of_cold_records():
 def test_seeds_with_faults_reach_the_paths_of_cold_records():
     seeds = filter(draw_slow_disk, (*QUICK_WITH_FAULTS, *range(300)))
     assert marks_not_reached(MARKS_WITH_FAULTS, seeds, "server", "QUICK_WITH_FAULTS") == set()
+
+
+def test_a_new_leader_continues_to_fill_tables():
+    seeds = range(LOADS.index(DynamoItems), 1000, len(LOADS))
+    assert any(passed(seed).counts.get("fillings that another leader has continued") for seed in seeds)
 
 
 def test_the_same_seed_is_the_same_run():

@@ -13,7 +13,8 @@ from typing import Final
 
 import orjson
 
-from elastickv.dynamodb_api.items import records
+from elastickv.dynamodb_api.items import positions, records
+from elastickv.dynamodb_api.items.positions import START, Position
 from elastickv.dynamodb_api.model.attributes import Item
 from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Table
@@ -56,6 +57,11 @@ def _entry(table: Table, engine_key: bytes, deadline: float) -> bytes:
     return table.deadlines + u64(ceil(deadline)) + engine_key[len(table.prefix) :]
 
 
+def possible_entry(table: Table, engine_key: bytes, record: bytes) -> bytes:
+    """Return the key of the entry for `possible_deadline`, or b"" if there can be none."""
+    return _entry(table, engine_key, possible_deadline(table, record))
+
+
 def item_key(table: Table, entry: bytes) -> bytes:
     """Return the engine key of an entry's item."""
     return table.prefix + entry[len(table.deadlines) + 8 :]
@@ -63,7 +69,7 @@ def item_key(table: Table, entry: bytes) -> bytes:
 
 def update(view: View, table: Table, engine_key: bytes, before: bytes | None, deadline: float) -> None:
     """Update the entry of an item whose record was `before`. A `deadline` of 0 removes it."""
-    old = _entry(table, engine_key, possible_deadline(table, before)) if before is not None else b""
+    old = possible_entry(table, engine_key, before) if before is not None else b""
     new = _entry(table, engine_key, deadline)
     if old and old != new:
         view.delete(old)
@@ -76,13 +82,13 @@ def are_missing(view: View, table: Table) -> bool:
     return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= Since.DYNAMODB_DEADLINES
 
 
-def backfill_step(view: View, table: Table, after: bytes) -> bytes:
-    """Create the index if necessary, and add the next items after the engine key `after` (b"": from the first item).
-    Returns the last key, or b"" when the index is complete."""
+def backfill_step(view: View, table: Table, position: Position = START) -> Position | None:
+    """Create the index if necessary, and add the next items. Returns the new position, or None when the index is
+    complete."""
     if not table.deadlines:
         table = tables.save(view, {**table.raw, "Deadlines": {"Id": tables.fresh_id(view), "Complete": False}})
-        after = b""
-    start = after + b"\0" if after else table.prefix
+        position = START
+    start = position.after + b"\0" if position.after else table.prefix
     found, ended = steps.read_batch(
         view, start, prefix_end(table.prefix), THRESHOLDS.filled_items, THRESHOLDS.housekeeping_decoded_bytes
     )
@@ -93,7 +99,8 @@ def backfill_step(view: View, table: Table, after: bytes) -> bytes:
         lambda stored: update(view, table, stored[0], None, of_record(table, stored[1])),
         lambda stored: (),
     )
-    if reached:
-        return reached
-    tables.save(view, {**table.raw, "Deadlines": {**table.raw["Deadlines"], "Complete": True}})
-    return b""
+    following = position.moved(reached, found, reached) if reached else None
+    positions.store(view, table.raw["Deadlines"]["Id"], following)
+    if following is None:
+        tables.save(view, {**table.raw, "Deadlines": {**table.raw["Deadlines"], "Complete": True}})
+    return following

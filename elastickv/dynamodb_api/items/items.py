@@ -14,6 +14,7 @@ from functools import partial
 from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.items import composite_keys, deadlines, records, versions
 from elastickv.dynamodb_api.items.item_keys import partition, sort, tie
+from elastickv.dynamodb_api.items.positions import Position
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import Item, Key, Value, equal, item_size
 from elastickv.dynamodb_api.tables import steps, streams, tables
@@ -213,16 +214,17 @@ def entry_size(table: Table, index: Index, item: Item, size: int) -> int:
     return size if names is None else item_size({name: item[name] for name in names if name in item})
 
 
-def fill(view: View, table: Table, index: Index, after: bytes, limit: int) -> bytes:
-    """Add at most `limit` items after the engine key `after` (b"": from the first item) to a new index.
+def fill(view: View, table: Table, index: Index, position: Position, limit: int) -> Position | None:
+    """Add at most `limit` further items to a new index.
 
-    Returns the engine key of the last item (b"": all items are added). Writes in the meantime update the index
-    themselves, so some items may already be in it.
+    Returns the new position, or None when all items are added. Writes in the meantime update the index themselves, so
+    some items may already be in it.
     """
-    start = after + b"\0" if after else table.prefix
+    start = position.after + b"\0" if position.after else table.prefix
     found, ended = steps.read_batch(view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_decoded_bytes)
-    add, entries = partial(_add_record, view, table, index), partial(_entries_of, table, [index])
-    return steps.work_through(view, found, ended, add, entries)
+    add, entries = partial(_add_record, view, table, index), partial(entries_of, table, [index])
+    reached = steps.work_through(view, found, ended, add, entries)
+    return position.moved(reached, found, reached) if reached else None
 
 
 def _add_record(view: View, table: Table, index: Index, stored: tuple[bytes, bytes]) -> None:
@@ -230,7 +232,7 @@ def _add_record(view: View, table: Table, index: Index, stored: tuple[bytes, byt
     _add_entry(view, table, index, engine_key, records.decode(record), records.size(record))
 
 
-def _entries_of(table: Table, indexes: list[Index], stored: tuple[bytes, bytes]) -> list[bytes]:
+def entries_of(table: Table, indexes: list[Index], stored: tuple[bytes, bytes]) -> list[bytes]:
     """Return the engine keys of the entries that an item has in these indexes."""
     engine_key, record = stored
     item = records.decode(record) if indexes else {}
@@ -240,7 +242,7 @@ def _entries_of(table: Table, indexes: list[Index], stored: tuple[bytes, bytes])
 
 def keys_read_by_restore(table: Table, stored: tuple[bytes, bytes]) -> list[bytes]:
     """`stored` has the engine key and the record of an item."""
-    return [stored[0], *_entries_of(table, list(table.indexes.values()), stored)]
+    return [stored[0], *entries_of(table, list(table.indexes.values()), stored)]
 
 
 def _add_entry(view: View, table: Table, index: Index, engine_key: bytes, item: Item, size: int) -> None:

@@ -111,7 +111,7 @@ def _restore(call: Call, backup: Backup, source: Mapping[str, Any], moment: floa
     }
     table = tables.save(call.view, {**new_record(call.view, request), "Restore": restore})
     described = describe(call, table, status="CREATING")
-    restore_step(call.view, table, b"")  # a small table is ACTIVE at once, because SDKs only check every 20 seconds
+    restore_step(call.view, table)  # a small table is ACTIVE at once, because SDKs only check every 20 seconds
     return {"TableDescription": described}
 
 

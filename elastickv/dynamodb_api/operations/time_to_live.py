@@ -71,5 +71,5 @@ def update_time_to_live(call: Call) -> dict[str, Any]:
     if specification["Enabled"]:
         table = tables.save(call.view, {**table.raw, "Ttl": name})
         if deadlines.are_missing(call.view, table) and not call.view.full:
-            deadlines.backfill_step(call.view, table, b"")
+            deadlines.backfill_step(call.view, table)
     return {"TimeToLiveSpecification": specification}

@@ -109,7 +109,7 @@ def update_table(call: Call) -> dict[str, Any]:
     for index in changed.indexes.values():
         if index.name not in table.indexes:
             # The index of a small table becomes ACTIVE here, because SDKs only check the status every 20 seconds.
-            backfill_step(call.view, changed, index, b"")
+            backfill_step(call.view, changed, index)
     return {"TableDescription": described}
 
 

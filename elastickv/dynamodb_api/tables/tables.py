@@ -6,6 +6,7 @@
                           table (see `items.versions`), or their deadlines (see `items.deadlines`)
     D s <id:4> …          the records of a stream (see `streams`)
     D b …                 a backup (see `backups`)
+    D f <id:4>            how far a table or index is filled (see `items.positions`)
     D p <id:4>            the ID of a deleted table or index whose entries must be deleted
     D k, D e              the tokens of transactions (see `items.transactions`)
     m dynamo-id           the next free ID
@@ -38,6 +39,7 @@ from elastickv.thresholds import THRESHOLDS
 CATALOG: Final = DYNAMO + b"t"
 COUNTS: Final = DYNAMO + b"c"
 DATA: Final = DYNAMO + b"d"
+POSITIONS: Final = DYNAMO + b"f"
 PURGE: Final = DYNAMO + b"p"
 NEXT_ID: Final = META + b"dynamo-id"
 VERSION: Final = META + b"dynamo-catalog"
@@ -317,7 +319,13 @@ def drop(view: View, identity: int) -> None:
     """Mark the entries of a table or index for deletion in the background."""
     view.put(PURGE + u32(identity), b"")
     view.delete(COUNTS + u32(identity))
+    forget_position(view, identity)
     _changed(view)
+
+
+def forget_position(view: View, identity: int) -> None:
+    if view.format_version >= Since.DYNAMODB_POSITIONS:
+        view.delete(POSITIONS + u32(identity))
 
 
 def version(view: View) -> int:

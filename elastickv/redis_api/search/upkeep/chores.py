@@ -20,6 +20,7 @@ from elastickv.redis_api.search.rows.tallies import Tally
 from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
 from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
 from elastickv.redis_api.search.upkeep.dropping import IndexDropping
+from elastickv.redis_api.search.upkeep.progress import BackfillProgress
 from elastickv.redis_api.search.upkeep.temporary import TemporaryIndexes
 from elastickv.redis_api.search.upkeep.visits import Visits, Work
 from elastickv.thresholds import THRESHOLDS
@@ -60,6 +61,7 @@ class IndexUpkeep:
         self._segment_version = segment_version(state.view)
         self._temporary = TemporaryIndexes(state)
         self._dropping = IndexDropping(state)
+        self._progress = BackfillProgress(state)
         state.indexes.on_work = self._wake
         state.store.observe(CATALOG_KEY, lambda record: loading.load_in_background() if record else None)
 
@@ -133,7 +135,11 @@ class IndexUpkeep:
         if index is None:
             self._compaction.forget(prefix)
             self._rewriting.forget(prefix)
-        elif await work(index, self._manifest(index)):
+            self._progress.forget(prefix)
+            return
+        manifest = self._manifest(index)
+        self._progress.note(index, manifest)
+        if await work(index, manifest):
             self._wake(prefix)
 
     async def _turn_with_sizes(self, prefix: bytes) -> None:

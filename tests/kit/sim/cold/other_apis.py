@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
+from elastickv.dynamodb_api.tables import tables
+from elastickv.kv.keyspace import prefix_end
+from elastickv.long_work import Kind
 from elastickv.pb import rawkv_pb2 as pb
 from tests.kit.sim.cold.loads import CLIENTS, NUMBERS, RECORDS, Load, key, value
 from tests.kit.sim.forwarding.connections import DynamoConnection, Trouble
@@ -11,6 +14,7 @@ from tests.kit.sim.server.grpc_calls import finished_call
 from tests.kit.sim.violation import expect
 
 TABLE = "items"
+BY_ID = [{"AttributeName": "id", "KeyType": "HASH"}]
 WRITTEN_AT_ONCE = 25
 """The most items of a BatchWriteItem."""
 
@@ -19,7 +23,15 @@ def item_key(number):
     return {"part": {"S": "all"}, "id": {"N": str(number)}}
 
 
+def _filled_bytes(node):
+    return {work.step: work.done_bytes for work in node.store.long_work.progress() if work.kind == Kind.FILLING}
+
+
 class DynamoItems(Load):
+    def __init__(self, cluster, rng):
+        super().__init__(cluster, rng)
+        cluster.thresholds["filled_items"] = 10
+
     async def call(self, operation, **request):
         connection = DynamoConnection(self.cluster, self.cluster.running_node())
         connection.open()
@@ -41,7 +53,8 @@ class DynamoItems(Load):
         await self._put_all()
 
     async def run(self):
-        await self.rng.choice([self._get_all, self._get_all, self._query, self._query, self._put_all, self._drop])()
+        reads = [self._get_all, self._query] * 2
+        await self.rng.choice([*reads, self._put_all, self._drop, self._fill, self._fill])()
 
     async def _put_all(self):
         batches = [
@@ -70,6 +83,36 @@ class DynamoItems(Load):
     async def _drop(self):
         await self.call("DeleteTable", TableName=TABLE)
         await self.until_backlogs_are_empty()
+
+    async def _fill(self):
+        """Fill an index, a TTL index and a restored table together, while the leader changes."""
+        backup = (await self.call("CreateBackup", TableName=TABLE, BackupName="backup"))["BackupDetails"]
+        await self.call("RestoreTableFromBackup", BackupArn=backup["BackupArn"], TargetTableName="copy")
+        index = {"IndexName": "by_id", "KeySchema": BY_ID, "Projection": {"ProjectionType": "ALL"}}
+        await self.call(
+            "UpdateTable",
+            TableName=TABLE,
+            AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}],
+            GlobalSecondaryIndexUpdates=[{"Create": index}],
+        )
+        ttl = {"Enabled": True, "AttributeName": "ttl"}
+        await self.call("UpdateTimeToLive", TableName=TABLE, TimeToLiveSpecification=ttl)
+        await self.until(lambda leader: sum(done > 1000 for done in _filled_bytes(leader).values()) == 3)
+        former = await self.cluster.serving()
+        before = _filled_bytes(former)
+        await self.cluster.change_leader()
+        await self.until(lambda leader: len(_filled_bytes(leader)) == 3)
+        after = _filled_bytes(await self.cluster.serving())
+        expect(all(after[name] >= done for name, done in before.items()), f"filling falls from {before} to {after}")
+        expect(not _filled_bytes(former), "a former leader still shows a filling")
+        self.cluster.counts["fillings that another leader has continued"] += len(before)
+        await self._put_all()
+        await self.until(lambda leader: not _filled_bytes(leader))
+        for source in ({"TableName": "copy"}, {"TableName": TABLE, "IndexName": "by_id"}):
+            self._expect_items((await self.call("Scan", **source))["Items"], NUMBERS)
+        leader = await self.cluster.serving()
+        left = leader.store.view.peek(lambda view: list(view.scan(tables.POSITIONS, prefix_end(tables.POSITIONS))))
+        expect(not left, "the position of a finished filling is still stored")
 
     def _expect_items(self, items, numbers):
         expect(sorted(int(item["id"]["N"]) for item in items) == sorted(numbers), "DynamoDB returns wrong items")
