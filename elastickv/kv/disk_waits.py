@@ -21,14 +21,16 @@ class DiskWaits:
     """The waits of one request, chore or figure. The node's own work `is_own`, and has a queue of its own.
 
     A wait is *in vain* if the work has waited for the same record before, or if it `has_job`, which would have kept
-    its progress. After `THRESHOLDS.disk_waits` of them, the work becomes that job, or else reads on the event loop."""
+    its progress. After `THRESHOLDS.disk_waits` of them, the work becomes that job, or else reads on the event loop. If
+    the `job_writes`, it would hold up other writers while it sleeps, so only repeated waits count."""
 
     fetch: Fetch | None = None
     _in_vain = 0
     _blocking_steps = 0
 
-    def __init__(self, view: View, *, has_job: bool = False, is_own: bool = False) -> None:
+    def __init__(self, view: View, *, has_job: bool = False, job_writes: bool = False, is_own: bool = False) -> None:
         self._view, self._has_job, self._is_own = view, has_job, is_own
+        self._counts_all = has_job and not job_writes
         self.wanted: list[bytes | Span] = []
         """What the next wait fetches."""
         self._missed: set[bytes] = set()
@@ -73,7 +75,7 @@ class DiskWaits:
         first = wanted[0]
         # Only the beginning of a scan counts, because its other end may move with the time.
         place = first if isinstance(first, bytes) else first.end if first.reverse else first.start
-        if self._has_job or place in self._missed:
+        if self._counts_all or place in self._missed:
             self._in_vain += 1
         else:
             self._missed.add(place)

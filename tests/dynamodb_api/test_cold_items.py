@@ -7,7 +7,9 @@ from contextlib import asynccontextmanager
 import orjson
 import pytest
 
-from elastickv.dynamodb_api.items import items
+from elastickv.dynamodb_api.http.dispatch import Router
+from elastickv.dynamodb_api.items import capacity, items
+from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.kv.keyspace import DYNAMO
 from elastickv.relay import Relay
@@ -35,6 +37,7 @@ TABLE = {"TableName": "abc"}
 INDEXED = {"AttributeDefinitions": definitions("a", "g"), "GlobalSecondaryIndexes": [index("by_g", "g")]}
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
 TTL = TABLE | {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}}
+NEW_INDEX = {"GlobalSecondaryIndexUpdates": [{"Create": index("again", "g")}], "AttributeDefinitions": definitions("g")}
 SELECTS = [{"Statement": f"SELECT * FROM abc WHERE a = '{number}'"} for number in range(20)]
 INDEX_QUERY = TABLE | {
     "IndexName": "by_g",
@@ -92,7 +95,7 @@ class ColdNode(Node):
 
     def state(self):
         """The stored records, without timestamps and random IDs."""
-        kinds = (tables.DATA, tables.COUNTS, tables.PURGE, streams.RECORDS)
+        kinds = (tables.DATA, tables.COUNTS, tables.POSITIONS, tables.PURGE, streams.RECORDS)
         records = sorted(pair for pair in self.store.engine.data.items() if pair[0].startswith(kinds))
         return [(key[:6], value) for key, value in records]
 
@@ -246,12 +249,156 @@ async def test_a_connection_waits_while_the_turn_is_over(node, monkeypatch):
         assert "Item" in await client.response()
 
 
+# other writers
+
+
+async def load(node, count, name="abc"):
+    for first in range(0, count, 25):
+        added = [{"a": S(str(n)), "g": S("g"), "n": N(0), "t": N(NOW + 100)} for n in range(first, first + 25)]
+        await node.call("BatchWriteItem", {"RequestItems": {name: [{"PutRequest": {"Item": one}} for one in added]}})
+
+
+async def every_feature(node):
+    """Give the table all that a write reads besides its item: versions, deadlines, and an unfinished index."""
+    await load(node, 200)
+    await node.call("CreateBackup", TABLE | {"BackupName": "first"})
+    await load(node, 200)
+    await node.call("UpdateTimeToLive", TTL)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(THRESHOLDS, "filled_items", 150)
+        await add_index(node)
+
+
+def sleeping_writers(node, monkeypatch):
+    """Return a list that gets each job that sleeps while it excludes the other writers."""
+    sleepers, start = [], node.disk.fetcher.start
+
+    def noting_start(*arguments, **options):
+        if node.jobs.writer is not None:
+            sleepers.append(node.jobs.writer)
+        return start(*arguments, **options)
+
+    monkeypatch.setattr(node.disk.fetcher, "start", noting_start)
+    return sleepers
+
+
+PUT_ALL = [{"PutRequest": {"Item": key | {"g": S("h"), "n": N(0), "t": N(NOW + 100)}}} for key in KEYS]
+MANY_WRITES = [*MANY_ITEMS[4:], ("BatchWriteItem", {"RequestItems": {"abc": PUT_ALL}})]
+BEGINNINGS = {"at once": {}, "long": {"slice_ns": 0}, "large body": {"large_body_bytes": 0}}
+
+
+def every_write(backup, stream):
+    recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    return [
+        *MANY_WRITES,
+        ("TransactWriteItems", ADD_TO_ALL | {"ClientRequestToken": "once"}),
+        ("PutItem", TABLE | {"Item": KEYS[1] | {"g": S("g"), "n": N(0)}}),
+        ("UpdateItem", FIRST | ADD),
+        ("DeleteItem", FIRST),
+        ("ExecuteStatement", STATEMENTS["Statements"][1]),
+        ("ExecuteStatement", {"Statement": "SELECT * FROM abc"}),
+        ("ExecuteStatement", {"Statement": "/* a comment */ SELECT * FROM abc.by_g"}),
+        ("UpdateTable", TABLE | {"GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "again"}}]}),
+        ("UpdateTable", TABLE | NEW_INDEX),
+        ("UpdateTimeToLive", TABLE | {"TimeToLiveSpecification": {"Enabled": False, "AttributeName": "t"}}),
+        ("UpdateTimeToLive", TTL),
+        ("UpdateContinuousBackups", TABLE | recovery),
+        ("RestoreTableFromBackup", backup | {"TargetTableName": "copy"}),
+        (
+            "RestoreTableToPointInTime",
+            {"SourceTableName": "abc", "TargetTableName": "past", "UseLatestRestorableTime": True},
+        ),
+        ("CreateBackup", TABLE | {"BackupName": "second"}),
+        ("DeleteTable", {"TableName": "copy"}),
+        ("DeleteBackup", backup),
+        ("CreateTable", PLAIN | INDEXED | STREAM | {"TableName": "other"}),
+        ("TagResource", stream | {"Tags": [{"Key": "k", "Value": "v"}]}),
+        ("UntagResource", stream | {"TagKeys": ["k"]}),
+    ]
+
+
+def test_every_operation_that_writes_is_tried_on_cold_data():
+    assert {name for name, _ in every_write({}, {})} == {one.name for one in OPERATIONS.values() if one.write}
+
+
+@pytest.mark.parametrize("beginning", BEGINNINGS)
+async def test_no_write_sleeps_while_it_excludes_other_writers(node, beginning, monkeypatch):
+    await every_feature(node)
+    (backup,) = (await node.call("ListBackups", {}))["BackupSummaries"]
+    stream = (await node.call("DescribeTable", TABLE))["Table"]["LatestStreamArn"]
+    sleepers, found = sleeping_writers(node, monkeypatch), []
+    for name, value in (BEGINNINGS[beginning] | {"fetched_scan_records": 8}).items():
+        monkeypatch.setattr(THRESHOLDS, name, value)
+    for operation, request in every_write({"BackupArn": backup["BackupArn"]}, {"ResourceArn": stream}):
+        node.disk.evict(lambda key: False)
+        assert "__type" not in (await node.call(operation, request) or {})
+        found += [operation] * bool(sleepers)
+        sleepers.clear()
+    assert found == []
+
+
+@pytest.mark.parametrize("request_", MANY_WRITES, ids=lambda request: request[0])
+@pytest.mark.parametrize("beginning", BEGINNINGS)
+async def test_what_the_items_of_a_write_refer_to_is_fetched_together(node, request_, beginning, monkeypatch):
+    await every_feature(node)
+    for name, value in BEGINNINGS[beginning].items():
+        monkeypatch.setattr(THRESHOLDS, name, value)
+    node.disk.evict(lambda key: not key.startswith(tables.DATA))
+    assert "__type" not in await node.call(*request_)
+    assert node.disk.fetcher.waits.count <= 3
+
+
+async def test_a_write_whose_pages_do_not_stay_sleeps_in_the_end(node, monkeypatch):
+    sleepers = sleeping_writers(node, monkeypatch)
+    monkeypatch.setattr(THRESHOLDS, "fetched_ahead_keys", 1)
+    load_page = node.disk.load
+
+    def load_only(offset, size):
+        node.disk.cold |= cold
+        load_page(offset, size)
+
+    node.evict_items()
+    cold, node.disk.load = dict(node.disk.cold), load_only
+    assert await node.call("TransactWriteItems", ADD_TO_ALL) == {}
+    assert sleepers
+    node.disk.load = load_page
+    node.disk.blocking.clear()
+    assert await node.numbers() == [1] * 20
+
+
+@pytest.mark.parametrize("beginning", ["at once", "long"])
+async def test_a_long_select_is_a_read_and_does_not_begin_again_and_again(node, beginning, monkeypatch):
+    await load(node, 200)
+    select = {"Statement": " select * FROM abc"}
+    warm, runs, execute = await node.call("ExecuteStatement", select), [], Router.execute
+    monkeypatch.setattr(Router, "execute", lambda *arguments: (runs.append(1), execute(*arguments))[1])
+    for name, value in (BEGINNINGS[beginning] | {"fetched_scan_records": 2}).items():
+        monkeypatch.setattr(THRESHOLDS, name, value)
+    node.evict_items()
+    assert await node.call("ExecuteStatement", select) == warm
+    assert len(runs) <= 2 * THRESHOLDS.disk_waits
+    assert node.jobs.fixed_views
+
+
+async def test_the_size_of_an_item_collection_is_estimated_without_the_disk(monkeypatch):
+    keys = [{"AttributeName": "a", "KeyType": "HASH"}, {"AttributeName": "g", "KeyType": "RANGE"}]
+    local = {"KeySchema": keys, "LocalSecondaryIndexes": [index("local", "a", "s")]}
+    monkeypatch.setattr(capacity, "_GIGABYTE", 100)
+    async with cold_node(local | {"AttributeDefinitions": definitions("a", "g", "s")}) as node:
+        for number in range(200):
+            put = TABLE | {"Item": {"a": S("one"), "g": S(f"{number:04}")}, "ReturnItemCollectionMetrics": "SIZE"}
+            metrics = (await node.call("PutItem", put))["ItemCollectionMetrics"]
+        assert metrics["SizeEstimateRangeGB"] == [18, 19]
+        node.evict_items()
+        assert (await node.call("PutItem", put))["ItemCollectionMetrics"]["SizeEstimateRangeGB"] == [0, 1]
+        assert node.disk.fetcher.waits.count == 1
+
+
 # background work
 
 
 async def add_index(node):
-    updates = {"GlobalSecondaryIndexUpdates": [{"Create": index("again", "g")}]}
-    await node.call("UpdateTable", TABLE | updates | {"AttributeDefinitions": definitions("g")})
+    await node.call("UpdateTable", TABLE | NEW_INDEX)
 
 
 async def change_after_backup(node):

@@ -138,6 +138,21 @@ async def test_a_batch_waits_once_for_its_records_and_once_for_large_values(meth
         assert disk.fetcher.waits.count == waits
 
 
+@pytest.mark.parametrize("end", ["Commit", "Rollback"])
+async def test_the_largest_transaction_waits_a_few_times_and_never_on_the_event_loop(end):
+    store, keys = FakeStore(), [b"%04d" % number for number in range(transactions.MAX_KEYS)]
+    store.run(partial(transactions.write_batch, mutations=dict.fromkeys(keys, b"x" * 2000)))
+    store.run(partial(transactions.write_batch, mutations=dict.fromkeys(keys[::2])))
+    start_ts = store.run(lambda view: view.timestamp())
+    async with slow_disk(store) as disk, grpc_node(store=store) as node:
+        disk.evict(lambda key: False)
+        mutations = [{"key": key, "value": b"new"} for key in keys]
+        assert not (await node.call("TransactionalKV/PreWrite", start_ts=start_ts, mutations=mutations)).errors
+        disk.evict(lambda key: False)
+        assert (await node.call(f"TransactionalKV/{end}", start_ts=start_ts)).success
+        assert disk.fetcher.waits.count <= 20
+
+
 @pytest.mark.parametrize("relayed", [False, True])
 async def test_the_reads_of_a_caller_that_has_left_are_dropped(relayed):
     store, _ = filled_store()

@@ -51,6 +51,14 @@ async def test_work_that_has_a_job_becomes_that_job(store, disk):
     assert (disk.loaded, disk.blocking) == (KEYS[:3], [])
 
 
+async def test_a_write_becomes_a_job_only_if_its_records_do_not_stay(store, disk):
+    assert await count_waits(store, DiskWaits(store.view, has_job=True, job_writes=True)) == len(KEYS)
+    disk.evict()
+    with pytest.raises(TooLong):
+        await count_waits(store, DiskWaits(store.view, has_job=True, job_writes=True), disk.evict)
+    assert disk.blocking == []
+
+
 async def test_other_work_reads_on_the_event_loop_until_it_has_got_on(store, disk):
     waits = DiskWaits(store.view)
     assert await count_waits(store, waits, disk.evict) == 4

@@ -66,6 +66,7 @@ class Route:
         "fast_path",
         "label",
         "name",
+        "only_reads",
         "operation",
         "outcomes",
         "undo_on_error",
@@ -79,6 +80,7 @@ class Route:
         self.body = operation.body
         self.convert = operation.shape.accept
         self.write = operation.write
+        self.only_reads = operation.only_reads
         self.undo_on_error = operation.undo_on_error
         self.fast_path = operation.fast_path
         self.outcomes: dict[str, int] = {}
@@ -94,6 +96,7 @@ class Exchange:
         "access_key",
         "content_type",
         "forwarding",
+        "only_reads",
         "outcome",
         "request",
         "response",
@@ -117,6 +120,8 @@ class Exchange:
         """The response must wait until this ticket is released."""
         self.forwarding = False
         """The request is being forwarded to the leader, or waits until this follower may execute it."""
+        self.only_reads = False
+        """The operation may write, but this request does not (`Operation.only_reads`)."""
         self.waits: DiskWaits | None = None
         """The records from the disk for which the request was interrupted."""
 

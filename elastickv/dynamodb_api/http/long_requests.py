@@ -4,8 +4,8 @@ DynamoDB writes wait while a job that may write is suspended, and while backgrou
 (`kv.background.scheduler`). Reads, the other APIs and Raft continue.
 
 A request that needs a record from the disk (`kv.disk_waits`) is undone, and starts again when the record is
-fetched. So it holds up neither other writers nor the places of reading jobs. Only a long read, and a request that was
-interrupted very often, sleep within their jobs.
+fetched. So it holds up neither other writers nor the places of reading jobs. Only a long read, and a write whose pages
+do not stay in the cache, sleep within their jobs.
 
 Decision: docs/decisions/0036-jobs.md
 """
@@ -56,6 +56,11 @@ class Caller(Protocol):
         """Called instead of `executed` if this node is not the leader any more, or cannot read its state."""
 
 
+def _writes(exchange: Exchange) -> bool:
+    assert exchange.route is not None
+    return exchange.route.write and not exchange.only_reads
+
+
 class LongRequests:
     def __init__(self, store: Store, clock: Clock, router: Router) -> None:
         self.jobs = Jobs(store, clock)
@@ -77,8 +82,13 @@ class LongRequests:
 
     def execute(self, exchange: Exchange, parsed: dict[str, Any]) -> bytes | None:
         """Like `Router.execute`. Returns None if nothing was done, and the request must be passed to `postpone`."""
-        assert exchange.route is not None
-        if parsed is UNPARSED or (exchange.route.write and (self.jobs.writer is not None or self.jobs.writes_wait)):
+        route = exchange.route
+        assert route is not None
+        if parsed is UNPARSED:
+            return None
+        if route.only_reads is not None:
+            exchange.only_reads = route.only_reads(parsed)
+        if (self.jobs.writer is not None or self.jobs.writes_wait) and _writes(exchange):
             return None
         view = self.jobs.view
         dependency = view.dependency
@@ -98,7 +108,7 @@ class LongRequests:
 
     def waits_of(self, exchange: Exchange) -> DiskWaits:
         if exchange.waits is None:
-            exchange.waits = DiskWaits(self.jobs.view, has_job=True)
+            exchange.waits = DiskWaits(self.jobs.view, has_job=True, job_writes=_writes(exchange))
         return exchange.waits
 
     def _execute_undoably(self, exchange: Exchange, parsed: dict[str, Any], view: View) -> bytes:
@@ -263,7 +273,7 @@ class _Request(Job):
     def __init__(self, postponed: _Postponed) -> None:
         requests, route = postponed.requests, postponed.exchange.route
         assert route is not None
-        super().__init__(requests.jobs, route.write, postponed.leading)
+        super().__init__(requests.jobs, _writes(postponed.exchange), postponed.leading)
         self._postponed = postponed
         self._requests = requests
         self._exchange = postponed.exchange

@@ -10,6 +10,7 @@ the key of the entry changes. A transaction does not increase this.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
 
@@ -19,6 +20,7 @@ from elastickv.dynamodb_api.items.items import entry_key, in_index, projected
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import Item, equal, item_size
 from elastickv.dynamodb_api.tables.tables import Table, counts
+from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.views.view import View
 
@@ -131,6 +133,7 @@ def collection_metrics(view: View, table: Table, item: Item) -> dict[str, Any] |
     """Return ItemCollectionMetrics for the partition of an item, or None if the table has no local indexes.
 
     The size is calculated from the first ten thousand items of the collection. That of AWS is an estimate, too.
+    The count ends at an item that is not cached, because no estimate is worth reading them all from the disk.
     """
     if not any(index.local for index in table.indexes.values()):
         return None
@@ -138,9 +141,10 @@ def collection_metrics(view: View, table: Table, item: Item) -> dict[str, Any] |
     total = 0
     if counts(view, table.id)[1] >= _GIGABYTE:  # otherwise no collection can have a gigabyte
         prefix = table.prefix + partition(value)
-        for _, record in islice(view.scan(prefix, prefix_end(prefix)), _SAMPLE):
-            total += records.size(record)
-            pacing.checkpoint()  # the writes to a table with indexes can be undone
+        with suppress(Cold):
+            for _, record in islice(view.scan(prefix, prefix_end(prefix)), _SAMPLE):
+                total += records.size(record)
+                pacing.checkpoint()  # the writes to a table with indexes can be undone
     least = total // _GIGABYTE
     return {
         "ItemCollectionKey": {table.hash.name: value},

@@ -33,12 +33,15 @@ _PRESENT: Final = b"\xff" * _STAMP_BYTES
 def keep(view: View, table: Table, versions: Versions, engine_key: bytes, before: bytes | None) -> None:
     """Keep the present version of an item, which is about to be changed. `before` is its record. Raises
     KvError(DISK_FULL), also for deletions, because they free no space."""
-    key = versions.prefix + engine_key[len(table.prefix) :]
-    if not versions.all:
-        for _ in view.scan(key + u64(versions.newest + 1), key + _PRESENT):
-            return  # the newest backup has its version of this item
-    view.check_space()
-    view.put(key + u64(view.timestamp()), before or b"")
+    item = engine_key[len(table.prefix) :]
+    if versions.all or not is_kept(view, versions, item):
+        view.check_space()
+        view.put(versions.prefix + item + u64(view.timestamp()), before or b"")
+
+
+def is_kept(view: View, versions: Versions, item: bytes) -> bool:
+    """Whether the newest backup has its version of an item. `item` is as in `first_needed`."""
+    return next(view.scan(first_needed(versions, item), versions.prefix + item + _PRESENT), None) is not None
 
 
 def first_needed(versions: Versions, item: bytes) -> bytes:

@@ -108,6 +108,8 @@ Body = Callable[[Call], Response | None]
 FastPath = Callable[[View, dict[str, Any]], bytes | None]
 """A faster implementation of an operation for common requests. It receives the unchecked request, and returns the same
 JSON as the normal path. It returns None, without having written anything, when it does not support the request."""
+OnlyReads = Callable[[dict[str, Any]], bool]
+"""Whether an unchecked request of an operation that may write is certainly a read, and need not exclude writers."""
 Authorize = Callable[[Call, "Operation"], None]
 """Calls `Call.authorize` for every table that the request uses. Only called for clients that may not do everything."""
 
@@ -181,6 +183,7 @@ class Operation:
     """Differences from AWS, for the generated table."""
     format_version: int = 1
     """The operation is refused until the cluster has this version. A new one declares that of the next release."""
+    only_reads: OnlyReads | None = None
 
     @property
     def target(self) -> str:
@@ -208,6 +211,7 @@ class Registry(dict[str, Operation]):
         fast_path: FastPath | None = None,
         notes: tuple[str, ...] = (),
         format_version: int = 1,
+        only_reads: OnlyReads | None = None,
     ) -> Callable[[Body], Body]:
         """Declare the decorated function as the body of an operation. `undo_on_error` is the same as `write` by
         default. Raises ValueError at import unless `growth` is given for exactly the operations that write."""
@@ -227,7 +231,19 @@ class Registry(dict[str, Operation]):
                     raise ValueError(f"{name}: a fast path would skip the check of format_version")
                 run = _needing_format(run, name, format_version)
             declared = Operation(
-                name, permission, authorize, shape, run, write, undo, service, fast_path, summary, notes, format_version
+                name,
+                permission,
+                authorize,
+                shape,
+                run,
+                write,
+                undo,
+                service,
+                fast_path,
+                summary,
+                notes,
+                format_version,
+                only_reads,
             )
             if declared.target in self:
                 raise ValueError(f"{declared.target}: declared twice")

@@ -8,8 +8,9 @@ import orjson
 
 from elastickv.dynamodb_api.items import records, writes
 from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, collection_metrics, read_units
+from elastickv.dynamodb_api.items.fetching import fetching_together
 from elastickv.dynamodb_api.items.item_shapes import ATTRIBUTES_TO_GET
-from elastickv.dynamodb_api.items.items import expect_writes, item_key
+from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import check_styles
 from elastickv.dynamodb_api.items.projections import Projection
 from elastickv.dynamodb_api.model import pacing
@@ -192,7 +193,13 @@ def batch_write_item(call: Call) -> dict[str, Any]:
     for name, write_requests in requests.items():
         _check_table(found[name], write_requests, seen)
     keyed = ((found[name], _item_of(request)) for name in requests for request in requests[name])
-    expect_writes(call.view, ((table, item_key(table, item)) for table, item in keyed))
+    with fetching_together(call.view, ((table, item_key(table, item)) for table, item in keyed)):
+        return _write(call, found, sizes)
+
+
+def _write(call: Call, found: dict[str, Table], sizes: dict[str, list[int]]) -> dict[str, Any]:
+    """`found` has the tables, and `sizes` is the result of `_check_write`."""
+    requests: dict[str, list[dict[str, Any]]] = call.request["RequestItems"]
     response: dict[str, Any] = {"UnprocessedItems": {}}
     mode = capacity_mode(call.request)
     metrics: dict[str, list[Any]] = {}

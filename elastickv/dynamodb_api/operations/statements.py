@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Final, TypeVar
 
 from elastickv.dynamodb_api.items import transactions
 from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, read_units
+from elastickv.dynamodb_api.items.fetching import fetching_together, lacked_by_write
 from elastickv.dynamodb_api.items.item_shapes import ON_CONDITION_FAILURE, add_metrics, returns_item
-from elastickv.dynamodb_api.items.items import expect_writes, keys_read_by_write
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import (
     ApiError,
@@ -29,12 +30,14 @@ from elastickv.dynamodb_api.partiql.reading import SelectPage, one_row, row_key
 from elastickv.dynamodb_api.partiql.statements import Change, Delete, Exists, Insert, Select, Statement
 from elastickv.dynamodb_api.partiql.writing import Plan, execute, plan, returned
 from elastickv.dynamodb_api.tables import tables
+from elastickv.kv.cold.fetching import Span
 from elastickv.kv.interruptions import Cold
 from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import Permission
 
 STATEMENT = String(min=1, max=8192)
 PARAMETERS = ListOf(ATTRIBUTE_VALUE, min=1)
+_SELECT: Final = re.compile(r"\s*select\b", re.IGNORECASE | re.ASCII)
 _NEEDS: Final[Mapping[type[Statement], tuple[Permission, str]]] = {
     Select: (READ, "PartiQLSelect"),
     Exists: (READ, "PartiQLSelect"),
@@ -50,8 +53,14 @@ def _authorize(call: Call, statement: Statement) -> None:
     call.authorize(*_NEEDS[type(statement)], statement.table + index)
 
 
+def _is_select(request: dict[str, Any]) -> bool:
+    text = request.get("Statement")
+    return isinstance(text, str) and _SELECT.match(text) is not None
+
+
 @operation(
     "ExecuteStatement",
+    only_reads=_is_select,
     permission=READ,
     growth=Growth.CHECKED_IN_BODY,
     authorize=in_body,
@@ -91,19 +100,20 @@ def _fetching_together(call: Call, requests: list[dict[str, Any]]) -> Iterator[N
         for request in requests:
             pacing.checkpoint()
             with suppress(ApiError):
-                cold.wanted += [key for key in _keys_of(call, request) if not call.view.is_in_memory(key)]
+                cold.wanted += _lacked_by(call, request)
         raise
 
 
-def _keys_of(call: Call, request: dict[str, Any]) -> list[bytes]:
+def _lacked_by(call: Call, request: dict[str, Any]) -> list[bytes | Span]:
     parameters = request.get("Parameters", ())
     check_parameters(parameters)
     statement = parse(request["Statement"], parameters)
     _authorize(call, statement)
     if isinstance(statement, Select):
-        return [row_key(call.view, statement, _NO_KEY_IN_BATCH)[1]]
+        engine_key = row_key(call.view, statement, _NO_KEY_IN_BATCH)[1]
+        return [] if call.view.is_in_memory(engine_key) else [engine_key]
     planned = plan(call.view, statement)
-    return keys_read_by_write(planned.table, planned.engine_key)
+    return lacked_by_write(call.view, planned.table, planned.engine_key)
 
 
 MAX_STATEMENTS: Final = 25
@@ -245,11 +255,11 @@ def execute_transaction(call: Call) -> dict[str, Any]:
         with _fetching_together(call, requests):
             return _read(call, reads)
     plans = _each(call, writing, plan)
-    expect_writes(call.view, ((planned.table, planned.engine_key) for planned in plans))
-    transactions.check_items(call.view, (planned.engine_key for planned in plans))
-    if token and transactions.was_executed(call.view, token, digest, call.view.steady_ms):
-        return _response(call, [], transactions.repeated_capacity(call.view, token))
-    consumed = _write(call, requests, plans)
+    with fetching_together(call.view, ((planned.table, planned.engine_key) for planned in plans)):
+        transactions.check_items(call.view, (planned.engine_key for planned in plans))
+        if token and transactions.was_executed(call.view, token, digest, call.view.steady_ms):
+            return _response(call, [], transactions.repeated_capacity(call.view, token))
+        consumed = _write(call, requests, plans)
     if token:
         transactions.save_token(call.view, token, digest, call.view.steady_ms, consumed)
     return _response(call, [], consumed)

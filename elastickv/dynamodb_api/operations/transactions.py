@@ -14,8 +14,9 @@ from elastickv.dynamodb_api.expressions.nodes import Update
 from elastickv.dynamodb_api.expressions.resolve import Prepared
 from elastickv.dynamodb_api.items import records, transactions, writes
 from elastickv.dynamodb_api.items.capacity import ConsumedCapacity, capacity_mode, collection_metrics, read_units
+from elastickv.dynamodb_api.items.fetching import fetching_together
 from elastickv.dynamodb_api.items.item_shapes import ON_CONDITION_FAILURE, returns_item
-from elastickv.dynamodb_api.items.items import expect_writes, item_key
+from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import Expressions, check_styles
 from elastickv.dynamodb_api.items.projections import Projection
 from elastickv.dynamodb_api.items.writes import Change, ItemTest, condition_of
@@ -301,15 +302,15 @@ def execute(view: View, actions: list[Action]) -> None:
             raise
         except ValidationException as error:
             raise transactions.cancelled(position, len(actions), error) from None
-    expect_writes(view, ((action.table, item_key(action.table, action.key)) for action in actions))
-    transactions.check_items(view, (item_key(action.table, action.key) for action in actions))
-    time_limit = TimeLimit(transactions.MAX_SECONDS)
     errors = []
-    for action in actions:
-        pacing.checkpoint()
-        errors.append(_error_of(action, view))
-        if time_limit.is_exceeded():
-            raise ValidationException(transactions.TOO_LONG)
+    with fetching_together(view, ((action.table, item_key(action.table, action.key)) for action in actions)):
+        transactions.check_items(view, (item_key(action.table, action.key) for action in actions))
+        time_limit = TimeLimit(transactions.MAX_SECONDS)
+        for action in actions:
+            pacing.checkpoint()
+            errors.append(_error_of(action, view))
+            if time_limit.is_exceeded():
+                raise ValidationException(transactions.TOO_LONG)
     if any(error is not None for error in errors):
         raise TransactionCanceledException([transactions.reason_of(error) for error in errors])
 
