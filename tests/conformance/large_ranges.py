@@ -34,6 +34,8 @@ class RangeCommands:
         self._numbers = count(1)
         self._last_id = 0
         self._has_equal_scores = rng.random() < 0.25
+        self._deletes_entries = rng.random() < 0.6
+        """If so, `MINID ~` is left out: Valkey also compares the IDs of deleted entries (docs/redis.md)."""
 
     def preparation(self) -> list[Words]:
         commands = list(SETTINGS)
@@ -43,7 +45,7 @@ class RangeCommands:
             commands.append(words("RPUSH", "list1", *range(SIZE)))
         if "stream" in self._kinds:
             commands += [words("XGROUP", "CREATE", "stream1", "g", 0, "MKSTREAM"), *self.additions(SIZE)]
-            commands += [words(*self._read_group("stream1", name, SIZE // 5)) for name in "abab"]
+            commands += [words(*self._read_group("stream1", name, 6 + at)) for at, name in enumerate("abab")]
         return commands
 
     def additions(self, entries) -> list[Words]:
@@ -123,10 +125,11 @@ class RangeCommands:
         consumer = rng.choice("abc")
         threshold = rng.choice([["MINID", self._id()], ["MAXLEN", rng.randrange(2 * SIZE)]])
         trim = rng.choice([threshold] * 2 + [[threshold[0], "~", threshold[1], "LIMIT", rng.choice([0, 0, 14])]])
+        trim = threshold if self._deletes_entries and threshold[0] == "MINID" else trim
         commands = [
             ["XTRIM", key, *trim],
             ["XADD", key, *rng.choice([[], trim]), self._next_id(), "f", "v"],
-            ["XDEL", key, self._id(), self._id()],
+            *[["XDEL", key, self._id(), self._id()]] * (2 * self._deletes_entries),
             *[self._read_group(key, consumer, rng.randint(1, 10))] * 2,
             ["XGROUP", "DELCONSUMER", key, "g", consumer],
             ["XGROUP", "SETID", key, "g", self._id()],

@@ -14,7 +14,7 @@ from elastickv.redis_api.values.stream.streams import open_stream
 from elastickv.redis_api.values.tree.nodes import Inner
 from elastickv.redis_api.values.zset import sorted_sets
 from tests.conformance.differential import Rules
-from tests.conformance.large_ranges import KINDS, THRESHOLDS, RangeCommands
+from tests.conformance.large_ranges import KINDS, SETTINGS, THRESHOLDS, RangeCommands
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
@@ -49,6 +49,8 @@ class Ours:
         await self._stack.enter_async_context(self.node)
         self.disk = self._stack.enter_context(closing(SlowDisk(store))) if self._is_cold else None
         self.client = DirectClient(self.node)
+        for argv in SETTINGS:
+            await self.ask(argv)
 
     async def ask(self, argv):
         if self.disk:
@@ -108,7 +110,8 @@ async def test_replies_and_records(reference, kind, seed):
             history.append(b" ".join(argv).decode())
             wire, right = await ours.ask(argv), theirs.one(*argv)
             if wire != right and not rules.excused(argv, wire, right):
-                assert rules.normalised(argv, wire, False) == rules.normalised(argv, right, False), "\n".join(history)
+                one, other = rules.normalised(argv, wire, False), rules.normalised(argv, right, False)
+                assert one == other, "\n".join([*history, str(one), str(other)])
 
         for argv in commands.preparation():
             await compare(argv)
@@ -120,7 +123,7 @@ async def test_replies_and_records(reference, kind, seed):
                 await ours.purge(rng.choice([1, 4, 50]))
             if number % 80 == 40:
                 await ours.start(dict(ours.node.store.engine.data))
-        assert unfinished
+        assert unfinished or kind == "stream", "a stream only gets a marker if a consumer has many entries"
         while ours.node.databases.clearing.purgeable:
             await ours.purge(1000)
         if ours.disk:

@@ -74,6 +74,27 @@ async def test_a_command_with_too_many_large_arguments_does_not_affect_others(
     assert client.ask("DBSIZE") == b":2\r\n"
 
 
+@pytest.mark.parametrize("length", [8, 380, 5000])
+@pytest.mark.parametrize("command", ["SADD k", "DEL", "SREM k", "ZREM k"])
+async def test_no_entry_exceeds_the_limit_whatever_the_length_of_keys(client: DirectClient, command: str, length: int):
+    """The values of these writes are empty, so the entry consists of their keys."""
+    members = [b"%0*d" % (length, number) for number in range(8000 if length == 8 else 3000)]
+    view, engine, entries = client.store.view, client.store.engine, []
+    view.most_bytes = 1 << 30
+    creations = {"DEL": ["MSET"], "SREM k": ["SADD", "k"], "ZREM k": ["ZADD", "k", 0, "stays"]}
+    if command in creations:
+        pair = (lambda member: (member, "")) if command == "DEL" else (lambda member: (b"1", member))
+        client.run(*creations[command], *(word for member in members for word in pair(member)))
+    view.most_bytes, flush = MAX_ENTRY_BYTES, engine.flush
+    engine.flush = lambda layer: entries.append(layer.entry_bytes()) or flush(layer)
+    for count in (len(members), *(int(len(members) * 0.7**step) for step in range(1, 20))):
+        reply = client.ask(*command.split(), *members[:count]) or await client.later()
+        if not refused(reply):
+            break
+    assert (reply, count < len(members)) == (b":%d\r\n" % count, True)
+    assert max(entries) <= MAX_ENTRY_BYTES
+
+
 def test_a_script_that_writes_too_much(client: DirectClient) -> None:
     assert client.ask("SET", "a", "1") == OK
     reply = client.ask("EVAL", WRITES, "0")
@@ -122,7 +143,7 @@ def test_in_format_1_strings_that_would_be_too_large_are_not_created(client: Dir
     try:
         reply = client.ask(*command.split())
         assert b"`elastickv finalize`" in reply
-        assert reply.endswith(REFUSED)
+        assert reply.endswith(b"are allowed (--raftMaxEntryBytes); nothing was done\r\n")
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
@@ -168,7 +189,7 @@ def test_the_rest_of_a_refused_command_may_be_divided_anywhere(client: DirectCli
 async def test_commands_around_a_refused_one(cluster: RedisCluster, name: str) -> None:
     cluster.store(name).view.most_bytes = MAX_ENTRY_BYTES
     large = "SET k " + "x" * 300_000
-    error = b"-ERR the request writes 300000 bytes, and 100000 " + REFUSED
+    error = b"-ERR the request writes 300000 bytes, and 100000 are allowed " + REFUSED
     async with cluster.client(name) as client:
         client.send("INCR n", large, "INCR n", "CLIENT REPLY SKIP", large, "MULTI", "INCR n", large, "EXEC", "GET n")
         aborted = b"-EXECABORT Transaction discarded because of previous errors.\r\n"

@@ -8,6 +8,7 @@ from itertools import islice
 
 import pytest
 
+from elastickv.redis_api.execution.jobs import WriteJob
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.cold import cluster as cold
 from tests.kit.sim.cold.cluster import LOADS, ColdCluster
@@ -79,6 +80,19 @@ def test_seeds_with_faults_reach_the_paths_of_cold_records():
 def test_a_new_leader_continues_to_fill_tables():
     seeds = range(LOADS.index(DynamoItems), 1000, len(LOADS))
     assert any(passed(seed).counts.get("fillings that another leader has continued") for seed in seeds)
+
+
+REMOVALS = range(49, 1000, 50)
+
+
+@pytest.mark.parametrize("seed", REMOVALS[:5])
+def test_a_large_removal_delays_no_other_write(seed):
+    assert passed(seed).counts["load: LargeRemoval"] == 1
+
+
+def test_a_write_that_sleeps_on_the_disk_is_found(monkeypatch):
+    monkeypatch.setattr(WriteJob, "_give_way", lambda *_: None)
+    assert "another write has taken" in first_violation(map(ColdCluster, REMOVALS))[1]
 
 
 def test_the_same_seed_is_the_same_run():

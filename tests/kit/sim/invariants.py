@@ -266,6 +266,8 @@ class Invariants:
         expected = node.group.replica.machine.index
         for entry in entries:
             expected += 1
+            if len(entry.data) > node.cluster.entry_bytes:
+                raise Violation(f"entry {entry.index} has {len(entry.data)} bytes, more than --raftMaxEntryBytes")
             if entry.index != expected:
                 raise Violation(f"{node.id} applies entry {entry.index} after {expected - 1}")
             if self.committed.get(entry.index) != entry.term:

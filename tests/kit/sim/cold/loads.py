@@ -175,6 +175,50 @@ class LargeCollection(Load):
         await self.until_backlogs_are_empty()
 
 
+class LargeRemoval(Load):
+    """One command removes most of a key, beside a client that writes another key."""
+
+    MAX_WRITE_SECONDS = 0.15
+
+    def __init__(self, cluster, rng):
+        super().__init__(cluster, rng)
+        cluster.thresholds |= {"deleted_singly": 50, "trimmed_singly": 50, "uncounted_units": 20, "cleared_records": 50}
+        cluster.thresholds |= {"chunk_elements": 2, "page_chunks": 8}
+        entries = [["XADD", "large", number + 1, "f", value(number)] for number in NUMBERS]
+        scored = [["ZADD", "large", *(word for number in NUMBERS for word in (number, value(number)))]]
+        readers = [["XREADGROUP", "GROUP", "g", name, "COUNT", 400, "STREAMS", "large", ">"] for name in "ab"]
+        cases = [
+            (entries, ["XTRIM", "large", "MINID", 401], 400),
+            (scored, ["ZREMRANGEBYSCORE", "large", 50, 449], 400),
+            (scored, ["ZREM", "large", *map(value, self.shuffled(400))], 400),
+            ([["RPUSH", "large", *map(value, NUMBERS)]], ["LTRIM", "large", 200, 299], b"OK"),
+            (
+                [*entries, ["XGROUP", "CREATE", "large", "g", 0], *readers],
+                ["XGROUP", "DELCONSUMER", "large", "g", "a"],
+                400,
+            ),
+        ]
+        self._creation, self._removal, self._reply = cases[cluster.seed // 50 % len(cases)]
+        cluster.note("", "command", self._removal[0])
+
+    async def write(self):
+        await self.ask(*self._creation)
+
+    async def run(self):
+        writer, world = Client(self.cluster), self.cluster.world
+        await writer.ask(["SET", "other", 0])
+        removal = self.cluster.spawn(self._remove())
+        while not removal.done():
+            began = world.now
+            await writer.ask(["INCR", "other"])
+            expect(world.now - began <= self.MAX_WRITE_SECONDS, f"another write has taken {world.now - began:.3f} s")
+            await asyncio.sleep(0.01)
+
+    async def _remove(self):
+        await self.expect_reply(self._reply, self._removal)
+        await self.until_backlogs_are_empty()
+
+
 class MassExpiry(Load):
     LIFE_SECONDS = 4
 

@@ -5,6 +5,7 @@ respects real time, and replays them on a real Valkey. All replies, and the data
 
     commands        random commands, examples, transactions and scripts
     documents       the commands for JSON documents, and the model that stands in for the real server
+    large_ranges    the commands and faults of the seeds that remove large ranges
     clients         the kinds of clients, and what they send
     caching         the clients with CLIENT TRACKING
     administration  the client that lists and closes others

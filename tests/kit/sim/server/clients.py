@@ -241,6 +241,8 @@ class Client:
         if self._commands.documents:
             await self.turn_on_modules()
             commands += self._commands.documents.preparation()
+        if self._commands.ranges:
+            commands += self._commands.ranges.preparation()
         await self.connection.send(*map(Request, commands))
 
     async def turn_on_modules(self) -> None:

@@ -16,7 +16,7 @@ from tests.kit.sim.profile import Profile
 from tests.kit.sim.search.judge import SearchJudge
 from tests.kit.sim.search.searches import Searches
 from tests.kit.sim.search.upgrade import OLD_FORMATS
-from tests.kit.sim.server import bloom_and_suggestions
+from tests.kit.sim.server import bloom_and_suggestions, large_ranges
 from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
@@ -79,12 +79,15 @@ class ServerCluster(ShortRun):
 
     def __init__(self, seed: int) -> None:
         rng = Random(f"server/{seed}")
-        super().__init__(seed, draw(rng), rng)
+        ranges = None if self.only_search else large_ranges.of_seed(seed)
+        super().__init__(seed, replace(draw(rng), faults=ranges.faults) if ranges else draw(rng), rng)
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
         documents = DocumentCommands(seed) if seed % 10 == 4 or seed in DOCUMENT_SEEDS else None
         if seed in bloom_and_suggestions.SEEDS:
             documents = bloom_and_suggestions.BloomAndSuggestionCommands(seed)
+        documents = None if ranges else documents
         modules = ["documents"] * bool(documents) + ["search"] * (self.only_search or seed % 25 == 24)
+        modules += ["ranges"] * bool(ranges)
         if modules:  # they need the newest format
             self.features = [*(name for name in self.features if name != "format 1"), *modules]
         if self.only_search:
@@ -104,13 +107,15 @@ class ServerCluster(ShortRun):
             self.thresholds.pop("slice_ns", None)
         if "large" not in self.features and rng.random() < 0.6:
             self.entry_bytes = ROOMY_BYTES
+        self.thresholds |= ranges.thresholds if ranges else {}
+        self.entry_bytes = max(self.entry_bytes, large_ranges.ENTRY_BYTES if ranges else 0)
         self.search = Searches(self) if "search" in self.features else None
         self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
         self.large_bytes = int(self.entry_bytes * rng.uniform(0.2, 0.9))
         self.connects_redis_servers = any(one in self.features for one in ("tracking", "messages", "format 1"))
         self.server = Server.REDIS_8 if rng.random() < 0.08 and "format 1" not in self.features else Server.VALKEY
         """The reference. Some commands are only in Redis."""
-        self.commands = Commands(rng, self.server, self.entry_bytes, "format 1" in self.features, documents)
+        self.commands = Commands(rng, self.server, self.entry_bytes, "format 1" in self.features, documents, ranges)
         self.hot_keys = rng.sample([name for name in READ_OF if name != HOT_KEY], rng.randint(1, 3))
         if documents:
             self.hot_keys[0] = HOT_KEY
@@ -134,6 +139,8 @@ class ServerCluster(ShortRun):
 
     def started(self, node: SimNode) -> None:
         self.history.listen_to(node)
+        if self.commands.ranges:
+            self.commands.ranges.started(self, node)
 
     # -- clients ------------------------------------------------------------------------------------------------------
 

@@ -12,6 +12,7 @@ from tests.kit.clients.examples import comparable_examples, on_own_keys
 from tests.kit.clients.resp import words
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.server.documents import DocumentCommands
+from tests.kit.sim.server.large_ranges import RangeRemovals
 
 BODY = b"""local replies, at = {}, 2
 while ARGV[at] do
@@ -68,10 +69,16 @@ class Commands:
     """The commands of one seed. Most are of two groups, so that they meet values of their own types."""
 
     def __init__(
-        self, rng: Random, server: Server, entry_bytes: int, format_1: bool, documents: DocumentCommands | None
+        self,
+        rng: Random,
+        server: Server,
+        entry_bytes: int,
+        format_1: bool,
+        documents: DocumentCommands | None,
+        ranges: RangeRemovals | None = None,
     ) -> None:
         self._rng, self._server = rng, server
-        self.documents = documents
+        self.documents, self.ranges = documents, ranges
         roomy = entry_bytes >= ROOMY_BYTES
         self._groups = [group for group in groups_of(server) if roomy or group is not GROUPS["hyperloglog"]]
         if format_1:
@@ -84,6 +91,8 @@ class Commands:
             group = rng.choice(self._topics if rng.random() < 0.9 else self._groups)
             if self.documents and rng.random() < 0.75:
                 argv = self.documents.draw(may_be_malformed=may_be_malformed)
+            elif self.ranges and rng.random() < 0.9:
+                argv = self.ranges.draw()
             else:
                 argv = command(rng, group) if may_be_malformed else rng.choice(group.makers)(rng)
             if argv[0].upper().startswith(b"PF"):

@@ -1,0 +1,146 @@
+"""Removing a range costs the same whatever its size. The replies are compared in `tests.conformance`."""
+
+import pytest
+
+from elastickv.formats import Since
+from elastickv.redis_api.values.removals import REMOVAL_PREFIX
+from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.fakes.engine import DictEngine
+from tests.kit.fakes.store import FakeStore
+
+
+class Meter(DictEngine):
+    reads = largest_entry = 0
+
+    def get(self, key):
+        self.reads += 1
+        return super().get(key)
+
+    def scan(self, start, end, *, reverse=False):
+        for pair in super().scan(start, end, reverse=reverse):
+            self.reads += 1
+            yield pair
+
+    def fixed_state(self):
+        return self
+
+    def flush(self, layer):
+        self.largest_entry = max(self.largest_entry, layer.entry_bytes())
+        super().flush(layer)
+
+
+def member(number):
+    return b"%0100d" % number
+
+
+def fill_sorted_set(redis, size, score=int):
+    redis.run("ZADD", "k", *(word for number in range(size) for word in (score(number), member(number))))
+
+
+def fill_list(redis, size):
+    redis.run("RPUSH", "k", *map(member, range(size)))
+
+
+def fill_stream(redis, size):
+    for number in range(size):
+        redis.run("XADD", "k", number + 1, "f", "v")
+
+
+def fill_consumer(redis, size):
+    fill_stream(redis, size)
+    redis.run("XGROUP", "CREATE", "k", "g", 0)
+    for name, entries in (("stays", size // 4), ("goes", size // 2)):
+        redis.run("XREADGROUP", "GROUP", "g", name, "COUNT", entries, "STREAMS", "k", ">")
+
+
+REMOVALS = {
+    "by score": (fill_sorted_set, lambda n: ("ZREMRANGEBYSCORE", "k", n // 4, f"({3 * n // 4}")),
+    "by rank": (fill_sorted_set, lambda n: ("ZREMRANGEBYRANK", "k", 0, n // 2 - 1)),
+    "by lex": (
+        lambda redis, size: fill_sorted_set(redis, size, score=lambda _: 0),
+        lambda n: ("ZREMRANGEBYLEX", "k", b"[" + member(n // 2), "+"),
+    ),
+    "of a list": (fill_list, lambda n: ("LTRIM", "k", n // 4, 3 * n // 4 - 1)),
+    "of a consumer": (fill_consumer, lambda _: ("XGROUP", "DELCONSUMER", "k", "g", "goes")),
+}
+SIZES = (1000, 16_000)
+
+
+@pytest.fixture(autouse=True)
+def _small_records():
+    THRESHOLDS.deleted_singly = THRESHOLDS.trimmed_singly = THRESHOLDS.uncounted_units = 50
+    THRESHOLDS.chunk_elements, THRESHOLDS.page_chunks = 2, 32
+
+
+def filled(fill, size):
+    redis = DirectClient.alone(store=FakeStore(engine=Meter()))
+    fill(redis, size)
+    redis.databases.trees.clear()
+    redis.store.view.empty_cache()
+    redis.store.engine.reads = redis.store.engine.largest_entry = 0
+    return redis
+
+
+def markers(redis):
+    return [key for key in redis.store.engine.data if key.startswith(REMOVAL_PREFIX)]
+
+
+@pytest.mark.parametrize(("fill", "command"), REMOVALS.values(), ids=REMOVALS)
+def test_the_reads_and_the_entry_do_not_grow_with_the_range(fill, command):
+    costs = []
+    for size in SIZES:
+        redis = filled(fill, size)
+        assert redis.run(*command(size)) in (size // 2, b"OK")
+        costs.append((redis.store.engine.reads, redis.store.engine.largest_entry))
+    (few_reads, small_entry), (reads, entry) = costs
+    assert reads <= 2 * few_reads + 20, costs
+    assert entry <= 3 * small_entry + 5000, costs
+
+
+@pytest.mark.parametrize(("fill", "command"), REMOVALS.values(), ids=REMOVALS)
+def test_the_purge_keeps_to_the_limit_of_an_entry_and_frees_the_records(fill, command):
+    redis = filled(fill, 8000)
+    redis.store.view.most_bytes, records = 100_000, redis.stored_elements()
+    redis.run(*command(8000))
+    assert redis.databases.clearing.waiting_for_purge(10) == 1
+    while redis.store.run(lambda _: redis.databases.purge(1000)):
+        pass
+    assert (markers(redis), redis.store.engine.largest_entry <= 100_000) == ([], True)
+    assert redis.stored_elements() < 0.62 * records
+
+
+@pytest.mark.parametrize(("fill", "command"), REMOVALS.values(), ids=REMOVALS)
+def test_the_key_may_be_deleted_before_the_purge(fill, command):
+    redis = filled(fill, 1000)
+    redis.run(*command(1000))
+    redis.run("DEL", "k")
+    while redis.store.run(lambda _: redis.databases.purge(100)):
+        pass
+    assert (markers(redis), redis.stored_elements()) == ([], 0)
+
+
+@pytest.mark.parametrize(("fill", "command"), REMOVALS.values(), ids=REMOVALS)
+def test_before_finalize_the_records_are_deleted_at_once(fill, command):
+    redis = filled(fill, 1000)
+    redis.store.view.format_version, records = Since.LARGE_REMOVALS - 1, redis.stored_elements()
+    assert redis.run(*command(1000)) in (500, b"OK")
+    assert markers(redis) == []
+    assert redis.stored_elements() < 0.62 * records
+
+
+@pytest.mark.parametrize("trim", [("MINID", 4001), ("MAXLEN", 4000), ("MINID", "~", 4001, "LIMIT", 0)], ids=str)
+async def test_no_step_of_a_large_trim_reads_much(trim):
+    """The entries are counted in steps, each of which is a request of its own."""
+    THRESHOLDS.cleared_records = 100
+    async with RedisNode(store=FakeStore(engine=Meter())) as node:
+        redis, store, steps = DirectClient(node), node.store, []
+        fill_stream(redis, 8000)
+        store.engine.reads = store.engine.largest_entry = 0
+        settle = store.settle
+        store.settle = lambda: steps.append(store.engine.reads - sum(steps)) or settle()
+        assert (redis.ask("XTRIM", "k", *trim) or await redis.later()) == b":4000\r\n"
+        assert max(steps) < 1500 < 4000 < sum(steps), steps
+        assert store.engine.largest_entry < 5000
+        assert redis.stored_elements() == redis.run("XLEN", "k") == 4000
