@@ -28,7 +28,7 @@ def accepts(client: redis.Redis, key: str = "probe", value: bytes = b"1") -> boo
 
 
 def fill(cluster: LocalCluster, client: redis.Redis) -> list[str]:
-    """Write large values until the refusal lasts. The first ones may end when the log is truncated."""
+    """Write more than 80 large values, until the refusal lasts. Earlier refusals end when the log is truncated."""
     keys: list[str] = []
     refusals = 0
 
@@ -39,9 +39,9 @@ def fill(cluster: LocalCluster, client: redis.Redis) -> list[str]:
             refusals = 0
         refusals += 1
         client.delete(f"small{3 * (len(keys) + refusals):05}")  # the log keeps its newest file until another write
-        return refusals > 10
+        return refusals > 10 and len(keys) > 80
 
-    cluster.wait_until(is_full, "the disk is full", pause=0.15)
+    cluster.wait_until(is_full, "the disk is full with more than 80 values", pause=0.15)
     return keys
 
 
@@ -61,7 +61,6 @@ def test_scattered_free_pages_do_not_cost_the_reserve(make_cluster: ClusterFacto
 
         for _ in range(2):
             keys = fill(cluster, client)
-            assert len(keys) > 80
             assert disk.free_bytes() > RESERVE // 2
             assert "MiB of free pages are too scattered for values of" in node.status()["problem"]
             client.delete(*keys)

@@ -197,6 +197,21 @@ def test_space_that_is_not_needed_soon_is_returned_to_the_file_system(tmp_path: 
     log.close()
 
 
+def test_a_large_file_that_is_used_again_shrinks_while_the_space_is_scarce(tmp_path: Path) -> None:
+    log = DiskLog(tmp_path, segment_bytes=100_000)
+    for index in range(1, 202):
+        log.persist(None, entries(index, index, size=1000))
+        log.compact(max(index - 100, 0))
+    log.limit_files(20_000)
+    log.compact(200)
+    assert sum(file.stat().st_size for file in files(tmp_path)) == log.size_bytes() <= 20_000
+    log.persist(None, entries(202, 202, size=1000))
+    log.close()
+    log = DiskLog(tmp_path)
+    assert (log.damage, read(log)[-2:]) == ("", entries(201, 202, size=1000))
+    log.close()
+
+
 def test_small_records_share_their_place_in_memory_and_are_measured(tmp_path: Path) -> None:
     log = DiskLog(tmp_path, cache_bytes=0)
     expected = entries(1, 500, size=300)

@@ -77,11 +77,11 @@ def reason_of(error: Exception | None) -> dict[str, Any]:
 
 def check_items(view: View, engine_keys: Iterable[bytes]) -> None:
     """Check that no item is used twice, and that the items are not too large together."""
-    seen = set()
+    seen: dict[bytes, None] = {}  # unlike a set, it has the same order in every process
     for engine_key in engine_keys:
         if engine_key in seen:
             raise ValidationException(ONE_ITEM)
-        seen.add(engine_key)
+        seen[engine_key] = None
     size = 0
     for engine_key in seen:
         pacing.checkpoint()

@@ -182,6 +182,11 @@ class Segment:
         os.fdatasync(self._descriptor)
         return end
 
+    def shorten(self, size: int) -> None:
+        """Return the space after the records to the file system."""
+        os.ftruncate(self._descriptor, size)
+        self.size = size
+
     def read(self, offset: int, size: int) -> list[Record]:
         """Return the intact records in this part of the file."""
         return [record for record, _, _ in _records_in(self._marker, os.pread(self._descriptor, size, offset))]

@@ -12,6 +12,7 @@ from functools import partial
 from itertools import pairwise
 from math import inf
 from pathlib import Path
+from statistics import median
 
 from elastickv.admin.changes import transfer_leadership
 from elastickv.admin.client import AdminError
@@ -41,6 +42,7 @@ class Observed:
     longest_write: float = 0.0
     """Of the 50 clients, in seconds."""
     longest_other_write: float = 0.0
+    median_other_write: float = 0.0
     longest_pause: float = 0.0
     """The longest time in which no write was acknowledged."""
     errors: list[str] = field(default_factory=list)
@@ -56,13 +58,15 @@ class Scene:
         self.cluster = cluster
         self._writes, self._other_writes = writes, other_writes
 
-    def observe(self, seconds: float, action: Callable[[], object] = lambda: None) -> Observed:
+    def observe(
+        self, seconds: float, action: Callable[[], object] = lambda: None, is_done: Callable[[], bool] = lambda: False
+    ) -> Observed:
         """Watch the nodes and the clients from the beginning of an action on."""
         observed, clients, term = Observed(), (self._writes, self._other_writes), self._term()
         firsts = [(len(writes.waits), len(writes.errors)) for writes in clients]
         began = time.monotonic()
         action()
-        while time.monotonic() - began < seconds:
+        while time.monotonic() - began < seconds and not is_done():
             time.sleep(_LOOK_SECONDS)
             for node in self.cluster.nodes:
                 self._look_at(node, observed)
@@ -72,6 +76,7 @@ class Scene:
             observed.errors += writes.errors[first_error:]
         observed.writes_per_second = len(waits[0]) / (time.monotonic() - began)
         observed.longest_write, observed.longest_other_write = map(max, waits)
+        observed.median_other_write = median(waits[1])
         times = [began, *sorted(at for writes in clients for at in writes.replied_at if at > began), time.monotonic()]
         observed.longest_pause = max(later - earlier for earlier, later in pairwise(times))
         observed.elections = self._term() - term
@@ -94,9 +99,9 @@ class Scene:
 
 @contextmanager
 def scene(
-    setup: Setup, state: states.State, memory_bytes: int, disks: list[DiskSpeed], entry: int = 0
+    setup: Setup, state: states.State, memory_bytes: int, disks: list[DiskSpeed], entry: int = 0, rate: float = inf
 ) -> Iterator[Scene]:
-    """The first node leads, and the clients use the node with the number `entry`."""
+    """The first node leads, and the clients use the node with the number `entry`. `rate` is that of the 50 clients."""
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=setup.root)))
         cluster = setup.cluster(directory, len(disks), ["--storageCompareInterval=0"])
@@ -111,7 +116,7 @@ def scene(
         first, address = cluster.nodes[0], cluster.nodes[entry].redis_address
         secret = json.loads((first.data_dir / "identity.json").read_bytes())["cluster_secret"]
         transfer_leadership([first.address], to=first.id, max_lag=1000, timeout=30, secret=secret)
-        writes = stack.enter_context(writing(address, partial(random_overwrite, state.counts), inf))
+        writes = stack.enter_context(writing(address, partial(random_overwrite, state.counts), rate))
         other_writes = stack.enter_context(
             writing(address, lambda _: (HOT_KEY.encode(), b"x"), inf, connections=1, pause=0.01)
         )

@@ -56,6 +56,8 @@ class Counts:
     """In each of two streams, with LONG_BYTES each."""
     other_keys: int = 0
     """Strings of LONG_BYTES in database 1."""
+    scored_members: int = 0
+    """Of the sorted set `long-zset`, with the scores from 0 on."""
 
     def times(self, factor: float) -> Counts:
         scaled = {name: count and max(1, round(count * factor)) for name, count in asdict(self).items()}
@@ -148,6 +150,9 @@ def _commands(counts: Counts) -> Iterator[list[bytes | str]]:
     for position in range(1, counts.long_entries + 1):
         for number in range(2):
             yield ["XADD", f"long-stream:{number}", f"{position}-0", "v", long_value]
+    for first in range(0, counts.scored_members, 5000):
+        scores = range(first, min(first + 5000, counts.scored_members))
+        yield ["ZADD", "long-zset", *(word for score in scores for word in (b"%d" % score, b"member:%d" % score))]
     yield ["SELECT", "1"]
     for number in range(counts.other_keys):
         yield ["SET", f"other:{number}", long_value]

@@ -42,11 +42,13 @@ class RangeRemovals:
 
     def started(self, cluster: ServerCluster, node: SimNode) -> None:
         """A real purge takes minutes. This one would be over in a moment, so in some seeds it begins late."""
-        server = node.process.redis
-        chores, purge = server.state.scheduler.chores, server.housekeeping.purge
-        if self._delay_seconds:
-            chores.remove(purge)
-            node.loop.call_later(self._delay_seconds, chores.append, purge)
+        purge, begins = node.process.redis.housekeeping.purge, cluster.world.now + self._delay_seconds
+        step = purge.step
+
+        async def late_step() -> float:
+            return max(begins - cluster.world.now, 0.0) or await step()
+
+        purge.step = late_step
         node.loop.create_task(_count_events(cluster, node))
 
 
