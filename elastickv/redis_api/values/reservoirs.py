@@ -8,6 +8,8 @@ is being emptied, because scans must skip the popped members until these are flu
 - Else a *window* of successive members in hash order. A fixed number of them is chosen, so all members of the set have
   the same probability. New members are not popped before the reservoir is empty; it is a small part of the set.
 
+The scan reads thousands of members. So the first members are drawn one by one, until that has cost about as much.
+
 A drawn member that is not in the set any more is skipped. A member whose SPOP was dropped is not drawn again before the
 next scan.
 """
@@ -21,7 +23,7 @@ from typing import Final
 
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import member_key
-from elastickv.redis_api.values.members import items, window
+from elastickv.redis_api.values.members import draw, items, reads_all, window
 from elastickv.thresholds import THRESHOLDS
 
 _DRAINED: Final = 4
@@ -41,6 +43,8 @@ class _Reservoir:
     """`drawn` has all members of the set, and those in `gone`."""
     gone: set[bytes] = field(default_factory=set)
     """Members that were removed by another command than SPOP, but are still in `drawn`."""
+    singly: int = 0
+    """How many members were drawn one by one; 0 after the first scan."""
 
 
 class Reservoirs:
@@ -57,6 +61,16 @@ class Reservoirs:
     def pop(self, view: View, prefix: bytes, count: int, rng: random.Random) -> bytes:
         """Remove a random member of the set, which has `count` members."""
         reservoir = self._by_prefix.get(prefix)
+        if reservoir is None or reservoir.singly:
+            singly = 1 if reservoir is None else reservoir.singly + 1
+            if not reads_all(min(count, _WIDEST), singly):
+                member, _ = draw(view, prefix, count, rng)
+                view.delete(member_key(view, prefix, member))
+                if reservoir is None:
+                    self._keep(prefix, _Reservoir(count, singly=1))
+                else:
+                    reservoir.singly = singly
+                return member
         while True:
             if reservoir is None or not reservoir.drawn:
                 reservoir = self._fill(view, prefix, count, rng)
@@ -108,6 +122,10 @@ class Reservoirs:
             # Practically every window has at least this many members.
             taken = max(part - 4 * spread, part // 2)
             reservoir.drawn = [member for member, _ in rng.sample(found, min(taken, len(found)))]
+        self._keep(prefix, reservoir)
+        return reservoir
+
+    def _keep(self, prefix: bytes, reservoir: _Reservoir) -> None:
         self._by_prefix[prefix] = reservoir
         total = sum(len(cached.drawn) for cached in self._by_prefix.values())
         while len(self._by_prefix) > THRESHOLDS.reservoirs or (
@@ -115,4 +133,3 @@ class Reservoirs:
         ):
             oldest = next(iter(self._by_prefix))
             total -= len(self._by_prefix.pop(oldest).drawn)
-        return reservoir
