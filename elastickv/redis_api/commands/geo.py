@@ -24,6 +24,8 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, Handler, KeySpan, KeySpec, Reply
 from elastickv.redis_api.values.paced_sorting import paced_sorted
+from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.result_size import ResultSize
 from elastickv.redis_api.values.zset import sorted_sets
 from elastickv.redis_api.values.zset.score_keys import member_of, score_key, score_of
 from elastickv.redis_api.values.zset.sorted_sets import SortedSet
@@ -159,7 +161,7 @@ _VERTICES_PER_ELEMENT: Final = 16
 """Comparing a point with this many edges takes as long as reading one element of a collection (`will_read`)."""
 _ELEMENTS_PER_PLACE: Final = 2
 _ENTRIES_PER_STEP: Final = 64
-"""With ANY, this many places are read at a time."""
+"""With ANY or a destination, this many places are read at a time."""
 _COMMON: Final = ("WITHDIST", "WITHHASH", "WITHCOORD", "ANY", "ASC", "DESC", "COUNT count")
 _SHAPES: Final = (
     "FROMMEMBER member | FROMLONLAT longitude latitude | BYPOLYGON count",
@@ -317,13 +319,14 @@ def _hits(call: Call, search: _Search, found: SortedSet) -> list[_Hit]:
     enough = search.count if search.any else 0
     hits: list[_Hit] = []
     compared = 0
+    stored = None if search.store_at is None else ResultSize(call.view, RecordType.ZSET)
     for cell in area.cells():
         if enough and len(hits) >= enough:
             break
         low, high = cell.scores()
         start, stop = found.below(score_key(float(low))), found.below(score_key(float(high)))
         while start < stop and not (enough and len(hits) >= enough):
-            end = min(stop, start + _ENTRIES_PER_STEP) if enough else stop
+            end = min(stop, start + _ENTRIES_PER_STEP) if enough or stored else stop
             compared += end - start
             call.view.will_read(compared * (_ELEMENTS_PER_PLACE + len(search.vertices) // _VERTICES_PER_ELEMENT))
             for entry in call.view.counted(found.slice(start, end)):
@@ -333,6 +336,9 @@ def _hits(call: Call, search: _Search, found: SortedSet) -> list[_Hit]:
                 if distance is None:
                     continue
                 hits.append(_Hit(member_of(entry), score, location, distance / search.metres))
+                if stored is not None and (not search.count or len(hits) <= search.count):
+                    # Nearer places with shorter names may still replace this one.
+                    stored.add(0 if search.count and not search.any else len(hits[-1].member))
                 if len(hits) == enough:
                     break
             start = end

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from itertools import filterfalse
 from typing import Final
 
 from elastickv.kv.views.view import View
@@ -16,6 +17,8 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.collections import HASHTABLE, INTSET, EncodingLimits
+from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.result_size import ResultSize
 from elastickv.redis_api.values.set import sets
 from elastickv.redis_api.values.set.sets import Set
 
@@ -28,16 +31,23 @@ _MEMBERS_PER_STEP: Final = 64
 
 
 def _sources(call: Call, names: Sequence[bytes]) -> list[Set | None]:
-    return [sets.read(call.db, name) for name in names]
+    """A key that is named twice yields the same object."""
+    opened: dict[bytes, Set | None] = {}
+    return [opened.setdefault(name, sets.read(call.db, name)) for name in names]
 
 
-def _intersection(view: View, sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | None, list[bytes]]:
+def _intersection(
+    view: View, sources: Sequence[Set | None], limit: int = 0, stored: ResultSize | None = None
+) -> tuple[Set | None, list[bytes]]:
     """Returns (smallest set, common members). The set is None when one of the keys does not exist."""
     existing = [source for source in sources if source is not None]
     if len(existing) < len(sources):
         return None, []
     existing.sort(key=len)
-    smallest, others = existing[0], existing[1:]
+    smallest = existing[0]
+    others = [source for source in existing if source is not smallest]
+    if stored is not None and not others:
+        stored.expect(len(smallest))
     common: list[bytes] = []
     steps = len(others) // _MEMBERS_PER_STEP
     for member in smallest.members():
@@ -45,47 +55,82 @@ def _intersection(view: View, sources: Sequence[Set | None], limit: int = 0) -> 
             view.count(steps)
         if all(member in other for other in others):
             common.append(member)
+            if stored is not None:
+                stored.add(len(member))
             if len(common) == limit:
                 break
     return smallest, common
 
 
-def _union(view: View, sources: Sequence[Set | None]) -> list[bytes]:
+def _union(view: View, sources: Sequence[Set | None], stored: ResultSize | None = None) -> list[bytes]:
+    existing = [source for source in sources if source is not None]
+    if stored is not None:
+        stored.expect(max(map(len, existing), default=0))
     united: dict[bytes, None] = {}
-    for source in sources:
-        if source is not None:
-            view.count(len(source) // _MEMBERS_PER_STEP)
-            united.update(dict.fromkeys(source.members()))
+    for source in existing:
+        view.count(len(source) // _MEMBERS_PER_STEP)
+        members = source.members()
+        if stored is not None:
+            members = stored.adding(filterfalse(united.__contains__, members))
+        united.update(dict.fromkeys(members))
     return list(united)
 
 
-def _difference(view: View, sources: Sequence[Set | None]) -> tuple[list[bytes], list[bytes]]:
-    """Returns (members of the difference, members that Redis would add to the result at first).
+def _difference(
+    call: Call, sources: Sequence[Set | None], stored: ResultSize | None = None
+) -> tuple[list[bytes], list[bytes]]:
+    """Returns (members of the difference, the first members that Redis would add to the result).
 
     The latter determine the encoding of the result. As in Redis, either each member of the first set is looked up in
     the others, or the members of the others are removed from a copy, whichever is less work.
     """
-    first, *others = sources
-    if first is None:
+    first, *rest = sources
+    others = [source for source in rest if source is not None]
+    if first is None or any(other is first for other in others):
         return [], []
-    existing = [source for source in others if source is not None]
-    if len(first) * (len(existing) + 1) // 2 <= len(first) + sum(map(len, existing)):
-        existing.sort(key=len, reverse=True)
-        kept: list[bytes] = []
-        steps = len(existing) // _MEMBERS_PER_STEP
-        for member in first.members():
-            if steps:
-                view.count(steps)
-            if not any(member in other for other in existing):
-                kept.append(member)
+    view, limits = call.view, call.databases.limits
+    removable = sum(map(len, others))
+    if stored is not None:
+        stored.expect(len(first) - removable)
+    if len(first) * (len(others) + 1) // 2 <= len(first) + removable:
+        others.sort(key=len, reverse=True)
+        absent = _absent(view, first.members(), others)
+        kept = list(absent if stored is None else stored.adding(absent))
         return kept, kept
-    initial = list(first.members())
-    left = dict.fromkeys(initial)
-    for other in existing:
-        view.count(len(other) // _MEMBERS_PER_STEP)
-        for member in other.members():
-            left.pop(member, None)
-    return list(left), initial
+    kept = []
+    initial: list[bytes] = []
+    enough = max(limits.set_intset_entries, limits.set_entries) + 1
+    for batch in [list(first.members())] if stored is None else stored.batches(first.members(), len):
+        initial += batch[: enough - len(initial)]
+        left = _without(view, batch, others)
+        kept += left if stored is None else stored.adding(left)
+    return kept, initial
+
+
+def _absent(view: View, members: Iterable[bytes], others: list[Set]) -> Iterator[bytes]:
+    """The members that none of the sets has, found by looking up each."""
+    steps = len(others) // _MEMBERS_PER_STEP
+    for member in members:
+        if steps:
+            view.count(steps)
+        if not any(member in other for other in others):
+            yield member
+
+
+def _without(view: View, members: list[bytes], others: list[Set]) -> Iterable[bytes]:
+    """Like `_absent`, but reads the sets that are not larger than `members`."""
+    left = dict.fromkeys(members)
+    larger = [other for other in others if len(other) > len(members)]
+    for other in others:
+        if len(other) <= len(members):
+            view.count(len(other) // _MEMBERS_PER_STEP)
+            for member in other.members():
+                left.pop(member, None)
+    return _absent(view, view.counted(left), larger) if larger else left
+
+
+def _result_size(call: Call) -> ResultSize:
+    return ResultSize(call.view, RecordType.SET)
 
 
 def _store(call: Call, members: list[bytes], encoding: int, event: bytes) -> Reply:
@@ -136,7 +181,7 @@ def sinter(call: Call) -> Reply:
 """)
 @command("sinterstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sinterstore(call: Call) -> Reply:
-    smallest, members = _intersection(call.view, _sources(call, call.argv[2:]))
+    smallest, members = _intersection(call.view, _sources(call, call.argv[2:]), stored=_result_size(call))
     return _store(call, members, _encoding_of_intersection(call.databases.limits, smallest, members), b"sinterstore")
 
 
@@ -188,7 +233,7 @@ def sunion(call: Call) -> Reply:
 """)
 @command("sunionstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sunionstore(call: Call) -> Reply:
-    members = _union(call.view, _sources(call, call.argv[2:]))
+    members = _union(call.view, _sources(call, call.argv[2:]), _result_size(call))
     return _store(call, members, _encoding_from_intset(call.databases.limits, members), b"sunionstore")
 
 
@@ -202,7 +247,7 @@ def sunionstore(call: Call) -> Reply:
 """)
 @command("sdiff", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sdiff(call: Call) -> Reply:
-    return Members(_difference(call.view, _sources(call, call.argv[1:]))[0])
+    return Members(_difference(call, _sources(call, call.argv[1:]))[0])
 
 
 @manual("""
@@ -215,5 +260,5 @@ def sdiff(call: Call) -> Reply:
 """)
 @command("sdiffstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sdiffstore(call: Call) -> Reply:
-    members, initial = _difference(call.view, _sources(call, call.argv[2:]))
+    members, initial = _difference(call, _sources(call, call.argv[2:]), _result_size(call))
     return _store(call, members, _encoding_from_intset(call.databases.limits, initial), b"sdiffstore")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
@@ -16,6 +16,7 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.result_size import ResultSize
 from elastickv.redis_api.values.set import sets
 from elastickv.redis_api.values.zset import sorted_sets
 from elastickv.redis_api.values.zset.score_keys import member_of, score_key, score_of
@@ -56,6 +57,7 @@ class _Source:
     """A set or sorted set, which is only read as far as necessary."""
 
     def __init__(self, call: Call, name: bytes) -> None:
+        self.name = name
         self._sorted: SortedSet | None = None
         self._set: sets.Set | None = None
         self.counts = False
@@ -103,6 +105,8 @@ class _Request:
         self.with_scores = False
         self.limit = 0
         """The LIMIT of ZINTERCARD; 0: no limit."""
+        self.stored: ResultSize | None = None
+        """The size of the result, if it will be stored."""
 
 
 def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, card: bool = False) -> _Request:
@@ -115,6 +119,8 @@ def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, car
     if count > len(argv) - at:
         raise SYNTAX
     request = _Request([_Source(call, key) for key in argv[at : at + count]], [1.0] * count)
+    if store:
+        request.stored = ResultSize(call.view, RecordType.ZSET)
     counts = False
     options = Options(_SYNTAX, argv, at + count)
     while option := options.next():
@@ -144,27 +150,33 @@ def _weighted(score: float, weight: float) -> float:
 
 
 def _union(call: Call, request: _Request) -> Scores:
+    stored = request.stored
+    if stored is not None:
+        stored.expect(max([source.size for source in request.sources]))
     call.view.will_read(sum([source.size for source in request.sources]))
     result: dict[bytes, float] = {}
     aggregate = request.aggregate
     for source, weight in _by_size(request):
         for member, score in call.view.counted(source.items()):
             product = _weighted(score, weight)
-            result[member] = aggregate(result[member], product) if member in result else product
+            if member in result:
+                product = aggregate(result[member], product)
+            elif stored is not None:
+                stored.add(len(member))
+            result[member] = product
     return result
 
 
 def _intersection(call: Call, request: _Request) -> Scores:
     ordered = _by_size(request)
     (first, first_weight), others = ordered[0], ordered[1:]
-    aggregate = request.aggregate
+    aggregate, stored = request.aggregate, request.stored
     result: dict[bytes, float] = {}
+    if stored is not None and all(source.name == first.name for source, _ in others):
+        stored.expect(first.size)
     if not request.limit:
         call.view.will_read(first.size * len(ordered))
-        if others and others[0][0].size <= _SCANNED_PER_LOOKUP * first.size:
-            second = others[0][0]  # each member of the first is looked up there
-            second.loaded = dict(call.view.counted(second.items()))
-    for member, score in first.items():
+    for member, score in _candidates(call, request, first, others[0][0] if others else None):
         call.view.count(len(ordered))
         total = _weighted(score, first_weight)
         for source, weight in others:
@@ -174,15 +186,49 @@ def _intersection(call: Call, request: _Request) -> Scores:
             total = aggregate(total, other * weight)
         else:
             result[member] = total
+            if stored is not None:
+                stored.add(len(member))
             if len(result) == request.limit:
                 break
     return result
 
 
+def _candidates(call: Call, request: _Request, first: _Source, second: _Source | None) -> Iterator[tuple[bytes, float]]:
+    """The items of the smallest source. Each is looked up in the second, which is loaded if that is cheaper.
+
+    A large one is not loaded as long as the result so far suggests that it cannot be stored."""
+    items = first.items()
+    if second is not None and not request.limit and second.size <= _SCANNED_PER_LOOKUP * first.size:
+        if request.stored is not None and second.size > THRESHOLDS.combined_at_once:
+            for seen, item in enumerate(items, start=1):
+                yield item
+                if seen >= THRESHOLDS.combined_at_once and request.stored.may_fit(first.size / seen):
+                    break
+            else:
+                return
+        second.loaded = dict(call.view.counted(second.items()))
+    yield from items
+
+
 def _difference(call: Call, request: _Request) -> Scores:
-    first, others = request.sources[0], request.sources[1:]
+    first, others, stored = request.sources[0], request.sources[1:], request.stored
+    if any(other.name == first.name for other in others):
+        return {}
     call.view.will_read(first.size + sum([min(first.size, other.size) for other in others]))
-    result = dict(call.view.counted(first.items()))
+    items = call.view.counted(first.items())
+    if stored is None:
+        return _without(call, items, others)
+    stored.expect(first.size - sum([other.size for other in others]))
+    result: dict[bytes, float] = {}
+    for batch in stored.batches(items, lambda item: len(item[0])):
+        for member, score in call.view.counted(_without(call, call.view.counted(batch), others).items()):
+            stored.add(len(member))
+            result[member] = score
+    return result
+
+
+def _without(call: Call, items: Iterable[tuple[bytes, float]], others: list[_Source]) -> Scores:
+    result = dict(items)
     for other in others:
         if other.size <= len(result):
             for member, _ in call.view.counted(other.items()):

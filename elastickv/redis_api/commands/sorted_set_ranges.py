@@ -15,8 +15,10 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
+from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.result_size import ResultSize
 from elastickv.redis_api.values.zset import sorted_sets
-from elastickv.redis_api.values.zset.score_keys import member_of, score_of
+from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES, member_of, score_of
 
 command = partial(COMMANDS.command, group="sorted-set")
 
@@ -44,12 +46,13 @@ class _Query:
         """Negative: no limit."""
         self.with_scores = with_scores
 
-    def entries(self, found: sorted_sets.SortedSet) -> list[bytes]:
+    def ranks(self, found: sorted_sets.SortedSet) -> tuple[int, int]:
+        """The ranks within LIMIT. The range is empty unless the first is lower."""
         start, stop = self.range.ranks(found, reverse=self.reverse)
         # A negative offset returns no members, as in Redis.
         if self.offset:
             if self.offset < 0:
-                return []
+                return 0, 0
             if self.reverse:
                 stop -= self.offset
             else:
@@ -59,6 +62,10 @@ class _Query:
                 start = stop - self.limit
             else:
                 stop = start + self.limit
+        return start, stop
+
+    def entries(self, found: sorted_sets.SortedSet) -> list[bytes]:
+        start, stop = self.ranks(found)
         if start >= stop:
             return []
         entries = found.slice(start, stop)
@@ -192,7 +199,13 @@ def zrangestore(call: Call) -> Reply:
     _, destination, source, *words = call.argv
     query = _query(words, store=True)
     found = sorted_sets.read(call.db, source)
-    return store_result(call, destination, sorted(query.entries(found)) if found is not None else [], b"zrangestore")
+    entries: list[bytes] = []
+    if found is not None:
+        start, stop = query.ranks(found)
+        stored = ResultSize(call.view, RecordType.ZSET)
+        stored.expect(stop - start)
+        entries = list(stored.adding(call.view.counted(found.between(start, stop)), SCORE_BYTES))
+    return store_result(call, destination, entries, b"zrangestore")
 
 
 def store_result(call: Call, destination: bytes, entries: list[bytes], event: bytes) -> int:

@@ -6,7 +6,7 @@ is the element itself. BY with a pattern without `*` means: do not sort.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from operator import itemgetter
 from typing import Any, Final
@@ -25,6 +25,7 @@ from elastickv.redis_api.values.hash import hashes
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.result_size import ResultSize
 
 _NO_NUMBERS: Final = RedisError(b"ERR One or more scores can't be converted into double")
 _BY_DENIED: Final = RedisError(b"ERR BY option of SORT denied due to insufficient ACL permissions.")
@@ -89,19 +90,35 @@ def _sorted(call: Call, record: Record | None, request: _Request) -> list[bytes]
     """The sorted elements within LIMIT."""
     if record is None:
         return []
-    elements, has_order = KINDS[record.type].sortable(call.db, record)
+    length, has_order, between = KINDS[record.type].sortable(call.db, record)
+    start = min(max(request.start, 0), length)
+    end = length if request.count < 0 else min(start + request.count, length)
+    if request.store is not None:
+        _result_size(call).expect((end - start) * max(len(request.get), 1))
     by = request.by
     keep_order = by is not None and b"*" not in by
     in_script = bool(call.script_time_us)
-    if keep_order and not has_order and (request.store is not None or in_script):
-        # As in Redis, stored results and scripts must not depend on the internal order of a set.
-        elements = paced_sorted(call.view, elements, reverse=request.descending)
-    elif not keep_order:
-        elements = _ordered(call, elements, request)
-    elif has_order and request.descending:
-        elements.reverse()
-    start = min(max(request.start, 0), len(elements))
-    return elements[start:] if request.count < 0 else elements[start : start + request.count]
+    # As in Redis, stored results and scripts must not depend on the internal order of a set.
+    if keep_order and (has_order or (request.store is None and not in_script)):
+        if start == end:
+            return []
+        if has_order and request.descending:
+            return _listed(call, between(length - end, length - start), request)[::-1]
+        return _listed(call, between(start, end), request)
+    elements = _listed(call, between(0, length), request) if end - start == length else list(between(0, length))
+    if keep_order:
+        return paced_sorted(call.view, elements, reverse=request.descending)[start:end]
+    return _ordered(call, elements, request)[start:end]
+
+
+def _result_size(call: Call) -> ResultSize:
+    return ResultSize(call.view, RecordType.LIST)
+
+
+def _listed(call: Call, elements: Iterable[bytes], request: _Request) -> list[bytes]:
+    """Read elements that are all within LIMIT."""
+    are_stored = request.store is not None and (not request.get or b"#" in request.get)
+    return list(_result_size(call).adding(elements) if are_stored else elements)
 
 
 def _ordered(call: Call, elements: list[bytes], request: _Request) -> list[bytes]:
@@ -161,16 +178,16 @@ def _sort(call: Call, *, may_store: bool) -> Reply:
         reads_any_key=user.unrestricted
         or may_read_any_key(user, COMMANDS["sort" if may_store else "sort_ro"], argv, call.db.number),
     )
-    found: list[bytes | None] = list(_sorted(call, call.db.read(call.argv[1]), request))
+    elements = _sorted(call, call.db.read(call.argv[1]), request)
+    values: Iterable[bytes | None] = elements
     if request.get:
-        found = [
-            _look_up(call, pattern, element) for element in found if element is not None for pattern in request.get
-        ]
+        values = (_look_up(call, pattern, element) for element in elements for pattern in request.get)
     destination = request.store
     if destination is None:
-        return found
+        return list(values)
+    found = list(_result_size(call).adding(value or b"" for value in call.view.counted(values)))
     if found:
-        KINDS[RecordType.LIST].save(call.db, destination, [item or b"" for item in found], 0)
+        KINDS[RecordType.LIST].save(call.db, destination, found, 0)
         call.db.notify(events.LIST, b"sortstore", destination)
     elif call.db.delete(destination):
         call.db.notify(events.GENERIC, b"del", destination)

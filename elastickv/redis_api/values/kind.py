@@ -10,7 +10,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import islice
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import prefix_end
@@ -31,6 +31,16 @@ _LEAST_LOGGED_MEMBER_BYTES: Final = 21
 _TYPICAL_ELEMENTS: Final = 8
 _MAX_FRAME_BYTES: Final = 16
 """The maximum size of the type, the count and the footer of a DUMP payload together."""
+
+
+class Sortable(NamedTuple):
+    """The elements of a collection for SORT."""
+
+    length: int
+    has_order: bool
+    """Whether the order of the elements means something."""
+    between: Callable[[int, int], Iterable[bytes]]
+    """Yields the elements of a range that is not empty, without its end. They are read when they are needed."""
 
 
 class Kind:
@@ -93,8 +103,7 @@ class Kind:
         """The bytes of the elements of a split record for MEMORY USAGE, estimated from `samples` (0: from all)."""
         return estimate_memory(db, record, samples) if samples else measure_memory(db, record)
 
-    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
-        """The elements for SORT, and whether their order means something."""
+    def sortable(self, db: Database, record: Record) -> Sortable:
         raise KvError(Fault.WRONG_TYPE)
 
     def due(self, db: Database, key: bytes, record: Record, time_ms: int) -> int:

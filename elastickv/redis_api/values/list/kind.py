@@ -10,7 +10,8 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import Kind, measure_memory
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, Sortable, measure_memory
+from elastickv.redis_api.values.list import chunks
 from elastickv.redis_api.values.list.lists import List, store_list
 from elastickv.redis_api.values.list.removed_pages import first_free_page
 from elastickv.redis_api.values.rdb_forms import Part, Pause
@@ -19,6 +20,7 @@ from elastickv.redis_api.values.records import Record
 _NODE_BYTES: Final = (4096, 8192, 16384, 32768, 65536)
 _SAFE_NODE_BYTES: Final = 8192
 """The default size of a list node in Redis."""
+_CHUNK_KEY_BYTES: Final = 18
 _PACKED_NODE: Final = 2
 _PLAIN_NODE: Final = 1
 
@@ -57,10 +59,19 @@ class ListKind(Kind):
             super().copy(target, key, record)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:
-        return measure_memory(db, record)  # there are few records, each with many elements
+        """As in Redis, a sample is a chunk, and not an element."""
+        opened = List(db, b"", record)
+        if not samples or samples >= opened.count:
+            return measure_memory(db, record)
+        sampled = size = 0
+        for chunk in opened.sample(samples):
+            sampled += len(chunks.lengths(chunk))
+            size += len(chunk) + _CHUNK_KEY_BYTES + RECORD_OVERHEAD
+        return size * opened.count // sampled
 
-    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
-        return self.load(db, record), True
+    def sortable(self, db: Database, record: Record) -> Sortable:
+        opened = List(db, b"", record)
+        return Sortable(opened.count, True, opened.each_between)
 
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         opened = List(db, b"", record)

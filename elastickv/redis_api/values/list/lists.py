@@ -438,6 +438,22 @@ class List:
             found += chunks.part(chunk, low, high)
         return found
 
+    def each_between(self, start: int, end: int) -> Iterator[bytes]:
+        """The elements of `between`, which are read when they are needed."""
+        self.db.view.will_read(end - start)
+        for position, low, high in self._parts(start, end):
+            yield from chunks.part(self.chunk(position), low, high)
+
+    def sample(self, most: int) -> Iterator[bytes]:
+        """Up to `most` chunks at equal distances, because old and new elements often differ in size."""
+        last: ChunkPosition | None = None
+        for number in range(most):
+            position, _ = self.locate((2 * number + 1) * self.count // (2 * most))
+            self.db.view.count(1)
+            if position != last:
+                yield self.chunk(position)
+            last = position
+
     def _parts(self, start: int, end: int) -> Iterator[tuple[ChunkPosition, int, int]]:
         """The chunks that have the elements from `start` to `end`, and the range in each."""
         left = end - start

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Any, Final, cast
 
 from elastickv.redis_api.codecs import rdb, ziplist
@@ -10,7 +11,7 @@ from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import Kind
+from elastickv.redis_api.values.kind import Kind, Sortable
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.set.sets import SplitSet, encoding_after_load, opened, store
@@ -28,8 +29,9 @@ class SetKind(Kind):
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
         store(db, key, value, encoding_after_load(db.databases.limits, value), deadline)
 
-    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
-        return self.load(db, record), False
+    def sortable(self, db: Database, record: Record) -> Sortable:
+        found = opened(db, record)
+        return Sortable(len(found), False, lambda start, end: islice(found.members(), start, end))
 
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, record)

@@ -16,7 +16,7 @@ from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import incarnation_of, read_split
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, estimate_memory, measure_memory
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, Sortable, estimate_memory, measure_memory
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
@@ -59,8 +59,9 @@ class SortedSetKind(Kind):
         tree = measure_memory(db, record, b"", b"m") + measure_memory(db, record, b"n")
         return 2 * tree + read_split(record.payload)[1] * _MEMBER_BYTES
 
-    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
-        return [member for member, _ in self.load(db, record)], True
+    def sortable(self, db: Database, record: Record) -> Sortable:
+        found = opened(db, b"", record)
+        return Sortable(len(found), True, lambda start, end: map(member_of, db.view.counted(found.between(start, end))))
 
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, b"", record)

@@ -89,6 +89,12 @@ class SortedSet(ABC):
     def slice(self, start: int, stop: int) -> list[bytes]:
         """The entries from rank `start` to `stop`, which is excluded. Both must be within the set."""
 
+    def between(self, start: int, stop: int) -> Iterator[bytes]:
+        """The entries of `slice`, which are read in steps when they are needed."""
+        step = THRESHOLDS.combined_at_once
+        for at in range(start, stop, step):
+            yield from self.slice(at, min(at + step, stop))
+
     @abstractmethod
     def cut(self, start: int, stop: int) -> list[bytes]:
         """Remove the entries of `slice` and return them."""
