@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple, TypeVar
 
 from elastickv.kv.views.view import View
-from elastickv.marks import reached
 from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 
@@ -80,5 +79,4 @@ class ResultSize:
     def _check(self, count: int, size: int) -> None:
         least = self._least_bytes(count, size)
         if least > self._view.most_bytes and count * self._cost.inline + size > THRESHOLDS.inline_bytes:
-            reached("a result is refused before it is complete")
             self._view.check_size(least)

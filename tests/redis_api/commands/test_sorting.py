@@ -101,3 +101,17 @@ def test_keys_are_found_with_store_at_any_position() -> None:
     find = COMMANDS["sort"].keys_of
     assert find([b"sort", b"k", b"BY", b"STORE", b"STORE", b"d", b"ALPHA"]) == [b"k", b"d"]
     assert find([b"sort", b"k", b"LIMIT", b"0"]) == [b"k"]
+
+
+@pytest.mark.parametrize("key", ["list", "zset"])
+@pytest.mark.parametrize(("start", "count"), [(0, 0), (-3, 5), (120, 300), (700, -1), (995, 10), (1000, 1), (2000, -1)])
+def test_limit_without_sorting_is_a_range_of_the_elements(
+    redis: DirectClient, key: str, start: int, count: int
+) -> None:
+    elements = [b"%d" % (number * 7 % 1000) for number in range(1000)]
+    redis.run("RPUSH", "list", *elements)
+    redis.run("ZADD", "zset", *(word for pair in enumerate(elements) for word in pair))
+    for order, expected in (("ASC", elements), ("DESC", elements[::-1])):
+        rest = expected[max(start, 0) :]
+        found = redis.run("SORT", key, "BY", "nosort", "LIMIT", start, count, order)
+        assert found == (rest if count < 0 else rest[:count])

@@ -75,13 +75,15 @@ def test_reservoirs_do_not_grow_without_bound(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(THRESHOLDS, "reservoirs", 4)
     redis = DirectClient.alone()
     there = large_set(redis, 50)
-    there.remove(redis.run("SPOP", "s"))
+    there -= {redis.run("SPOP", "s") for _ in range(5)}
+    assert [one.complete for one in redis.databases.reservoirs._by_prefix.values()] == [True]
     for number in range(200):
         redis.run("SADD", "s", b"later:%d" % number)
         there.add(b"later:%d" % number)
     for number in range(10):
         redis.run("SADD", f"t{number}", *range(100))
-        redis.run("SPOP", f"t{number}")
+        for _ in range(10):
+            redis.run("SPOP", f"t{number}")
     kept = redis.databases.reservoirs._by_prefix
     assert len(kept) <= 4
     assert all(len(one.drawn) <= 100 for one in kept.values())
