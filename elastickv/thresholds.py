@@ -188,7 +188,7 @@ class Thresholds:
     uncounted_units: int = _threshold(16_384, least=1)
     """A trim reads this many units of entries that go, or four times as many that stay, before it has them counted."""
     few_pending: int = _threshold(128, least=1)
-    """A trim reads this many pending entries before it skips any. This is more than a node of Redis has by default."""
+    """A trim or scan reads this many pending entries before it skips any. A node of Redis has fewer by default."""
     draw_cost: int = _threshold(16, least=1)
     """Drawing a random member costs about as much as reading this many successive ones."""
     expiring_draw_cost: int = _threshold(32, least=1)

@@ -18,6 +18,7 @@ THRESHOLDS = SMALL_TREES | {
     "deleted_singly": 2,
     "trimmed_singly": 2,
     "uncounted_units": 1,
+    "few_pending": 2,
     "cleared_records": 4,
     "draw_cost": 3,
 }

@@ -35,8 +35,8 @@ def reference(request):
 class Ours:
     """A node whose purge runs only when the test says so."""
 
-    def __init__(self, stack, is_cold):
-        self._stack, self._is_cold = stack, is_cold
+    def __init__(self, stack, is_cold, few_waits):
+        self._stack, self._is_cold, self._few_waits = stack, is_cold, few_waits
 
     async def start(self, data):
         """Like a node that has restored these records, or got them with a snapshot."""
@@ -61,6 +61,8 @@ class Ours:
 
     async def purge(self, limit):
         await self.node.server.state.scheduler.execute(lambda _: self.node.databases.purge(limit))
+        if self.disk and self._few_waits:  # `ask` evicts what the step has waited for, so the purge may give up waiting
+            self.disk.blocking.clear()
 
     def records(self, key):
         """The number of the key's records, by their marks."""
@@ -98,12 +100,12 @@ async def test_replies_and_records(reference, kind, seed):
     (server, theirs), rng = reference, Random(f"{kind}/{seed}")
     if server is Server.REDIS_8:  # it has further options only for streams
         kind = "stream"
-    set_thresholds(**THRESHOLDS, disk_waits=rng.choice([2, 16]))
+    set_thresholds(**THRESHOLDS, disk_waits=(disk_waits := rng.choice([2, 16])))
     commands, rules = RangeCommands(rng, [kind], of_redis=server is Server.REDIS_8), Rules(server)
     theirs.one("FLUSHALL")
     history, unfinished = [], 0
     async with AsyncExitStack() as stack:
-        ours = Ours(stack, is_cold=seed % 4 == 3)
+        ours = Ours(stack, is_cold=seed % 4 == 3, few_waits=disk_waits == 2)
         await ours.start({})
 
         async def compare(argv):

@@ -16,6 +16,7 @@ MARKS = {
     "the members of a leaf are purged one by one",
     "a range of a list is left to the purge",
     "the pending entries of a consumer are left to the purge",
+    "a scan of pending entries goes around those of a deleted consumer",
     "the entries of a stream are counted for a trim",
     "a trim removes a block without reading it",
     "an entry that has been counted is deleted",

@@ -249,7 +249,10 @@ PART = """
     DUMP zcut
     COPY zcut new
     MEMORY USAGE <expired|zcut|orphans>
+    XPENDING orphans group
+    XPENDING orphans group - + 10
     XPENDING orphans group - + 10 two
+    XAUTOCLAIM orphans group two 0 0 COUNT 5
     XREADGROUP GROUP group two COUNT 10 STREAMS orphans 0
 """
 """Valkey looks at a part of the key or at a sample. The reads must hardly grow with the key."""
@@ -306,16 +309,12 @@ WHOLE = """
 """
 """Valkey also visits or returns all elements. The reads may grow in proportion to the key."""
 
-_ORPHANS = "Until the purge has ended, a scan of the group passes the pending entries of a deleted consumer."
 MORE_THAN_VALKEY: dict[str, str] = {
     "XINFO GROUPS consumers": "The record of a group does not have the number of its consumers, so they are counted.",
     "XREADGROUP GROUP group two COUNT 5 CLAIM 0 STREAMS stream '>'": (
         "A group has no records in the order of delivery until its first CLAIM writes them."
     ),
     "HRANDFIELD expired": "Expired fields that wait for their removal lie between the few others, which have no index.",
-    "XPENDING orphans group": _ORPHANS,
-    "XPENDING orphans group - + 10": _ORPHANS,
-    "XAUTOCLAIM orphans group two 0 0 COUNT 5": _ORPHANS,
 }
 """Cases whose reads grow in proportion to the key, although Valkey's work does not, each with its reason."""
 

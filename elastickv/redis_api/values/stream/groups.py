@@ -23,6 +23,7 @@ consumers may wait for the purge (`pending_records`).
 from __future__ import annotations
 
 from collections.abc import Iterator
+from heapq import heappop, heappush
 from itertools import islice
 from struct import Struct
 from typing import Final
@@ -30,6 +31,7 @@ from typing import Final
 from elastickv._moved import add_former_names
 from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, read_u32, u32
+from elastickv.marks import reached
 from elastickv.redis_api.values.collections import folded
 from elastickv.redis_api.values.removals import is_left_to_purge
 from elastickv.redis_api.values.stream import ids
@@ -309,12 +311,35 @@ class Group:
         if not self.pending or start > end:
             return
         low, high = self._pending_key(start), self._pending_key(end) + b"\0"
-        deleted = b""  # the consumer of the last orphan, because the next one is likely to have the same
+        orphans = 0
         for key, raw in self._view.scan(low, high, reverse=reverse):
-            if self._has_orphans and (raw[:4] == deleted or self._is_deleted(read_u32(raw))):
-                deleted = raw[:4]
-            else:
-                yield read_pending(ids.id_of(key[-16:]), raw)
+            id = ids.id_of(key[-16:])
+            if not (self._has_orphans and self._is_deleted(read_u32(raw))):
+                yield read_pending(id, raw)
+            elif (orphans := orphans + 1) > THRESHOLDS.few_pending:
+                yield from self._pending_by_owners(start if reverse else id, id if reverse else end, reverse)
+                return
+
+    def _pending_by_owners(self, start: int, end: int, reverse: bool) -> Iterator[PendingEntry]:
+        """Merge the entries of all consumers, which leaves out the orphans. The caller may change the last entry."""
+        reached("a scan of pending entries goes around those of a deleted consumer")
+        heads: list[tuple[int, int]] = []
+        for consumer in (self.no_owner, *self.consumers()):
+            if consumer.pending:
+                self._push_next(heads, consumer.number, start, end, reverse)
+        while heads:
+            order, number = heappop(heads)
+            id = abs(order)
+            self._push_next(heads, number, start if reverse else id + 1, id - 1 if reverse else end, reverse)
+            if (pending := self.find(id)) is not None:
+                yield pending
+
+    def _push_next(self, heads: list[tuple[int, int]], consumer: int, start: int, end: int, reverse: bool) -> None:
+        if start <= end:
+            low, high = self._owned_key(consumer, start), self._owned_key(consumer, end) + b"\0"
+            for key, _ in islice(self._view.scan(low, high, reverse=reverse), 1):
+                id = ids.id_of(key[-16:])
+                heappush(heads, (-id if reverse else id, consumer))
 
     def pending_ids(self, consumer: Consumer, start: int, end: int) -> Iterator[int]:
         start = max(start, self.floor)
