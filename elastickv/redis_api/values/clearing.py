@@ -8,7 +8,7 @@ range of a collection (`removals`).
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import chain, islice
 from typing import Final
@@ -80,6 +80,45 @@ def _purge_part(removal: Removal, limit: int, view: View) -> int:
         return PURGERS[removal.type](view, removal, limit)
     view.delete(removal.marker)  # some of the records that it needs may be gone
     return 0
+
+
+class DueEntries:
+    """The keys from `start` up to `end` in an index of deadlines, as far as one step gets with them.
+
+    The scan only advances with the caller's work, so a step that ends early has read little in vain."""
+
+    def __init__(self, view: View, index: bytes, start: bytes, end: bytes) -> None:
+        self._view, self._index, self._end = view, index, end
+        self._last = prefix_end(index)
+        self._next_pair = partial(next, view.scan(start, self._last), None)
+        self.following = start
+        """Where the next step begins. If the caller leaves the loop, that is its present entry."""
+
+    def cached(self, limit: int, records_of: Callable[[bytes], list[bytes]]) -> Iterator[bytes]:
+        """Yield at most `limit` entries, while there is time and while their records are cached."""
+        step, cold = Step(self._view), self._view.cold
+        count = least_end_ns = 0
+        while (pair := step.try_read(self._next_pair) if cold.is_active else self._next_pair()) is not None:
+            self.following = entry = pair[0]
+            if entry >= self._end or count == limit:
+                return
+            if not count:  # finding the first entry may have used up the step, because it sorts the latest writes
+                least_end_ns = cold.stopwatch_ns() + THRESHOLDS.background_step_ns // 2
+            elif cold.stopwatch_ns() >= least_end_ns and step.is_over():
+                return
+            if cold.is_active and step.try_read(partial(self._read, records_of(entry))) is None:
+                later, _ = due_entries(self._view, self._index, entry, self._end, limit)
+                next(step.while_cached(later, records_of), None)  # their records are fetched together
+                return
+            yield entry
+            count += 1
+        if not step.is_cut_short:
+            self.following = self._last
+        elif count:
+            self.following += b"\0"
+
+    def _read(self, keys: list[bytes]) -> list[bytes | None]:
+        return [self._view.get(key) for key in keys]
 
 
 class Clearing:

@@ -31,7 +31,6 @@ from xxhash import xxh3_64_digest
 from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
-from elastickv.kv.background.steps import Step
 from elastickv.kv.keyspace import (
     EXPIRY,
     LONG_KEY,
@@ -51,7 +50,7 @@ from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events, string_chunks
 from elastickv.redis_api.values.accesses import Get
-from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing, due_entries
+from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing, DueEntries
 from elastickv.redis_api.values.collections import (
     SPLIT,
     EncodingLimits,
@@ -835,15 +834,16 @@ class Databases:
         if clearing.due_from >= end:
             return 0
         # No scan is needed before the next deadline. Scans are expensive while there are many writes.
-        due, clearing.due_from = due_entries(view, EXPIRY, clearing.due_from, end, limit)
+        due = DueEntries(view, EXPIRY, clearing.due_from, end)
         by_prefix = {database.prefix: database for database in self.numbered}
         size_bytes = 0
         full_at = view.forming.size_bytes + view.most_bytes // BATCH_SIZE_DIVISOR  # search indexes add rows
-        removed = 0
-        for index_key in Step(view).while_cached(due, self.records_of_deadline):
+        removed, together = 0, self.indexing.removed_together()
+        for index_key in due.cached(limit, self.records_of_deadline):
             if size_bytes >= THRESHOLDS.cleared_bytes or view.forming.size_bytes > full_at:
                 break
             removed += 1
+            clearing.due_from = index_key  # a step that fails must not count its earlier keys again
             physical = index_key[INDEXED_AT:]
             raw = view.get(physical)
             assert raw is not None, "every expiry index entry has a record"
@@ -858,7 +858,8 @@ class Databases:
                 database.count(-1, -1)
                 database.with_field_deadlines += growth
                 database.changed(physical)
-                self.update_indexes()
+                if self.unindexed and len(self.unindexed) >= together:
+                    self.indexing.update_removed()
                 if self.listener is not None:
                     database.notify(events.EXPIRED, b"expired", key_of(physical, raw))
             else:
@@ -869,8 +870,9 @@ class Databases:
                 if packed:
                     size, expiring, with_field_deadlines = read_sizes(packed)
                     view.put(size_key, pack_sizes(size - 1, expiring - 1, with_field_deadlines + growth))
-        if removed < len(due):
-            clearing.due_from = due[removed]
+        if self.unindexed:
+            self.indexing.update_removed()
+        clearing.due_from = due.following
         return removed
 
     def purge(self, limit: int) -> int:

@@ -5,13 +5,16 @@ Each hash with deadlines has one entry in an index, under its first deadline (`k
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from functools import partial
 from typing import Final
 
 from elastickv.kv.background.steps import Step
-from elastickv.kv.keyspace import FIELD_EXPIRY, u64
+from elastickv.kv.keyspace import FIELD_EXPIRY, prefix_end, u64
 from elastickv.kv.views.view import BATCH_SIZE_DIVISOR
 from elastickv.marks import reached
-from elastickv.redis_api.values.clearing import due_entries
+from elastickv.redis_api.values.clearing import DueEntries
+from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, has_expired, key_of, parse
@@ -40,23 +43,48 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
     end = FIELD_EXPIRY + u64(view.now_ms + 1)
     if clearing.fields_due_from >= end:
         return 0
-    due, clearing.fields_due_from = due_entries(view, FIELD_EXPIRY, clearing.fields_due_from, end, most_hashes)
+    due = DueEntries(view, FIELD_EXPIRY, clearing.fields_due_from, end)
+    clearing.fields_due_from = prefix_end(FIELD_EXPIRY)  # a hash that keeps some deadlines lowers it again
+    try:
+        return _expire_each(databases, due.cached(most_hashes, databases.records_of_deadline), most_fields)
+    finally:
+        clearing.fields_due_from = min(clearing.fields_due_from, due.following)
+
+
+def _expire_each(databases: Databases, due: Iterable[bytes], most_fields: int) -> int:
+    view = databases.view
     by_prefix = {database.prefix: database for database in databases.numbered}
     removed = 0
     full_at = view.forming.size_bytes + view.most_bytes // BATCH_SIZE_DIVISOR  # search indexes add rows
-    visited = 0
-    for index_key in Step(view).while_cached(due, databases.records_of_deadline):
+    for index_key in due:
         if removed >= most_fields or view.forming.size_bytes > full_at:
             break
-        visited += 1
         physical = index_key[_INDEX_PREFIX:]
         # Without a database, the entry is left to the purge, or to a leader with a larger --redisDatabases.
         database = by_prefix.get(physical[:PREFIX_LENGTH])
-        removed += 1 if database is None else _expire(database, index_key, most_fields - removed)
+        limit = most_fields - removed
+        if database and view.cold.is_active and not Step(view).try_read(partial(_rehearse, database, physical, limit)):
+            reached("expiry waits for the fields of a large hash")
+            break
+        removed += 1 if database is None else _expire(database, index_key, limit)
         databases.update_indexes()
-    if visited < len(due):
-        clearing.fields_due_from = min(clearing.fields_due_from, due[visited])
     return removed
+
+
+def _rehearse(db: Database, physical: bytes, limit: int) -> bool:
+    """Read the further records that `_expire` and the search indexes need for a split hash. Raises Cold."""
+    view, raw = db.view, db.view.get(physical)
+    if raw is None or incarnation_of(raw) is None or has_expired(raw, view.now_ms):
+        return True
+    key, record = key_of(physical, raw), parse(physical, raw)
+    view.begin()
+    try:
+        if db.may_be_indexed(key, 0):
+            db.databases.indexing.rehearse_update(db, physical)
+        KINDS[record.type].rehearse_removal(db, key, record, limit)
+    finally:
+        view.undo()
+    return True
 
 
 def _expire(db: Database, index_key: bytes, limit: int) -> int:

@@ -30,6 +30,16 @@ class Indexing:
     def update(self) -> None:
         """Index the keys in `Databases.unindexed`. Whoever changes keys calls this before anything else is executed."""
 
+    def removed_together(self) -> int:
+        """How many keys may wait for `update_removed`, so that their rows take little time and space."""
+        return 0
+
+    def update_removed(self) -> None:
+        """Like `update`, but faster, if all keys in `Databases.unindexed` are deleted."""
+
+    def rehearse_update(self, db: Any, physical: bytes) -> None:
+        """Read what `update` will read for this key. This changes only records, and the caller undoes that."""
+
     def with_records(self, physical: bytes) -> list[bytes]:
         """Return this physical key, and the keys of the records that `update` reads after a change of it."""
         return [physical]

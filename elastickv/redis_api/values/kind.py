@@ -105,6 +105,10 @@ class Kind:
         """Remove about `limit` expired elements at most, and return how many were removed."""
         raise NotImplementedError("only a type that stores records with FIELD_DEADLINES is asked")
 
+    def rehearse_removal(self, db: Database, key: bytes, record: Record, limit: int) -> None:
+        """Read what `remove_expired` will read. This changes only records, and the caller undoes that."""
+        raise NotImplementedError("only a type that stores records with FIELD_DEADLINES is asked")
+
     def expired_share(self, record: Record, time_ms: int, count_due: Callable[[bytes], float]) -> float:
         """Estimate which part of the value has expired. `count_due` estimates how many records with a prefix begin
         with a deadline that is not after this time."""

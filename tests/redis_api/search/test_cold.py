@@ -54,7 +54,8 @@ class Library:
             nonlocal loaded
             # A chore that loses the same record again and again may read it on the event loop (`DiskWaits`).
             is_fetching = any(step.waits._missed for step in self.state.scheduler._unfinished.values())
-            if loaded == len(self.disk.loaded) and not is_fetching:
+            # A job that is suspended in a scan has already looked at its next records.
+            if loaded == len(self.disk.loaded) and not is_fetching and self.state.jobs.idle:
                 fetched = set(self.disk.fetcher.fetched)
                 self.state.search_cache.clear()
                 self.disk.evict(keeps=lambda key: key.startswith(b"m") or key in fetched)

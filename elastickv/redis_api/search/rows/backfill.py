@@ -6,17 +6,19 @@ scan, because an application often creates many of them at once.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
+from elastickv.kv.interruptions import Cold
 from elastickv.kv.keyspace import prefix_end, redis_prefix
-from elastickv.kv.views.view import MAX_BYTES, View
+from elastickv.kv.views.view import MAX_BYTES, Reader, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.search.rows.layout import Manifest, read_manifest
 from elastickv.redis_api.search.rows.prefixes import Prefixes
 from elastickv.redis_api.search.rows.writing import expect_documents, index_key
+from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import HASH_END, PREFIX_LENGTH
 from elastickv.thresholds import THRESHOLDS
@@ -29,30 +31,86 @@ _AWAITED_SHARE: Final = 1 / 16
 
 
 def begin_backfill(indexes: Indexes, db: Database, index: Index) -> None:
-    """Start a backfill and execute its first step, which completes the index of a small database."""
-    read_manifest(db.view, index.prefix).store(db.view, index.prefix, backfill_from="")
-    backfill_step(indexes, db, index)
+    """Start a backfill and execute its first step, which completes the index of a small database. A step that may need
+    the disk is left to the background, because other writers wait for this command."""
+    _store_position(indexes, db.view, index, db.prefix)
+    if not db.view.cold.is_active or _is_small_and_cached(indexes, db):
+        backfill_step(indexes, db, index)
+    else:
+        reached("a new index is filled only in the background, because its keys may be cold")
+
+
+def _is_small_and_cached(indexes: Indexes, db: Database) -> bool:
+    view = db.view
+
+    def read_all() -> bool:
+        for physical, raw in view.scan(db.prefix, prefix_end(db.prefix)):
+            if db.may_be_indexed(physical, HASH_END):
+                if incarnation_of(raw) is not None:
+                    return False
+                for key in indexes.with_records(physical):
+                    view.get(key)
+        return True
+
+    if db.size > THRESHOLDS.filled_documents:
+        return False
+    command = view.read_as(Reader())  # the job of the command would sleep
+    try:
+        return view.repeatably(read_all)
+    except Cold:
+        return False
+    finally:
+        view.reader = command
 
 
 def backfill_step(
-    indexes: Indexes, db: Database, index: Index, followers: Sequence[Index] = (), most_bytes: int = MAX_BYTES
+    indexes: Indexes,
+    db: Database,
+    index: Index,
+    followers: Sequence[Index] = (),
+    most_bytes: int = MAX_BYTES,
+    most_ns: int | None = None,
 ) -> None:
     """The `followers` are other indexes that are being backfilled. They advance if no key of the step is theirs. The
-    step ends when its rows exceed `most_bytes`."""
+    step ends as `add_rows` says."""
     view, prefix = db.view, redis_prefix(index.listing.generation)
     backfill_from = read_manifest(view, index.prefix).backfill_from
     assert backfill_from is not None
     covered, passed, following = _next_keys(db, index, prefix + bytes.fromhex(backfill_from), prefix_end(prefix))
     if followers:
         _advance_followers(indexes, view, followers, [*covered, *passed], backfill_from, following)
-    full_at = view.forming.size_bytes + min(view.most_bytes // _SHARE_OF_ENTRY, most_bytes)
-    expect_documents(view, index, covered)
-    for physical in covered:
-        if view.forming.size_bytes > full_at:
-            following = physical
-            break
+
+    def add_row(physical: bytes) -> None:
         index_key(db, index, physical, len(indexes.covering(db, physical)))
-    _store_position(indexes, view, index, following)
+
+    done = add_rows(view, index, covered, add_row, min(view.most_bytes // _SHARE_OF_ENTRY, most_bytes), most_ns)
+    _store_position(indexes, view, index, covered[done] if done < len(covered) else following)
+
+
+def add_rows(
+    view: View, index: Index, keys: list[bytes], add_row: Callable[[bytes], None], most_bytes: int, most_ns: int | None
+) -> int:
+    """Call `add_row` for the first physical keys, and return their number. This ends when the rows exceed `most_bytes`,
+    after `most_ns`, or at a document that raises Cold. That is raised further only if it is the first one."""
+    full_at, stopwatch_ns = view.forming.size_bytes + most_bytes, view.cold.stopwatch_ns
+    end_ns = None if most_ns is None else stopwatch_ns() + most_ns
+    expect_documents(view, index, keys)
+    for done, physical in enumerate(keys):
+        if view.forming.size_bytes > full_at or (done and end_ns is not None and stopwatch_ns() >= end_ns):
+            return done
+        if done and view.cold.is_active:
+            try:
+                _atomically(view, add_row, physical)
+            except Cold:
+                reached("a step adds the rows before a cold document")
+                return done
+        else:
+            add_row(physical)
+    return len(keys)
+
+
+def _atomically(view: View, add_row: Callable[[bytes], None], physical: bytes) -> None:
+    view.atomically(lambda _: add_row(physical))
 
 
 def _store_position(indexes: Indexes, view: View, index: Index, following: bytes) -> None:
@@ -83,20 +141,27 @@ def _advance_followers(
 
 
 def _next_keys(db: Database, index: Index, start: bytes, end: bytes) -> tuple[list[bytes], list[bytes], bytes]:
-    """Return the physical keys that the next step indexes, those that it passes, and the key after them, or b""."""
+    """Return the physical keys that the next step indexes, those that it passes, and the key after them, or b"".
+
+    Cold ends the scan, and is raised further only if there is no key yet."""
     covered: list[bytes] = []
     passed: list[bytes] = []
     view, prefixes = db.view, index.definition.prefixes
     left = _KEYS_PER_DOCUMENT * min(THRESHOLDS.filled_documents, 1 + view.most_bytes // 4096)
-    for physical, raw in view.scan_with(start, end, view.pause):
-        if left <= 0:
-            return covered, passed, physical
-        left -= 1 + len(raw) // 1024
-        if physical.startswith(prefixes, HASH_END):
-            covered.append(physical)
-            left -= _KEYS_PER_DOCUMENT
-        else:
-            passed.append(physical)
+    try:
+        for physical, raw in view.scan_with(start, end, view.pause):
+            if left <= 0:
+                return covered, passed, physical
+            left -= 1 + len(raw) // 1024
+            if physical.startswith(prefixes, HASH_END):
+                covered.append(physical)
+                left -= _KEYS_PER_DOCUMENT
+            else:
+                passed.append(physical)
+    except Cold:
+        if not (covered or passed):
+            raise
+        return covered, passed, max([*covered[-1:], *passed[-1:]]) + b"\0"
     return covered, passed, b""
 
 

@@ -23,7 +23,7 @@ from elastickv.redis_api.search.rows.dictionaries import drop_dictionaries
 from elastickv.redis_api.search.rows.layout import HAS_DEADLINES, HEAD, HEAD_FORMAT, MANIFEST, Head, Manifest, prefix_of
 from elastickv.redis_api.search.rows.prefixes import Prefixes
 from elastickv.redis_api.search.rows.tallies import Tallies
-from elastickv.redis_api.search.rows.writing import index_edit, index_key, key_record
+from elastickv.redis_api.search.rows.writing import index_edit, index_key, key_record, remove_keys
 from elastickv.redis_api.search.schema.definition import Definition
 from elastickv.redis_api.search.schema.syntax import as_temporary
 from elastickv.redis_api.values.collections import incarnation_of
@@ -183,6 +183,29 @@ class Indexes(Indexing):
                 self.tallies.changed[index.prefix] = None
                 if index_key(db, index, physical, len(covering)):
                     self.on_work(index.prefix)
+
+    def removed_together(self) -> int:
+        return THRESHOLDS.removed_rows // max(1, len(self.by_prefix))
+
+    def update_removed(self) -> None:
+        unindexed = self._databases.unindexed
+        keys_by_index: dict[bytes, list[bytes]] = {}
+        for physical, db in unindexed.items():
+            for index in self.covering(db, physical):
+                keys_by_index.setdefault(index.prefix, []).append(physical)
+        for prefix, keys in keys_by_index.items():
+            index = self.by_prefix[prefix]
+            if index.definition.max_idle_seconds:
+                self.used.add(prefix)
+            self.tallies.changed[prefix] = None
+            if remove_keys(unindexed[keys[0]], index, keys):
+                self.on_work(prefix)
+        unindexed.clear()
+
+    def rehearse_update(self, db: Database, physical: bytes) -> None:
+        covering = self.covering(db, physical)
+        for index in covering:
+            index_key(db, index, physical, len(covering))
 
     def with_records(self, physical: bytes) -> list[bytes]:
         keys = [physical]

@@ -25,11 +25,9 @@ from elastickv.redis_api.search.rows.layout import (
     OF_FIELD,
     ROW,
     SETTLED_FORMAT,
-    Settled,
     existing,
     read_head,
     read_manifest,
-    read_settled,
 )
 from elastickv.redis_api.search.rows.row import LINK, encode_body, split_deadlines
 from elastickv.redis_api.values.database import Database
@@ -108,9 +106,29 @@ def index_key(db: Database, index: Index, physical: bytes, sharers: int, renew: 
             return False
     if body and view.reserve_is_low and limits_of(view) is None:  # expiry asks `Room.can_lend` beforehand
         view.check_space()  # a command that removes a member would add a whole row
-    number, has_work = _append(db, index, body, digest, replaced)
+    number, has_work = _append(db, index, body, digest, [replaced])
     _store_key(view, index, record_key, known, KEY_FORMAT.pack(number, digest) + beside if body else None)
     return has_work
+
+
+def remove_keys(db: Database, index: Index, physical_keys: list[bytes]) -> bool:
+    """The fast path for deleted keys: like `index_key` for each, but the records of the whole index change once."""
+    view = db.view
+    replaced_rows: list[int] = []
+    removed_ms = NEVER
+    for physical in physical_keys:
+        record_key = key_record(index, physical)
+        known = view.get(record_key)
+        if known is not None:
+            replaced_rows.append(read_u64(known))
+            view.delete(record_key)
+            for deadline_key in deadline_keys(index, known):
+                view.delete(deadline_key)
+                if removed_ms > view.now_ms:  # all earlier times have the same effect
+                    removed_ms = min(removed_ms, _first_deadline(known))
+    if removed_ms != NEVER:
+        _settle(view, index, removed_ms, NEVER, False)
+    return bool(replaced_rows) and _append(db, index, b"", xxh3_64_intdigest(b""), replaced_rows)[1]
 
 
 def _has_expired(view: View, known: bytes) -> bool:
@@ -183,22 +201,29 @@ def _store_key(view: View, index: Index, record_key: bytes, old: bytes | None, n
         view.put(deadline_key, b"")
     if old_keys or new_keys:
         keeps_row = old is not None and new is not None and old[:8] == new[:8]
-        _settle(view, index, _first_deadline(index, old_keys), _first_deadline(index, new_keys), keeps_row)
+        removed_ms = _first_deadline(old) if old is not None and old_keys else NEVER
+        _settle(view, index, removed_ms, _first_deadline(new) if new is not None and new_keys else NEVER, keeps_row)
 
 
-def _first_deadline(index: Index, keys: list[bytes]) -> int:
-    return read_u64(min(keys), len(index.prefix) + len(DEADLINE)) if keys else NEVER
+def _first_deadline(known: bytes) -> int:
+    """Return the first deadline in a KEY record that has one."""
+    expires = read_u64(known, KEY_FORMAT.size) or NEVER
+    return min(expires, read_u64(known, KEY_FORMAT.size + 8)) if len(known) > KEY_FORMAT.size + 8 else expires
 
 
 def _settle(view: View, index: Index, removed_ms: int, added_ms: int, keeps_row: bool) -> None:
     """Keep `Settled` true after DEADLINE records were removed and added, and advance it when one has expired."""
-    settled = read_settled(view, index.prefix)
-    if settled is None:
-        view.put(index.prefix + HAS_DEADLINES, b"")
-    elif added_ms <= settled.until_ms or (keeps_row and removed_ms <= settled.until_ms):
-        view.put(index.prefix + HAS_DEADLINES, SETTLED_FORMAT.pack(*Settled(settled.era + 1)))
-    elif max(removed_ms, settled.until_ms + 1) <= view.now_ms and view.format_version >= Since.SETTLED_DEADLINES:
-        view.put(index.prefix + HAS_DEADLINES, SETTLED_FORMAT.pack(*Settled(settled.era, view.now_ms)))
+    key = index.prefix + HAS_DEADLINES
+    record = view.get(key)
+    if record is None:
+        view.put(key, b"")
+        return
+    settled: tuple[int, int] = SETTLED_FORMAT.unpack(record) if record else (0, 0)  # `Settled` would double the time
+    era, until_ms = settled
+    if added_ms <= until_ms or (keeps_row and removed_ms <= until_ms):
+        view.put(key, SETTLED_FORMAT.pack(era + 1, 0))
+    elif until_ms < view.now_ms and removed_ms <= view.now_ms and view.format_version >= Since.SETTLED_DEADLINES:
+        view.put(key, SETTLED_FORMAT.pack(era, view.now_ms))
 
 
 def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
@@ -212,28 +237,31 @@ def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
     return keys
 
 
-def _append(db: Database, index: Index, body: bytes, digest: int, replaced: int) -> tuple[int, bool]:
-    """Return the number of the new row, and whether it has opened or closed its block."""
+def _append(db: Database, index: Index, body: bytes, digest: int, replaced_rows: list[int]) -> tuple[int, bool]:
+    """Add a row for each of `replaced_rows`. Return the number of the last, and whether a block was opened or closed."""
     view, prefix = db.view, index.prefix
     head: tuple[int, int, int, int, int, int] = HEAD_FORMAT.unpack(existing(view, prefix + HEAD))
     number, open_rows, open_bytes, stamp, documents, failures = head
-    stamp = xxh3_64_intdigest(LINK.pack(digest, replaced), stamp)
-    view.put(prefix + ROW + u64(number), LINK.pack(stamp, replaced) + body)
-    open_rows += 1
-    open_bytes += len(body)
-    documents += (1 if body else 0) - (1 if replaced else 0)
-    closes = (
-        open_rows >= THRESHOLDS.block_rows
-        or open_bytes >= THRESHOLDS.block_row_bytes
-        or 0 < db.databases.indexing.max_sealed_bytes <= open_bytes
-        or open_rows * _ROW_OVERHEAD >= view.most_bytes
-    )
-    if closes:
-        manifest = read_manifest(view, prefix)
-        manifest.store(view, prefix, blocks=(*manifest.blocks, (open_rows, open_bytes)))
-        open_rows = open_bytes = 0
-    view.put(prefix + HEAD, HEAD_FORMAT.pack(number + 1, open_rows, open_bytes, stamp, documents, failures))
-    return number, closes or open_rows == 1
+    has_work = False
+    for replaced in replaced_rows:
+        stamp = xxh3_64_intdigest(LINK.pack(digest, replaced), stamp)
+        view.put(prefix + ROW + u64(number), LINK.pack(stamp, replaced) + body)
+        number += 1
+        open_rows += 1
+        open_bytes += len(body)
+        documents += (1 if body else 0) - (1 if replaced else 0)
+        if (
+            open_rows >= THRESHOLDS.block_rows
+            or open_bytes >= THRESHOLDS.block_row_bytes
+            or 0 < db.databases.indexing.max_sealed_bytes <= open_bytes
+            or open_rows * _ROW_OVERHEAD >= view.most_bytes
+        ):
+            manifest = read_manifest(view, prefix)
+            manifest.store(view, prefix, blocks=(*manifest.blocks, (open_rows, open_bytes)))
+            open_rows = open_bytes = 0
+        has_work = has_work or open_rows <= 1
+    view.put(prefix + HEAD, HEAD_FORMAT.pack(number, open_rows, open_bytes, stamp, documents, failures))
+    return number - 1, has_work
 
 
 def close_open_block(view: View, index: Index) -> None:

@@ -9,10 +9,11 @@ from __future__ import annotations
 from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, MAX_BYTES, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
+from elastickv.redis_api.search.rows.backfill import add_rows
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.search.rows.layout import KEY_FORMAT, SegmentEntry, read_manifest
-from elastickv.redis_api.search.rows.writing import expect_documents, index_key, key_record
+from elastickv.redis_api.search.rows.writing import index_key, key_record
 from elastickv.redis_api.search.schema.definition import VECTOR, Definition
 from elastickv.redis_api.search.schema.letters import folded
 from elastickv.redis_api.search.segments.segment import Component, Segment, dictionaries_of
@@ -44,9 +45,10 @@ def rewrite_step(
     entry: SegmentEntry,
     first_doc: int,
     most_bytes: int = MAX_BYTES,
+    most_ns: int | None = None,
 ) -> int:
-    """Give the documents from the ID `first_doc` on new rows, until these exceed `most_bytes`. Return the ID at which
-    the next step continues."""
+    """Give the documents from the ID `first_doc` on new rows, as long as `add_rows` goes on. Return the ID at which the
+    next step continues."""
     view, segment = db.view, StoredSegment(db.view, cache, entry)
     indexes.note_change(index.prefix)
     indexes.on_work(index.prefix)
@@ -54,16 +56,18 @@ def rewrite_step(
     live = segment.live()
     doc_ids = live[live.searchsorted(first_doc) :][: THRESHOLDS.filled_documents].tolist()
     numbers = segment.column(Component.NUMBERS).values
-    full_at = view.forming.size_bytes + min(view.most_bytes // BATCH_SIZE_DIVISOR, most_bytes)
     physical_keys = [db.physical(key) for key in segment.keys(doc_ids)]
-    expect_documents(view, index, physical_keys)
-    for doc_id, physical in zip(doc_ids, physical_keys, strict=True):
-        if view.forming.size_bytes > full_at:
-            return int(doc_id)
+    id_of = dict(zip(physical_keys, doc_ids, strict=True))
+
+    def renew(physical: bytes) -> None:
         known = view.get(key_record(index, physical))
-        if known is not None and KEY_FORMAT.unpack_from(known)[0] == numbers[doc_id]:
+        if known is not None and KEY_FORMAT.unpack_from(known)[0] == numbers[id_of[physical]]:
             reached("a document of an outdated segment gets a new row")
             index_key(db, index, physical, len(indexes.covering(db, physical)), renew=True)
+
+    done = add_rows(view, index, physical_keys, renew, min(view.most_bytes // BATCH_SIZE_DIVISOR, most_bytes), most_ns)
+    if done < len(doc_ids):
+        return int(doc_ids[done])
     return doc_ids[-1] + 1 if doc_ids else entry.size
 
 

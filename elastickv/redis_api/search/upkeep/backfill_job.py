@@ -1,25 +1,34 @@
-"""Adds rows for documents that exist already: in a backfill (`rows.backfill`), and for `segments.outdated`."""
+"""Adds rows for documents that exist already: in a backfill (`rows.backfill`), and for `segments.outdated`.
+
+Other writers wait while a step runs, so a step does not wait for the disk: it ends at a cold record. If it has not got
+on until then, it is *rehearsed* by a job that only reads, which fetches all its records, and then it begins again.
+While clients write, the steps are also short and have rests between them, so that most writes meet none.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import logging
 from collections.abc import Callable
-from functools import partial
+from random import Random
 from typing import Final, Generic, TypeVar
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.background.chores import Chore
+from elastickv.kv.cold.fetching import PagedState, Span
+from elastickv.kv.interruptions import Cold
 from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.views.view import View
+from elastickv.marks import reached
 from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.backfill import backfill_step, scan_group
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.layout import Manifest, SegmentEntry, segment_version
 from elastickv.redis_api.search.rows.tallies import Tally
-from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
@@ -30,16 +39,67 @@ _SEALED_GROWTH: Final = 2
 """With the overhead that `kv.free_space` adds, a segment may be four times as large as its rows, as for rare words."""
 _UNREAD: Final = -1
 """Instead of the next document of a segment of which it is not known yet whether its content changes."""
+_MAX_REHEARSALS: Final = 3
+"""Then the records of the step do not stay in the cache, and it waits for the disk itself."""
+_WRITING_NS: Final = 1_000_000_000
+"""Clients count as writing for this long after a write."""
+_SHORTEST_REST_NS: Final = 1_000_000
+"""Timers are not more exact."""
+_LONGEST_REST_NS: Final = 100_000_000
+
+_Step = Callable[[Database, int | None], T]
+"""Gets the nanoseconds after which it should end, or None for no limit."""
 
 
-async def backfill(state: ServerState, chore: Chore, index: Index, manifest: Manifest) -> bool:
+class Rehearsed(Exception):
+    """The step has done nothing, and its records are cached now. It must be planned again, because time has passed."""
+
+
+class RowSteps:
+    """Executes the steps of one chore."""
+
+    def __init__(self, state: ServerState) -> None:
+        self._state = state
+        self._rehearsals = 0
+        self._writes = [route for route in state.commands.values() if isinstance(route, Route) and route.write]
+        self._writes_ns = self._writing_until_ns = 0
+
+    def _are_clients_writing(self) -> bool:
+        """The statistics of the commands also have the writes that followers forward, and those of scripts."""
+        now_ns, writes_ns = self._state.stopwatch_ns(), sum([route.ns for route in self._writes])
+        if writes_ns != self._writes_ns:
+            self._writes_ns, self._writing_until_ns = writes_ns, now_ns + _WRITING_NS
+        return now_ns < self._writing_until_ns
+
+    async def execute(self, index: Index, step: _Step[T]) -> T:
+        """Return the result of the step when its writes are committed. Raises Rehearsed."""
+        rehearsals, self._rehearsals = self._rehearsals, 0
+        gives_way = self._are_clients_writing()
+        most_ns = THRESHOLDS.filling_step_ns if gives_way else None
+        job = _RowsJob(self._state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
+        await job.run()
+        if job.is_cold:
+            reached("a step that adds rows is rehearsed")
+            await _Rehearsal(self._state, index, step).run()
+            self._rehearsals = rehearsals + 1
+            raise Rehearsed
+        if job.fault is not None:
+            raise job.fault
+        await self._state.store.execute(View.depend_on_all)
+        rest_ns = min(THRESHOLDS.filling_rest_factor * job.spent_ns, _LONGEST_REST_NS)
+        if gives_way and rest_ns >= _SHORTEST_REST_NS:
+            reached("steps that add rows rest while clients write")
+            await asyncio.sleep(rest_ns / 1e9)
+        return job.step_result
+
+
+async def backfill(state: ServerState, steps: RowSteps, chore: Chore, index: Index, manifest: Manifest) -> bool:
     """Execute one step. Return False if the index needs none, or must wait for sealing."""
     if manifest.backfill_from is None or not _may_add_rows(state, index, manifest):
         return False
     first, followers = scan_group(state.indexes, index)
     most_bytes = _claim_rows(state, chore)
-    step = partial(backfill_step, state.indexes, index=first, followers=followers, most_bytes=most_bytes)
-    await _RowsJob(state, index, step).run_and_commit()
+    await steps.execute(index, lambda db, ns: backfill_step(state.indexes, db, first, followers, most_bytes, ns))
     return True
 
 
@@ -48,6 +108,7 @@ class Rewriting:
 
     def __init__(self, state: ServerState) -> None:
         self._state = state
+        self._steps = RowSteps(state)
         self._next_docs: dict[bytes, dict[int, int]] = {}
         """Where the work continues, by the prefix of the index and the incarnation of the segment."""
 
@@ -76,14 +137,16 @@ class Rewriting:
 
         indexes, cache, first_doc = state.indexes, state.search_cache, next_docs[entry.incarnation]
         if first_doc == _UNREAD:
-            job = _RowsJob(state, index, lambda db: keep_if_unchanged(indexes, db.view, cache, index, entry))
-            next_docs[entry.incarnation] = entry.size if await job.run_and_commit() else 0
+            is_kept = await self._steps.execute(
+                index, lambda db, _: keep_if_unchanged(indexes, db.view, cache, index, entry)
+            )
+            next_docs[entry.incarnation] = entry.size if is_kept else 0
             return True
         # A segment is only begun if it fits, because half a copy would take room from the clients for nothing.
         most_bytes = _claim_rows(state, chore, 0 if first_doc else entry.size_bytes - entry.garbage_bytes)
-        next_docs[entry.incarnation] = await _RowsJob(
-            state, index, lambda db: rewrite_step(indexes, db, cache, index, entry, first_doc, most_bytes)
-        ).run_and_commit()
+        next_docs[entry.incarnation] = await self._steps.execute(
+            index, lambda db, ns: rewrite_step(indexes, db, cache, index, entry, first_doc, most_bytes, ns)
+        )
         return True
 
 
@@ -100,33 +163,67 @@ def _may_add_rows(state: ServerState, index: Index, manifest: Manifest) -> bool:
     return any(db.generation == index.listing.generation for db in state.databases.numbered)
 
 
-class _RowsJob(Job, Generic[T]):
-    """A job, because one document may be large. Like a client's job, it has the databases to itself."""
-
-    _step_result: T
-
-    def __init__(self, state: ServerState, index: Index, step: Callable[[Database], T]) -> None:
-        super().__init__(state.jobs, True)
+class _StepJob(Job, Generic[T]):
+    def __init__(self, state: ServerState, index: Index, step: _Step[T], writes: bool) -> None:
+        super().__init__(state.jobs, writes)
         self._state = state
-        self._index = index
+        self._generation = index.listing.generation
         self._step = step
-        self.end: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._end: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-    async def run_and_commit(self) -> T:
+    async def run(self) -> None:
         state = self._state
         state.view.now_ms = state.clock.wall_ms()
         state.jobs.start(self)
         if not self.done:
-            await self.end
-        if self.fault is not None:
-            raise self.fault
-        await state.store.execute(View.depend_on_all)
-        return self._step_result
+            await self._end
+
+    def _database_in(self, databases: Databases) -> Database:
+        return next(db for db in databases.numbered if db.generation == self._generation)
+
+    def ended(self) -> None:
+        if not self._end.done():
+            self._end.set_result(None)
+
+
+class _Rehearsal(_StepJob[T]):
+    """Executes a step on a fixed view, which is thrown away. Errors are left to the step itself."""
+
+    def __init__(self, state: ServerState, index: Index, step: _Step[T]) -> None:
+        super().__init__(state, index, step, False)
+        self.restartable = True
 
     def work(self, view: View) -> None:
-        db = next(db for db in self._state.databases.numbered if db.generation == self._index.listing.generation)
+        databases = Databases(view, len(self._state.databases.numbered), Random(0))
+        databases.load()
+        view.most_bytes = self._state.view.most_bytes
+        self._step(self._database_in(databases), None)
+
+
+class _RowsJob(_StepJob[T]):
+    """A job, because one document may be large. Like a client's job, it has the databases to itself."""
+
+    step_result: T
+
+    def __init__(self, state: ServerState, index: Index, step: _Step[T], most_ns: int | None, may_sleep: bool) -> None:
+        super().__init__(state, index, step, True)
+        self._most_ns = most_ns
+        self._may_sleep = may_sleep
+        self.is_cold = False
+        """The step has met a cold record before it got on, and was discarded."""
+
+    def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
+        if not self._may_sleep:
+            raise Cold(wanted)
+        reached("a step that adds rows waits for the disk, because its pages do not stay in the cache")
+        super().wait_for(state, wanted)
+
+    def work(self, view: View) -> None:
         try:
-            self._step_result = self._step(db)
+            self.step_result = self._step(self._database_in(self._state.databases), self._most_ns)
+        except Cold:
+            self.is_cold = True
+            self.abort(KvError(Fault.OVERLOAD, "the records of the step are not cached"))
         except KvError as error:
             self.abort(error)
         except Exception:
@@ -141,5 +238,4 @@ class _RowsJob(Job, Generic[T]):
 
     def ended(self) -> None:
         self._state.on_job_ended()
-        if not self.end.done():
-            self.end.set_result(None)
+        super().ended()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 
 from elastickv.errors import Fault, KvError
@@ -17,7 +18,7 @@ from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.catalog import CATALOG_KEY, Index
 from elastickv.redis_api.search.rows.layout import Manifest, read_manifest, segment_version
 from elastickv.redis_api.search.rows.tallies import Tally
-from elastickv.redis_api.search.upkeep.backfill_job import Rewriting, backfill
+from elastickv.redis_api.search.upkeep.backfill_job import Rehearsed, Rewriting, RowSteps, backfill
 from elastickv.redis_api.search.upkeep.compaction import Compaction, own_prefixes
 from elastickv.redis_api.search.upkeep.dropping import IndexDropping
 from elastickv.redis_api.search.upkeep.progress import BackfillProgress
@@ -50,7 +51,8 @@ class IndexUpkeep:
         self._compaction = compaction = Compaction(state)
         self._tasks: list[Visits] = []
         self._rewriting = rewriting = Rewriting(state)
-        backfills: Visits = Visits("backfill", lambda *visited: backfill(state, backfills.chore, *visited), state.clock)
+        fill = partial(backfill, state, RowSteps(state))
+        backfills: Visits = Visits("backfill", lambda *visited: fill(backfills.chore, *visited), state.clock)
         rewrites: Visits = Visits("rewriting", lambda *visited: rewriting.step(rewrites.chore, *visited), state.clock)
         self._add_chore(backfills, Space.FILLS, _is_being_filled, "indexes")
         self._backfill = backfills.chore
@@ -130,6 +132,11 @@ class IndexUpkeep:
         return 0
 
     async def _work_on(self, prefix: bytes, work: Work) -> None:
+        while True:  # the turns of other indexes could push the records of a rehearsal out of the cache
+            with suppress(Rehearsed):
+                return await self._attempt(prefix, work)
+
+    async def _attempt(self, prefix: bytes, work: Work) -> None:
         await self._turn_with_sizes(prefix)
         index = self._state.indexes.by_prefix.get(prefix)
         if index is None:

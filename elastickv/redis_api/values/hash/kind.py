@@ -25,7 +25,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import ENCODINGS, elements, encoding_of, incarnations_of, read_split
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.hash.deadlines import BY_FIELD, TimedField, decode_inline
+from elastickv.redis_api.values.hash.deadlines import BY_FIELD, SplitDeadlines, TimedField, decode_inline
 from elastickv.redis_api.values.hash.following import REPLICATION_RULES
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
@@ -84,6 +84,11 @@ class HashKind(Kind):
         found.remove_expired(limit)
         found.save()
         return found.removed
+
+    def rehearse_removal(self, db: Database, key: bytes, record: Record, limit: int) -> None:
+        deadlines = SplitDeadlines(db, record)
+        deadlines.remove_expired(limit)
+        deadlines.payload(encoding_of(record))  # the changed tree is cached for this header, which is never stored
 
     def expired_share(self, record: Record, time_ms: int, count_due: Callable[[bytes], float]) -> float:
         """By the sizes of the fields if the hash is inline, and otherwise by their number."""
