@@ -36,6 +36,9 @@ _CHOICES = {
     "upkeep_retry_ns": (10_000_000, None),
     "upkeep_fault_retry_ns": (100_000_000, None),
     "job_poll_ns": (2_000_000, None),
+    "filling_step_ns": (0, 20_000, None),
+    "filling_rest_factor": (0, None, None),
+    "removed_rows": (1, 8, None),
 }
 """None is the default."""
 NAMES = frozenset(_CHOICES)

@@ -35,6 +35,8 @@ from elastickv.thresholds import THRESHOLDS
 MAX_ATOMIC_DROP: Final = 4096
 """FT.DROPINDEX with DD deletes more documents than this in steps (`upkeep.dropping`)."""
 DEFAULT_ERASE_DELAY: Final = 60
+_MAX_REMOVAL_BYTES: Final = 1024
+"""The row of a deleted key and the deletions of its other records take no more space in a log entry."""
 _MAX_GROWTH: Final = 4
 """A field of a row is at most this many times as large as its document: `1,` in JSON becomes eight bytes."""
 
@@ -185,7 +187,8 @@ class Indexes(Indexing):
                     self.on_work(index.prefix)
 
     def removed_together(self) -> int:
-        return THRESHOLDS.removed_rows // max(1, len(self.by_prefix))
+        rows = min(THRESHOLDS.removed_rows, self._view.most_bytes // BATCH_SIZE_DIVISOR // _MAX_REMOVAL_BYTES)
+        return rows // max(1, len(self.by_prefix))
 
     def update_removed(self) -> None:
         unindexed = self._databases.unindexed
