@@ -1,12 +1,15 @@
 """Searches and the upkeep of indexes whose records are not in the page cache."""
 
 import asyncio
+import json
 import shlex
 from contextlib import closing
 
 import pytest
 
+from elastickv.formats import Since
 from elastickv.redis_api.search.rows.layout import read_manifest
+from elastickv.redis_api.search.upkeep import backfill_job
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.examples import TURN_ON_MODULES
 from tests.kit.clients.socket_client import connected
@@ -64,6 +67,19 @@ class Library:
             return await execute(body)
 
         self.node.store.execute = execute_and_evict
+
+    def reads_that_hold_up_writers(self):
+        """Return a list that gets each record which is read from now on while a job that writes waits for it."""
+        keys, load = [], self.disk.load
+
+        def load_and_note(offset, size):
+            writer = self.state.jobs.writer
+            load(offset, size)
+            if writer is not None and writer.is_asleep:
+                keys.append(self.disk.loaded[-1])
+
+        self.disk.load = load_and_note
+        return keys
 
     def documents(self):
         return [value for key, value in self.node.store.engine.data.items() if key.startswith(b"R") and b"doc:" in key]
@@ -167,6 +183,82 @@ async def test_filling_sealing_and_merging_wait_for_the_disk(library, step_ns):
     assert await library.do("FT.SEARCH index common LIMIT 0 0") == [DOCUMENTS]
 
 
+async def write_documents(library, kind):
+    """Return the words of FT.CREATE for the documents."""
+    THRESHOLDS.inline_bytes = 16 if kind == "large hashes" else THRESHOLDS.inline_bytes
+    await library.client.call("MSET", *(word for n in range(200) for word in (f"other{n}", n)))
+    if kind != "JSON":
+        await library.write(range(DOCUMENTS))
+        return f"PREFIX 1 doc: {SCHEMA}"
+    for n in range(DOCUMENTS):
+        await library.client.call("JSON.SET", f"doc:{n}", "$", json.dumps({"text": "common", "more": [n] * 5000}))
+    return "ON JSON PREFIX 1 doc: SCHEMA $.text AS text TEXT"
+
+
+@pytest.mark.parametrize("documents_of_step", [4, 1000])
+@pytest.mark.parametrize("kind", ["small hashes", "large hashes", "JSON"])
+async def test_no_writer_waits_while_an_index_is_filled_from_the_disk(library, kind, documents_of_step):
+    THRESHOLDS.filled_documents = documents_of_step
+    definition = await write_documents(library, kind)
+    library.evict()
+    holding_up = library.reads_that_hold_up_writers()
+    await library.do(f"FT.CREATE index {definition}")
+    await eventually(library.is_settled)
+    assert len(library.disk.loaded) >= 200 + DOCUMENTS
+    assert holding_up == []
+    assert await library.do("FT.SEARCH index common LIMIT 0 0") == [DOCUMENTS]
+
+
+@pytest.mark.parametrize("command", ["FT.CREATE other SCHEMA n NUMERIC", "FT.ALTER index SCHEMA ADD more TAG"])
+async def test_writes_are_answered_while_the_disk_stands_still_during_a_backfill(filled, command):
+    filled.disk.evict(keeps=lambda key: b"doc:" not in key)
+    with filled.disk.held():
+        created = asyncio.ensure_future(filled.do(command))
+        await filled.disk.until_reading()
+        async with asyncio.timeout(10), connected(filled.node.port) as writer:
+            await writer.call("SET", "hot", 1)
+            await created
+    assert await filled.do(f"FT.SEARCH {command.split()[1]} * LIMIT 0 0") == [DOCUMENTS]
+
+
+async def test_a_few_cached_keys_are_indexed_at_once_although_other_records_are_cold(library):
+    await library.write(range(3))
+    library.disk.evict(keeps=lambda key: True)
+    assert library.state.view.cold.is_active
+    for line in ("MULTI", f"FT.CREATE index {SCHEMA}", "FT.SEARCH index common LIMIT 0 0"):
+        await library.do(line)
+    assert (await library.do("EXEC"))[1] == [3]
+
+
+async def test_an_index_is_filled_although_no_fetched_record_stays_for_the_next_step(library, monkeypatch):
+    await library.write(range(DOCUMENTS))
+    ended = backfill_job._Rehearsal.ended
+    monkeypatch.setattr(backfill_job._Rehearsal, "ended", lambda job: (library.evict(), ended(job)))
+    library.evict()
+    holding_up = library.reads_that_hold_up_writers()
+    await library.do(f"FT.CREATE index {SCHEMA}")
+    await eventually(library.is_settled)
+    assert holding_up
+    assert await library.do("FT.SEARCH index common LIMIT 0 0") == [DOCUMENTS]
+
+
+async def test_no_writer_waits_while_outdated_segments_are_rewritten_from_the_disk(library):
+    view = library.state.view
+    newest, view.format_version = view.format_version, Since.SEGMENT_VERSIONS - 1
+    await library.do("FT.CREATE index SCHEMA text TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2")
+    for n in range(30):
+        await library.do(f"HSET doc:{n} text common v {1000 + n}")
+    await eventually(library.is_settled)
+    assert {entry.version for entry in library.manifest().segments} == {0}
+    library.evict()
+    holding_up = library.reads_that_hold_up_writers()
+    view.format_version = newest
+    library.node.server.index_upkeep.notice_new_format()
+    await eventually(lambda: library.is_settled() and {entry.version for entry in library.manifest().segments} == {1})
+    assert holding_up == []
+    assert await library.do("FT.SEARCH index common LIMIT 0 0") == [30]
+
+
 @pytest.mark.parametrize("step_ns", [0, 10**9], ids=["every step is cut short", "long steps"])
 @pytest.mark.parametrize("cause", ["DD", "TEMPORARY"])
 async def test_the_documents_of_a_dropped_index_are_fetched_together(library, cause, step_ns):
@@ -198,3 +290,19 @@ async def test_expiry_fetches_the_records_of_the_index(filled, command):
     filled.node.server.housekeeping.expiry.wake()
     await eventually(lambda: not any(b"common" in value for value in filled.documents()))
     assert await filled.do("FT.SEARCH index common") == [0]
+
+
+@pytest.mark.parametrize("is_indexed", [False, True])
+async def test_expiry_fetches_the_fields_of_a_large_hash(library, is_indexed):
+    THRESHOLDS.inline_bytes, THRESHOLDS.leaf_entries, THRESHOLDS.cleared_records = 16, 4, 16
+    fields = [f"field{n}" for n in range(40)]
+    await library.do(f"FT.CREATE index PREFIX 1 {'doc:' if is_indexed else 'other:'} SCHEMA field0 TEXT kept TEXT")
+    await library.do(f"HSET doc:1 kept shoe {' '.join(f'{field} hat' for field in fields)}")
+    await library.do(f"HPEXPIRE doc:1 10 FIELDS 40 {' '.join(fields)}")
+    library.node.store.clock.advance(1)
+    library.state.databases.trees.clear()
+    library.evict()
+    library.node.server.housekeeping.expiry.wake()
+    await eventually(lambda: library.state.databases.expired_fields == len(fields))
+    assert await library.do("HKEYS doc:1") == [b"kept"]
+    assert [await library.do(f"FT.SEARCH index {word} LIMIT 0 0") for word in ("hat", "shoe")] == [[0], [is_indexed]]

@@ -2,13 +2,17 @@
 
 import asyncio
 import json
+from types import SimpleNamespace
 
 import pytest
 
 from elastickv.formats import Since
+from elastickv.kv.keyspace import EXPIRY, FIELD_EXPIRY, prefix_end
 from elastickv.redis_api.search.rows import backfill, layout, writing
+from elastickv.redis_api.search.upkeep import backfill_job
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
+from tests.kit.compiled import needs_source
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
 
@@ -200,7 +204,110 @@ def test_a_row_of_format_4_has_its_deadline_and_keeps_it_until_it_changes(client
     assert (next_row(client), client.keys("shoe")) == (6, "b")
 
 
+# ---- expiry
+
+
+def write_expiring(client, count):
+    client.do("FT.CREATE index SCHEMA text TEXT", "FT.CREATE some PREFIX 1 k1 SCHEMA text TAG", "HSET stays text shoe")
+    for number in range(count):
+        client.do(f"HSET k{number} text shoe other 1", f"PEXPIRE k{number} {100 + number % 7}")
+        if number % 5 == 0:
+            client.do(f"HPEXPIRE k{number} 5000 FIELDS 1 text")
+    advance(client, 1)
+
+
+@needs_source
+async def test_expiry_changes_the_head_of_an_index_once_for_many_keys(node, client, monkeypatch):
+    write_expiring(client, 320)
+    heads, head_format = [], writing.HEAD_FORMAT
+    counting = SimpleNamespace(unpack=head_format.unpack, pack=lambda *head: heads.append(1) or head_format.pack(*head))
+    monkeypatch.setattr(writing, "HEAD_FORMAT", counting)
+    assert await node.server.housekeeping.expire(1000) == 320
+    assert 0 < len(heads) <= 20
+    assert (client.keys("shoe"), client.info("num_docs"), client.info("num_docs", "some")) == ("stays", 1, 0)
+
+
+@pytest.mark.parametrize("block_rows", [1, 7, 256])
+def test_keys_that_expire_together_leave_the_records_of_keys_that_expire_one_by_one(block_rows):
+    THRESHOLDS.block_rows, THRESHOLDS.unsealed_blocks = block_rows, 1000
+
+    def records_after_expiry(is_one_by_one):
+        client = SearchClient.alone()
+        write_expiring(client, 100)
+        if is_one_by_one:
+            expiry = client.store.view.scan(EXPIRY, prefix_end(EXPIRY))
+            client.do(*(f"DEL {key[key.rindex(b'k') :].decode()}" for key, _ in list(expiry)))
+        else:
+            assert client.databases.expire_due(1000) == 100
+            client.do("PING")
+        prefixes = tuple(index.prefix for index in client.state.indexes.all)
+        return {key: value for key, value in client.store.view.scan(b"\0", b"") if key.startswith(prefixes)}
+
+    assert records_after_expiry(False) == records_after_expiry(True)
+
+
+@pytest.mark.parametrize("expire", ["PEXPIRE k{} 100", "HPEXPIRE k{} 100 FIELDS 1 text"])
+async def test_short_steps_of_expiry_scan_no_deadline_again_and_again(node, client, monkeypatch, expire):
+    client.do("FT.CREATE index SCHEMA text TEXT")
+    for number in range(500):
+        client.do(f"HSET k{number} text shoe", expire.format(number))
+    engine, scanned = client.store.engine, []
+
+    def scan(start, end, *, reverse=False, scan=engine.scan):
+        for pair in scan(start, end, reverse=reverse):
+            scanned.append(pair[0])
+            yield pair
+
+    monkeypatch.setattr(engine, "scan", scan)
+    client.store.view.use_flushed(engine)
+    client.store.clock.step_ns = THRESHOLDS.background_step_ns // 40
+    advance(client, 1)
+    steps = 0
+    while await node.server.housekeeping.expire(1000):
+        steps += 1
+    assert (client.do("DBSIZE"), steps > 10) == (0, True)
+    assert 500 <= sum(key.startswith((EXPIRY, FIELD_EXPIRY)) for key in scanned) <= 500 + 3 * steps
+
+
+async def test_renewed_deadlines_rewrite_no_segment(client):
+    THRESHOLDS.block_rows = 10
+    client.do("FT.CREATE index SCHEMA text TEXT", *(f"HSET k{number} text shoe" for number in range(30)))
+    await client.upkeep()
+    [tally] = client.state.indexes.tallies.by_prefix.values()
+    segments = tally.manifest.segments
+    for _ in range(5):
+        client.do(*(f"PEXPIRE k{number} 1500" for number in range(30)))
+        advance(client, 1)
+        await client.upkeep()
+    [tally] = client.state.indexes.tallies.by_prefix.values()
+    assert (sum(entry.size for entry in segments), tally.manifest.segments, next_row(client)) == (30, segments, 31)
+
+
 # ---- FT.CREATE
+
+
+@pytest.mark.parametrize("is_writing", [False, True])
+async def test_a_backfill_takes_short_steps_and_rests_only_while_clients_write(client, monkeypatch, is_writing):
+    THRESHOLDS.filled_documents, THRESHOLDS.block_rows, THRESHOLDS.filling_step_ns = 20, 1000, 0
+    THRESHOLDS.filling_rest_factor = 10**6
+    client.do(*(f"HSET k{number} n 1" for number in range(100)))
+    client.do("FT.CREATE index PREFIX 1 k SCHEMA n NUMERIC")
+    rows, rests, step = [], [], backfill_job.backfill_step
+
+    def count_rows(*arguments):
+        before = layout.read_head(client.store.view, arguments[2].prefix).documents
+        step(*arguments)
+        rows.append(layout.read_head(client.store.view, arguments[2].prefix).documents - before)
+
+    async def rest(seconds):
+        rests.append(seconds)
+        advance(client, 2)
+        client.send("SET other 1" if is_writing else "GET other")
+
+    monkeypatch.setattr(backfill_job, "backfill_step", count_rows)
+    monkeypatch.setattr(backfill_job, "asyncio", SimpleNamespace(sleep=rest, get_running_loop=asyncio.get_running_loop))
+    await client.upkeep()
+    assert (sum(rows), max(rows), len(rests)) == ((80, 1, 80) if is_writing else (80, 20, 1)), "FT.CREATE is a write"
 
 
 async def test_new_indexes_share_one_scan_of_the_other_keys(client, monkeypatch):

@@ -7,6 +7,7 @@ scan, because an application often creates many of them at once.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Final
 
 from elastickv.kv.interruptions import Cold
@@ -92,6 +93,10 @@ def add_rows(
 ) -> int:
     """Call `add_row` for the first physical keys, and return their number. This ends when the rows exceed `most_bytes`,
     after `most_ns`, or at a document that raises Cold. That is raised further only if it is the first one."""
+
+    def add_row_in(physical: bytes, _: View) -> None:
+        add_row(physical)
+
     full_at, stopwatch_ns = view.forming.size_bytes + most_bytes, view.cold.stopwatch_ns
     end_ns = None if most_ns is None else stopwatch_ns() + most_ns
     expect_documents(view, index, keys)
@@ -100,17 +105,13 @@ def add_rows(
             return done
         if done and view.cold.is_active:
             try:
-                _atomically(view, add_row, physical)
+                view.atomically(partial(add_row_in, physical))
             except Cold:
                 reached("a step adds the rows before a cold document")
                 return done
         else:
             add_row(physical)
     return len(keys)
-
-
-def _atomically(view: View, add_row: Callable[[bytes], None], physical: bytes) -> None:
-    view.atomically(lambda _: add_row(physical))
 
 
 def _store_position(indexes: Indexes, view: View, index: Index, following: bytes) -> None:

@@ -238,7 +238,7 @@ def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:
 
 
 def _append(db: Database, index: Index, body: bytes, digest: int, replaced_rows: list[int]) -> tuple[int, bool]:
-    """Add a row for each of `replaced_rows`. Return the number of the last, and whether a block was opened or closed."""
+    """Add a row for each of `replaced_rows`. Return the last number, and whether a block was opened or closed."""
     view, prefix = db.view, index.prefix
     head: tuple[int, int, int, int, int, int] = HEAD_FORMAT.unpack(existing(view, prefix + HEAD))
     number, open_rows, open_bytes, stamp, documents, failures = head

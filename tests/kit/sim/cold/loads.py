@@ -218,12 +218,23 @@ class Search(Load):
 
     async def run(self):
         if self.rng.random() < 0.7:
-            [reply] = await self.ask(["FT.SEARCH", "index", "*", "LIMIT", 0, RECORDS])
+            index = await self._fill_another_index() if self.rng.random() < 0.5 else "index"
+            [reply] = await self.ask(["FT.SEARCH", index, "*", "LIMIT", 0, RECORDS])
             documents = dict(zip(reply[1::2], reply[2::2], strict=True))
             expect(documents == {key(n): [b"n", b"%d" % n] for n in NUMBERS}, "a search has wrong results")
         else:
             await self.expect_reply(1, ["FT.DROPINDEX", "index", "DD"], ["DBSIZE"])
         await self.until_backlogs_are_empty()
+
+    async def _fill_another_index(self):
+        """Return its name. The steps are short, because another client writes."""
+        await self.ask(["FT.CREATE", "another", "PREFIX", 1, "key", "SCHEMA", "n", "TAG"])
+        filled = asyncio.ensure_future(self.until_backlogs_are_empty())
+        while not filled.done():
+            await self.ask(["SET", "hot", 1])
+            await asyncio.sleep(0.05)
+        await filled
+        return "another"
 
 
 REDIS_LOADS = (
