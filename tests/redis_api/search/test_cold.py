@@ -245,6 +245,7 @@ async def test_an_index_is_filled_although_no_fetched_record_stays_for_the_next_
 async def test_no_writer_waits_while_outdated_segments_are_rewritten_from_the_disk(library):
     view = library.state.view
     newest, view.format_version = view.format_version, Since.SEGMENT_VERSIONS - 1
+    library.node.server.index_upkeep.notice_new_format()
     await library.do("FT.CREATE index SCHEMA text TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2")
     for n in range(30):
         await library.do(f"HSET doc:{n} text common v {1000 + n}")

@@ -260,7 +260,8 @@ async def test_short_steps_of_expiry_scan_no_deadline_again_and_again(node, clie
 
     monkeypatch.setattr(engine, "scan", scan)
     client.store.view.use_flushed(engine)
-    client.store.clock.step_ns = THRESHOLDS.background_step_ns // 40
+    THRESHOLDS.block_rows = THRESHOLDS.removed_rows = 1
+    client.state.indexes.on_work = lambda _: client.store.clock.advance(0.001)  # the time that each key takes
     advance(client, 1)
     steps = 0
     while await node.server.housekeeping.expire(1000):
