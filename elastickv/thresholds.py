@@ -309,7 +309,8 @@ class Thresholds:
     filling_step_ns: int = _threshold(2_000_000, least=0)
     """While clients write, a step adds no further document after this time, because they wait for it."""
     filling_rest_factor: int = _threshold(3, least=0)
-    """While clients write, the next step begins after this multiple of the time that the last one has worked."""
+    """While clients write, the next step begins after this multiple of the time that the last one has worked,
+    including its rehearsals."""
     removed_rows: int = _threshold(64, least=1)
     """Expiry adds about this many rows together."""
     shape_points: int = _threshold(1024, least=0)

@@ -61,6 +61,8 @@ class RowSteps:
     def __init__(self, state: ServerState) -> None:
         self._state = state
         self._rehearsals = 0
+        self._spent_ns = 0
+        """The time of the event loop that the present step and its rehearsals have taken."""
         self._writes = [route for route in state.commands.values() if isinstance(route, Route) and route.write]
         self._writes_ns = self._writing_until_ns = 0
 
@@ -78,15 +80,18 @@ class RowSteps:
         most_ns = THRESHOLDS.filling_step_ns if gives_way else None
         job = _RowsJob(self._state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
         await job.run()
+        self._spent_ns += job.spent_ns
         if job.is_cold:
             reached("a step that adds rows is rehearsed")
-            await _Rehearsal(self._state, index, step).run()
+            rehearsal = _Rehearsal(self._state, index, step)
+            await rehearsal.run()
+            self._spent_ns += rehearsal.spent_ns
             self._rehearsals = rehearsals + 1
             raise Rehearsed
         if job.fault is not None:
             raise job.fault
         await self._state.store.execute(View.depend_on_all)
-        rest_ns = min(THRESHOLDS.filling_rest_factor * job.spent_ns, _LONGEST_REST_NS)
+        rest_ns, self._spent_ns = min(THRESHOLDS.filling_rest_factor * self._spent_ns, _LONGEST_REST_NS), 0
         if gives_way and rest_ns >= _SHORTEST_REST_NS:
             reached("steps that add rows rest while clients write")
             await asyncio.sleep(rest_ns / 1e9)
