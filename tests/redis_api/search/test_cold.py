@@ -230,6 +230,24 @@ async def test_a_few_cached_keys_are_indexed_at_once_although_other_records_are_
     assert (await library.do("EXEC"))[1] == [3]
 
 
+async def test_the_index_of_an_empty_database_is_complete_without_a_scan(library, monkeypatch):
+    await library.write([0])
+    await library.do("SELECT 1")
+    library.evict()
+    pages = library.state.view.flushed
+    of_range, [neighbour] = pages.of_range, [key for key in library.disk.cold if b"doc:" in key]
+
+    def with_neighbour(start, *rest):
+        """On a real disk, an empty range shares a page with other records."""
+        extents, records = of_range(start, *rest)
+        return extents + pages.of_key(neighbour) * start.startswith(b"R"), records
+
+    monkeypatch.setattr(pages, "of_range", with_neighbour)
+    for line in ("MULTI", f"FT.CREATE index {SCHEMA}", "FT.SEARCH index common"):
+        await library.do(line)
+    assert (await library.do("EXEC"))[1] == [0]
+
+
 async def test_an_index_is_filled_although_no_fetched_record_stays_for_the_next_step(library, monkeypatch):
     await library.write(range(DOCUMENTS))
     ended = backfill_job._Rehearsal.ended

@@ -34,6 +34,9 @@ _AWAITED_SHARE: Final = 1 / 16
 def begin_backfill(indexes: Indexes, db: Database, index: Index) -> None:
     """Start a backfill and execute its first step, which completes the index of a small database. A step that may need
     the disk is left to the background, because other writers wait for this command."""
+    if not db.size:  # even the scan of an empty range may need the disk
+        _store_position(indexes, db.view, index, b"")
+        return
     _store_position(indexes, db.view, index, db.prefix)
     if not db.view.cold.is_active or _is_small_and_cached(indexes, db):
         backfill_step(indexes, db, index)
