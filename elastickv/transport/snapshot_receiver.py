@@ -81,7 +81,8 @@ class SnapshotReceiver:
 
     def _discard_later(self) -> None:
         if not self._is_closed and snapshot_files.partial_snapshots(self._incoming):
-            self._discarding = asyncio.create_task(self._discard_when_useless(), name="partial snapshot")
+            loop = asyncio.get_running_loop()  # first, so that no coroutine is left over if the loop has ended
+            self._discarding = loop.create_task(self._discard_when_useless(), name="partial snapshot")
 
     async def _discard_when_useless(self) -> None:
         loop, last_index = asyncio.get_running_loop(), self._inbox.last_index()

@@ -116,7 +116,7 @@ def main() -> None:
                 if name in arguments.only:
                     print(*command, _observe(running, command, 60 * arguments.minutes, rest.median_other_write))
             if "entry" in arguments.only:
-                limit = GroupSettings("", "").max_entry_bytes
+                limit = GroupSettings("", "", "").max_entry_bytes
                 print(f"The largest log entry: {_largest_entry(running.cluster.nodes[0]) / limit:.2f} of the limit")
 
 

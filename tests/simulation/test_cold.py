@@ -19,7 +19,7 @@ from tests.kit.sim.pinned import not_reached
 from tests.kit.sim.runner import first_violation, run_seed
 
 HOUR_NS = 3600 * 10**9
-QUICK = (18,)
+QUICK = (18, 34)
 QUICK_WITH_FAULTS = (13, 25)
 MARKS = {
     "the event loop has waited for the disk",

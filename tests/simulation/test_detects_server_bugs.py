@@ -117,14 +117,14 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(142, "large")
+@inject(40, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
-    def propose(executor, batch):
+    def propose(executor, batch, *rest):
         if batch.size_bytes > 2 * executor.view.most_bytes:
             executor.view.check_size(batch.exact_bytes() // 2)
-        original(executor, batch)
+        original(executor, batch, *rest)
 
     monkeypatch.setattr(Executor, "_propose", propose)
     # Only the executor looks at the size, after a whole turn.
@@ -138,12 +138,12 @@ def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
-@inject(266, "tracking")
+@inject(1059, "tracking")
 def the_reply_to_a_forwarded_write_overtakes_its_invalidation(monkeypatch):
     monkeypatch.setattr(UnsentReads, "wait_for", lambda self, fence, then: False)
 
 
-@inject(15, "tracking")
+@inject(18, "tracking")
 def with_noloop_the_own_write_ends_the_tracking_of_a_later_read(monkeypatch):
     original = Tracking._invalidate
 

@@ -102,7 +102,7 @@ def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
     monkeypatch.setattr(Replica, "distrust_memory", Replica.begin_to_stop)
 
 
-@inject(996, "state: put")
+@inject(2350, "state: put")
 def a_fast_write_that_fails_halfway_is_committed(monkeypatch):
     monkeypatch.setattr(View, "spoil_all", lambda view: None)
 
