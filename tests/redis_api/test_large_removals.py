@@ -3,7 +3,10 @@
 import pytest
 
 from elastickv.formats import Since
+from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.values.removals import REMOVAL_PREFIX
+from elastickv.redis_api.values.stream.streams import open_stream
+from elastickv.redis_api.values.stream.tallies import Counting
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
@@ -144,3 +147,38 @@ async def test_no_step_of_a_large_trim_reads_much(trim):
         assert max(steps) < 1500 < 4000 < sum(steps), steps
         assert store.engine.largest_entry < 5000
         assert redis.stored_elements() == redis.run("XLEN", "k") == 4000
+
+
+def counted_stream(size, value="v"):
+    """A stream whose tallies have stayed, as they do when the client of a large trim leaves."""
+    redis = DirectClient.alone()
+    for number in range(size):
+        redis.run("XADD", "k", number + 1, "f", value)
+    counting = Counting(open_stream(redis.call.db, b"k").incarnation, size, 1 << 128)
+    while redis.store.run(counting.step):
+        pass
+    return redis
+
+
+def check_entries(redis, numbers):
+    assert [id for id, _ in redis.run("XRANGE", "k", "-", "+")] == [b"%d-0" % number for number in numbers]
+    assert redis.run("XLEN", "k") == len(numbers)
+    assert sum(key[9:10] == b"e" for key in redis.store.engine.data if key.startswith(ELEMENT)) == len(numbers)
+
+
+def test_a_trim_that_ends_before_an_empty_block_keeps_the_rest_of_its_own():
+    THRESHOLDS.cleared_records = 100
+    redis = counted_stream(400)
+    assert redis.run("XDEL", "k", *range(101, 201)) == 100
+    assert redis.run("XTRIM", "k", "MAXLEN", 240) == 60
+    check_entries(redis, [*range(61, 101), *range(201, 401)])
+
+
+def test_a_trim_that_skips_a_small_block_deletes_the_right_entries():
+    """The entries are large, so that few enough go to be deleted one by one. The last node is incomplete, and stays."""
+    THRESHOLDS.cleared_records, THRESHOLDS.bytes_per_unit = 10, 10
+    THRESHOLDS.trimmed_singly = THRESHOLDS.uncounted_units = 100
+    redis = counted_stream(200, "v" * 140)  # a node has 29 entries
+    assert redis.run("XDEL", "k", *range(12, 29)) == 17
+    assert redis.run("XTRIM", "k", "MINID", "~", 39) == 12
+    check_entries(redis, range(30, 201))

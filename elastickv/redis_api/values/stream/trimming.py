@@ -32,7 +32,7 @@ class Cut:
         self.next = first
         """The entries that go are those before this ID."""
         self.keys: list[bytes] = []
-        """Their keys, if they are few and have been read."""
+        """The keys of the first of them, as far as they are few and have been read without a gap."""
         self.used_tallies = False
         self._last_node = b""
         """The node of the last entry that goes; empty if it is not known."""
@@ -64,7 +64,7 @@ class Cut:
             self.entries += 1
             self.word_bytes += size_of_words(stored)
             last, self._last_node = key, stored[:4]
-            if self.entries <= THRESHOLDS.trimmed_singly:
+            if len(self.keys) + 1 == self.entries <= THRESHOLDS.trimmed_singly:
                 self.keys.append(key)
             if self.entries == self._most_entries:
                 break
@@ -79,7 +79,8 @@ class Cut:
             if not self.used_tallies:
                 self.used_tallies = True
                 self._advance(min(last + 1, self._end), _UNLIMITED)
-            elif last < self._end and self.entries + entries <= self._most_entries:
+            # A cut that is complete may end inside the previous block, so it must not even skip an empty one.
+            elif last < self._end and self.entries + max(entries, 1) <= self._most_entries:
                 reached("a trim removes a block without reading it")
                 self.entries += entries
                 self.word_bytes += word_bytes
