@@ -119,3 +119,14 @@ async def test_a_client_may_leave_during_a_rehearsal(node, clients, disk):
     await eventually(lambda: not disk.fetcher.loaders.busy)
     assert await clients[1].call("SCARD", "new") in (0, SIZE)
     await clients[1].ask("SET k v", "+OK")
+
+
+async def test_monitor_shows_a_write_once_that_gives_way_in_a_later_slice(clients, disk):
+    writer, monitor = clients
+    disk.cold.clear()
+    THRESHOLDS.slice_ns, THRESHOLDS.trimmed_singly, THRESHOLDS.uncounted_units = 0, 10, 100
+    THRESHOLDS.units_between_pauses = 1
+    await monitor.ask("MONITOR", "+OK")
+    await writer.ask("XTRIM stream MINID 181", ":180")
+    await writer.call("ECHO", "end")
+    assert (await monitor.reader.readuntil(b'"end"')).count(b"XTRIM") == 1

@@ -335,7 +335,7 @@ class Router(Routes):
         ended = state.stopwatch_ns()
         state.turns.worked_until(ended)
         spent = ended - started - (state.suspended_ns - suspended)
-        if state.monitors and not route.shown_first and not isinstance(reply, AwaitsDisk):
+        if state.monitors and not route.shown_first and not isinstance(reply, AwaitsDisk) and argv is not call.shown:
             show(call, route, argv, policy.shown_as)
         if session.tracking is not None:
             remember_reads(session, route, argv)

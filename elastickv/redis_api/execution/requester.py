@@ -134,6 +134,7 @@ class Requester(Client):
                 return
             if isinstance(outcome, (AwaitsWork, AwaitsDisk)):
                 outcome.route, outcome.original, outcome.spent_ns = unfinished.route, argv, unfinished.spent_ns
+                session.call.shown = argv if state.monitors else None
                 self.wait(outcome)
                 return
             if state.on_executed is not None and self.used_store:

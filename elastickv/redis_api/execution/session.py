@@ -58,6 +58,7 @@ class Call:
         "resumed",
         "script_time_us",
         "session",
+        "shown",
         "too_long",
         "view",
     )
@@ -78,6 +79,8 @@ class Call:
         """The command that was interrupted last, so that it is not attempted again."""
         self.rehearsed: list[bytes] | None = None
         """The command whose records have been fetched, so that its job does not give way again."""
+        self.shown: list[bytes] | None = None
+        """The command that MONITOR has shown before its job gave way, so that it is not shown again."""
         self.interrupted: AwaitsDisk | None = None
         """What the command waits for that the hot loop has just given up at a cold record."""
         self.is_confirmed = False
