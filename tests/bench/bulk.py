@@ -2,11 +2,11 @@
 
     python -m tests.bench.bulk --keep /var/tmp/bulk
 
-Three nodes with 384 MB have a database file of 3 GB, and begin with empty caches. Each may read 3,000 times and 125 MB
+Three nodes with 384 MB hold 4.4 GB, and begin with empty caches. Each may read 3,000 times and 125 MB
 a second. One client sets a cached key, while another one removes a large range or creates an index. Each row is
 observed until the work has ended in the background too, or for `--minutes`.
 
-The benchmark needs root, version 1 of cgroups, and 15 GB of disk space.
+The benchmark needs root, version 1 of cgroups, and 20 GB of disk space.
 """
 
 from __future__ import annotations

@@ -329,7 +329,7 @@ class Stream:
             key, stored = next(view.scan(start, end))  # all entries probably have as many fields as this one
             frame_bytes = len(key) + len(stored) - size_of_words(stored)
             view.delete_range(start, end, max(cut.word_bytes, 0) + cut.entries * frame_bytes)
-        if cut.used_tallies:
+        if cut.used_tallies or cut.entries > THRESHOLDS.trimmed_singly:
             self.forget_tallies()
         self._change_size(-cut.entries, -cut.word_bytes)
         self._find_first_node(cut.next)
