@@ -43,11 +43,24 @@ class Sortable(NamedTuple):
     """Yields the elements of a range that is not empty, without its end. They are read when they are needed."""
 
 
+class ElementCost(NamedTuple):
+    """The least that an element takes in a log entry."""
+
+    inline: int
+    """The bytes besides the element, if the collection is one record."""
+    split: int
+    """The bytes besides the element, if it is not."""
+    copies: int
+    """How many records of a split collection contain the element."""
+
+
 class Kind:
     is_portable = True
     """Whether Redis can load the RDB form of the type."""
     members_infix: bytes | None = None
     """If a split value has a record for each member (`members`): what follows `collections.elements` in their keys."""
+    element_cost = ElementCost(inline=0, split=0, copies=1)
+    """For the commands that store a result (`result_size`)."""
 
     def __init__(
         self,

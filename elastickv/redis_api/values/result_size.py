@@ -3,31 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, NamedTuple, TypeVar
+from typing import TypeVar
 
 from elastickv.kv.views.view import View
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
-
-
-class _Cost(NamedTuple):
-    """The least that an element takes in a log entry."""
-
-    inline: int
-    """The bytes besides the element, if the collection is one record."""
-    split: int
-    """The bytes besides the element, if it is not."""
-    copies: int
-    """How many records of a split collection contain the element."""
-
-
-_COSTS: Final = {
-    RecordType.SET: _Cost(inline=2, split=21, copies=1),
-    RecordType.ZSET: _Cost(inline=8, split=38, copies=2),
-    RecordType.LIST: _Cost(inline=2, split=2, copies=1),
-}
 
 
 class ResultSize:
@@ -37,7 +20,7 @@ class ResultSize:
 
     def __init__(self, view: View, type: RecordType) -> None:
         self._view = view
-        self._cost = _COSTS[type]
+        self._cost = KINDS[type].element_cost
         self._count = self._bytes = 0
 
     def expect(self, count: int) -> None:

@@ -10,7 +10,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, Sortable, measure_memory
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, ElementCost, Kind, Sortable, measure_memory
 from elastickv.redis_api.values.list import chunks
 from elastickv.redis_api.values.list.lists import List, store_list
 from elastickv.redis_api.values.list.removed_pages import first_free_page
@@ -26,6 +26,8 @@ _PLAIN_NODE: Final = 1
 
 
 class ListKind(Kind):
+    element_cost = ElementCost(inline=2, split=2, copies=1)
+
     def encoding(self, db: Database, record: Record) -> bytes:
         """Redis 7.2 uses a listpack as long as it fits into one node of a quicklist (list-max-listpack-size).
 

@@ -11,7 +11,7 @@ from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import Kind, Sortable
+from elastickv.redis_api.values.kind import ElementCost, Kind, Sortable
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.set.sets import SplitSet, encoding_after_load, opened, store
@@ -19,6 +19,7 @@ from elastickv.redis_api.values.set.sets import SplitSet, encoding_after_load, o
 
 class SetKind(Kind):
     members_infix = b""
+    element_cost = ElementCost(inline=2, split=21, copies=1)
 
     def encoding(self, db: Database, record: Record) -> bytes:
         return ENCODINGS[encoding_of(record)]

@@ -16,7 +16,14 @@ from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import incarnation_of, read_split
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, Sortable, estimate_memory, measure_memory
+from elastickv.redis_api.values.kind import (
+    RECORD_OVERHEAD,
+    ElementCost,
+    Kind,
+    Sortable,
+    estimate_memory,
+    measure_memory,
+)
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
@@ -33,6 +40,7 @@ _MEMBER_BYTES: Final = 18 + RECORD_OVERHEAD
 
 class SortedSetKind(Kind):
     members_infix = MEMBERS_INFIX
+    element_cost = ElementCost(inline=8, split=38, copies=2)
 
     def encoding(self, db: Database, record: Record) -> bytes:
         return ENCODINGS[opened(db, b"", record).encoding]
