@@ -308,6 +308,8 @@ class Thresholds:
     """This many existing documents are added to a new index in one step."""
     filling_step_ns: int = _threshold(2_000_000, least=0)
     """While clients write, a step adds no further document after this time, because they wait for it."""
+    filling_hurry_ns: int = _threshold(2_500_000_000, least=0)
+    """The filling of a new index takes no rests for this long, which is how long a search waits for it by default."""
     filling_rest_factor: int = _threshold(3, least=0)
     """While clients write, the next step begins after this multiple of the time that the last one has worked,
     including its rehearsals."""

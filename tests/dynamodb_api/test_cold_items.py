@@ -271,14 +271,14 @@ async def every_feature(node):
 
 def sleeping_writers(node, monkeypatch):
     """Return a list that gets each job that sleeps while it excludes the other writers."""
-    sleepers, start = [], node.disk.fetcher.start
+    sleepers, load = [], node.disk.load
 
-    def noting_start(*arguments, **options):
-        if node.jobs.writer is not None:
-            sleepers.append(node.jobs.writer)
-        return start(*arguments, **options)
+    def noting_load(offset, size):
+        if (writer := node.jobs.writer) is not None and writer.has_slept:
+            sleepers.append(writer)
+        load(offset, size)
 
-    monkeypatch.setattr(node.disk.fetcher, "start", noting_start)
+    monkeypatch.setattr(node.disk, "load", noting_load)
     return sleepers
 
 

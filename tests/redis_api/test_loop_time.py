@@ -63,6 +63,7 @@ class MeasuredStore(FakeStore):
     def __init__(self) -> None:
         super().__init__(engine=SortedEngine())
         self.clock.step_ns = THRESHOLDS.slice_ns // 2
+        self.request_timeout = 60.0  # a search waits for its index
         self.spent = 0.0
         self.created = 0
         self.reload: Callable[[], None] = lambda: None

@@ -16,6 +16,7 @@ from elastickv.runtime.repair import stragglers
 from elastickv.runtime.settings import GroupSettings
 from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import cluster
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_flushes import SlowFlushes
 from tests.kit.fakes.store import FakeStore
@@ -308,6 +309,7 @@ async def test_the_changes_of_a_flush_that_has_failed_still_count(tmp_path):
         del node.group.flushing._fetch_pages
 
 
+@pytest.mark.skipif(IS_COMPILED, reason="compiled code does not accept mocks")
 def test_writers_get_room_during_a_commit_of_any_length_and_never_reach_the_limit():
     view = FakeStore().view
     backlog = Backlog(

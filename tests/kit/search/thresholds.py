@@ -38,6 +38,7 @@ _CHOICES = {
     "job_poll_ns": (2_000_000, None),
     "filling_step_ns": (0, 20_000, None),
     "filling_rest_factor": (0, None, None),
+    "filling_hurry_ns": (0, 0, 0, None),
     "removed_rows": (1, 8, None),
 }
 """None is the default."""

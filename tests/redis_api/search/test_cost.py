@@ -290,7 +290,7 @@ async def test_renewed_deadlines_rewrite_no_segment(client):
 @pytest.mark.parametrize("is_writing", [False, True])
 async def test_a_backfill_takes_short_steps_and_rests_only_while_clients_write(client, monkeypatch, is_writing):
     THRESHOLDS.filled_documents, THRESHOLDS.block_rows, THRESHOLDS.filling_step_ns = 20, 1000, 0
-    THRESHOLDS.filling_rest_factor = 10**6
+    THRESHOLDS.filling_rest_factor, THRESHOLDS.filling_hurry_ns = 10**6, 0
     client.do(*(f"HSET k{number} n 1" for number in range(100)))
     client.do("FT.CREATE index PREFIX 1 k SCHEMA n NUMERIC")
     rows, rests, step = [], [], backfill_job.backfill_step
@@ -309,6 +309,22 @@ async def test_a_backfill_takes_short_steps_and_rests_only_while_clients_write(c
     monkeypatch.setattr(backfill_job, "asyncio", SimpleNamespace(sleep=rest, get_running_loop=asyncio.get_running_loop))
     await client.upkeep()
     assert (sum(rows), max(rows), len(rests)) == ((80, 1, 80) if is_writing else (80, 20, 1)), "FT.CREATE is a write"
+
+
+async def test_a_backfill_does_not_rest_while_the_first_search_may_wait_for_it(client, monkeypatch):
+    THRESHOLDS.filled_documents, THRESHOLDS.filling_rest_factor = 20, 10**6
+    client.do(*(f"HSET k{number} n 1" for number in range(100)))
+    rests = []
+
+    async def rest(seconds):
+        rests.append(seconds)
+
+    monkeypatch.setattr(backfill_job, "asyncio", SimpleNamespace(sleep=rest, get_running_loop=asyncio.get_running_loop))
+    for name in ("first", "second"):
+        client.do(f"FT.CREATE {name} PREFIX 1 k SCHEMA n NUMERIC")
+        await client.upkeep()
+        advance(client, 10)
+    assert rests == []
 
 
 async def test_new_indexes_share_one_scan_of_the_other_keys(client, monkeypatch):

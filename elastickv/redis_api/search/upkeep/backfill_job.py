@@ -65,6 +65,7 @@ class RowSteps:
         """The time of the event loop that the present step and its rehearsals have taken."""
         self._writes = [route for route in state.commands.values() if isinstance(route, Route) and route.write]
         self._writes_ns = self._writing_until_ns = 0
+        self._newest_index, self._hurries_until_ns = b"", 0
 
     def _are_clients_writing(self) -> bool:
         """The statistics of the commands also have the writes that followers forward, and those of scripts."""
@@ -73,10 +74,18 @@ class RowSteps:
             self._writes_ns, self._writing_until_ns = writes_ns, now_ns + _WRITING_NS
         return now_ns < self._writing_until_ns
 
+    def _hurries(self, index: Index) -> bool:
+        """A program that has just created an index often searches it at once, and that search waits only briefly."""
+        now_ns = self._state.stopwatch_ns()
+        if index.prefix > self._newest_index:
+            self._newest_index, self._hurries_until_ns = index.prefix, now_ns + THRESHOLDS.filling_hurry_ns
+        return now_ns < self._hurries_until_ns
+
     async def execute(self, index: Index, step: _Step[T]) -> T:
         """Return the result of the step when its writes are committed. Raises Rehearsed."""
         rehearsals, self._rehearsals = self._rehearsals, 0
-        gives_way = self._are_clients_writing()
+        hurries = self._hurries(index)
+        gives_way = self._are_clients_writing() and not hurries
         most_ns = THRESHOLDS.filling_step_ns if gives_way else None
         job = _RowsJob(self._state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
         await job.run()
