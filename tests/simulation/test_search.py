@@ -26,7 +26,7 @@ from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
-QUICK = (2000143, 2000095, 173, 34, 2000159, 190, 28, 24, 178)
+QUICK = (2000143, 173, 2000055, 34, 178, 18, 2000041, 2000095, 28, 36, 2000074)
 SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
@@ -117,7 +117,7 @@ def each_tenth_change_of_a_document_does_not_update_the_index(monkeypatch):
     monkeypatch.setattr(indexes, "index_key", index_key)
 
 
-@inject(1)
+@inject(23)
 def a_merge_forgets_what_was_deleted_meanwhile(monkeypatch):
     original = writer.MergingWriter._switch
 
@@ -140,7 +140,7 @@ def a_follower_searches_without_asking_the_leader(monkeypatch):
     monkeypatch.setattr(GroupStore, "read_locally", read_locally)
 
 
-@inject(3)
+@inject(23)
 def an_incomplete_segment_is_never_dropped(monkeypatch):
     async def nothing(*_):
         return False
