@@ -31,11 +31,13 @@ def _file_in_memory() -> int:
 class Activity:
     def __init__(self) -> None:
         self._memory = mmap.mmap(-1, LABEL_BYTES, mmap.MAP_PRIVATE)
+        self._noted = b""
         self.note(NO_REQUEST)
 
     def note(self, request: bytes) -> None:
         """`request` is a `label`."""
-        self._memory[:] = request
+        if request is not self._noted:
+            self._memory[:] = self._noted = request
 
     @property
     def label(self) -> bytes:
@@ -48,7 +50,7 @@ class Activity:
         except OSError:
             return os.open(os.devnull, os.O_RDONLY)  # the other process then names no request
         os.write(descriptor, NO_REQUEST)
-        self._memory = mmap.mmap(descriptor, LABEL_BYTES)
+        self._memory, self._noted = mmap.mmap(descriptor, LABEL_BYTES), NO_REQUEST
         return descriptor
 
 
