@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from itertools import count
 
 from elastickv.drill.clients import NotExecuted, OutcomeUnknown
@@ -91,11 +92,13 @@ class Churn:
             definition = "PREFIX", 1, "document:", "SCHEMA", "text", "TEXT", "NOSTEM"
             await self._client.redis("FT.CREATE", index, *definition, db=db)
 
-            async def is_filled() -> bool:
+            async def has_reached(share: float) -> bool:
                 words = await self._client.redis("FT.INFO", index, db=db)
-                return int(words[words.index(b"indexing") + 1]) == 0 or self._scene.is_ending
+                is_filled = int(words[words.index(b"indexing") + 1]) == 0 or self._scene.is_ending
+                return is_filled or float(words[words.index(b"percent_indexed") + 1]) > share
 
-            await until(f"the filling of {index}", is_filled)
+            for share in (0.25, 0.5, 0.75, 1):
+                await until(f"{share:.0%} of the filling of {index}", partial(has_reached, share))
             if self._scene.is_ending:
                 return
             await self._scans.search(self._client, index, db)

@@ -311,6 +311,24 @@ async def test_a_backfill_takes_short_steps_and_rests_only_while_clients_write(c
     assert (sum(rows), max(rows), len(rests)) == ((80, 1, 80) if is_writing else (80, 20, 1)), "FT.CREATE is a write"
 
 
+async def test_the_steps_of_a_backfill_grow_with_the_time_of_a_commit(client, monkeypatch):
+    THRESHOLDS.filled_documents, THRESHOLDS.filling_step_ns, THRESHOLDS.filling_hurry_ns = 20, 0, 0
+    client.do(*(f"HSET k{number} n 1" for number in range(100)))
+    client.do("FT.CREATE index PREFIX 1 k SCHEMA n NUMERIC")
+    limits, step, execute = [], backfill_job.backfill_step, client.store.execute
+
+    async def slow_commit(body, **options):
+        advance(client, 0.3)
+        client.send("SET other 1")
+        return await execute(body, **options)
+
+    monkeypatch.setattr(backfill_job, "backfill_step", lambda *given: limits.append(given[-1]) or step(*given))
+    monkeypatch.setattr(client.store, "execute", slow_commit)
+    await client.upkeep()
+    assert len(limits) <= 6
+    assert min(limits[1:]) >= 100_000_000
+
+
 async def test_a_backfill_does_not_rest_while_the_first_search_may_wait_for_it(client, monkeypatch):
     THRESHOLDS.filled_documents, THRESHOLDS.filling_rest_factor = 20, 10**6
     client.do(*(f"HSET k{number} n 1" for number in range(100)))

@@ -65,6 +65,8 @@ class RowSteps:
         """The time of the event loop that the present step and its rehearsals have taken."""
         self._writes = [route for route in state.commands.values() if isinstance(route, Route) and route.write]
         self._writes_ns = self._writing_until_ns = 0
+        self._commit_ns = 0
+        """How long the last step has waited for its commit."""
         self._newest_index, self._hurries_until_ns = b"", 0
 
     def _are_clients_writing(self) -> bool:
@@ -86,7 +88,9 @@ class RowSteps:
         rehearsals, self._rehearsals = self._rehearsals, 0
         hurries = self._hurries(index)
         gives_way = self._are_clients_writing() and not hurries
-        most_ns = THRESHOLDS.filling_step_ns if gives_way else None
+        # Where commits are slow, writes are too, and the shortest steps would hardly get on.
+        factor = THRESHOLDS.filling_rest_factor
+        most_ns = max(THRESHOLDS.filling_step_ns, self._commit_ns // max(factor, 1)) if gives_way else None
         job = _RowsJob(self._state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
         await job.run()
         self._spent_ns += job.spent_ns
@@ -99,8 +103,10 @@ class RowSteps:
             raise Rehearsed
         if job.fault is not None:
             raise job.fault
+        began_ns = self._state.stopwatch_ns()
         await self._state.store.execute(View.depend_on_all)
-        rest_ns, self._spent_ns = min(THRESHOLDS.filling_rest_factor * self._spent_ns, _LONGEST_REST_NS), 0
+        self._commit_ns = self._state.stopwatch_ns() - began_ns
+        rest_ns, self._spent_ns = min(factor * self._spent_ns - self._commit_ns, _LONGEST_REST_NS), 0
         if gives_way and rest_ns >= _SHORTEST_REST_NS:
             reached("steps that add rows rest while clients write")
             await asyncio.sleep(rest_ns / 1e9)
