@@ -67,6 +67,8 @@ class RowSteps:
         self._writes_ns = self._writing_until_ns = 0
         self._commit_ns = 0
         """How long the last step has waited for its commit."""
+        self._ready_ns = state.stopwatch_ns()
+        """When the last step and its rest have ended."""
         self._newest_index, self._hurries_until_ns = b"", 0
 
     def _are_clients_writing(self) -> bool:
@@ -88,9 +90,10 @@ class RowSteps:
         rehearsals, self._rehearsals = self._rehearsals, 0
         hurries = self._hurries(index)
         gives_way = self._are_clients_writing() and not hurries
-        # Where commits are slow, writes are too, and the shortest steps would hardly get on.
+        # If each step waits long for its turn and its commit, the shortest steps would hardly get on.
         factor = THRESHOLDS.filling_rest_factor
-        most_ns = max(THRESHOLDS.filling_step_ns, self._commit_ns // max(factor, 1)) if gives_way else None
+        waited_ns = self._commit_ns + self._state.stopwatch_ns() - self._ready_ns
+        most_ns = max(THRESHOLDS.filling_step_ns, waited_ns // max(factor, 1)) if gives_way else None
         job = _RowsJob(self._state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
         await job.run()
         self._spent_ns += job.spent_ns
@@ -110,6 +113,7 @@ class RowSteps:
         if gives_way and rest_ns >= _SHORTEST_REST_NS:
             reached("steps that add rows rest while clients write")
             await asyncio.sleep(rest_ns / 1e9)
+        self._ready_ns = self._state.stopwatch_ns()
         return job.step_result
 
 
