@@ -82,8 +82,10 @@ class Churn:
         self._scene.done["expiry"] += 1
 
     async def fill_search_index(self) -> None:
-        """Most indexes are in a small database. One in database 0 reads all cold keys, and so slows all writes down."""
-        db = 0 if self._rng.random() < 0.1 else _INDEXED_DB
+        """Most indexes are in a small database. One in database 0 reads all cold keys, which takes minutes. It is never
+        the first, for which a short trial waits, and always the second."""
+        filled = self._scene.done["filled search indexes"]
+        db = 0 if filled == 1 or (filled and self._rng.random() < 0.1) else _INDEXED_DB
         async with self._round(lambda index: self._client.redis("FT.DROPINDEX", index, db=db)) as index:
             if db:
                 numbers = range(self._scene.mixture.counts.documents)
