@@ -144,7 +144,9 @@ def test_what_does_not_fit_is_refused_early(redis: DirectClient) -> None:
     redis.store.view.most_bytes = 1_000_000
     before = dict(redis.store.engine.data)
     for command in ("COPY k new", "BITOP NOT new huge", "BITOP OR new k huge"):
-        assert redis.error(*command.split()).endswith(b"nothing was done")
+        error = redis.error(*command.split())
+        assert b"are allowed (--raftMaxEntryBytes); " in error
+        assert error.endswith(b"nothing was done")
         assert cost(redis, command)[0] < 1_500_000
     assert redis.store.engine.data == before
     assert b"read parts with GETRANGE" in redis.eval_error("return redis.call('GET', 'huge')")
