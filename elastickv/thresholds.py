@@ -185,6 +185,8 @@ class Thresholds:
     """Up to this many records of a collection are deleted one by one, and more as a range or by the purge."""
     trimmed_singly: int = _threshold(4096, least=0)
     """Like `deleted_singly`, for trimming, which is more frequent."""
+    removed_bounds: int = _threshold(8192, least=2)
+    """A sorted set remembers so many bounds of ranges that await the purge. Further commands delete each record."""
     uncounted_units: int = _threshold(16_384, least=1)
     """A trim reads this many units of entries that go, or four times as many that stay, before it has them counted."""
     few_pending: int = _threshold(128, least=1)

@@ -182,3 +182,15 @@ def test_a_trim_that_skips_a_small_block_deletes_the_right_entries():
     assert redis.run("XDEL", "k", *range(12, 29)) == 17
     assert redis.run("XTRIM", "k", "MINID", "~", 39) == 12
     check_entries(redis, range(30, 201))
+
+
+def test_a_sorted_set_with_too_many_unfinished_removals_deletes_the_records_itself():
+    THRESHOLDS.removed_bounds = 2
+    redis = filled(fill_sorted_set, 4000)
+    deleted = []
+    for first in (0, 2000):
+        records = redis.stored_elements()
+        assert redis.run("ZREMRANGEBYSCORE", "k", first, first + 999) == 1000
+        deleted.append(records - redis.stored_elements())
+    assert deleted[0] < 500 < 1000 <= deleted[1]
+    assert redis.run("ZRANGE", "k", 0, -1) == [member(number) for number in (*range(1000, 2000), *range(3000, 4000))]

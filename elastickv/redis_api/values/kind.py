@@ -27,7 +27,6 @@ RECORD_OVERHEAD: Final = 96
 """The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
 _LEAST_MEMBER_BYTES: Final = 16
 """Each member of a large set, hash or sorted set is a record, which takes more than this."""
-_LEAST_LOGGED_MEMBER_BYTES: Final = 21
 _TYPICAL_ELEMENTS: Final = 8
 _MAX_FRAME_BYTES: Final = 16
 """The maximum size of the type, the count and the footer of a DUMP payload together."""
@@ -60,7 +59,7 @@ class Kind:
     members_infix: bytes | None = None
     """If a split value has a record for each member (`members`): what follows `collections.elements` in their keys."""
     element_cost = ElementCost(inline=0, split=0, copies=1)
-    """For the commands that store a result (`result_size`)."""
+    """For COPY, and for the commands that store a result (`result_size`)."""
 
     def __init__(
         self,
@@ -109,7 +108,7 @@ class Kind:
     def copy(self, target: Database, key: bytes, record: Record) -> None:
         """COPY. The record may be one of another database."""
         if self.members_infix is not None and incarnation_of(record.raw) is not None:
-            target.view.check_size(read_split(record.payload)[1] * _LEAST_LOGGED_MEMBER_BYTES)
+            target.view.check_size(read_split(record.payload)[1] * self.element_cost.split)
         target.copy_record(key, record)
 
     def memory(self, db: Database, record: Record, samples: int) -> int:

@@ -317,8 +317,10 @@ class DiskLog:
         self._remove_unneeded(2 * self._segment_bytes if is_limited else spare_bytes)
         newest, useful_bytes = self._newest, max(self._end, self._segment_bytes)
         if is_limited and newest is not None and newest.size > 2 * useful_bytes:
-            with suppress(OSError):  # a large file was used again, and small writes would keep it for long
+            try:  # a large file was used again, and small writes would keep it for long
                 newest.shorten(useful_bytes)
+            except OSError as error:
+                logger.warning("a file of the log cannot be shortened: %s", error)
 
     def compaction_step(self, to_index: int) -> int:
         """Return how far to compact at first on the way to `to_index`, so that only a few files are removed at once."""

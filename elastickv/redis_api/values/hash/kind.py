@@ -29,7 +29,7 @@ from elastickv.redis_api.values.hash.deadlines import BY_FIELD, SplitDeadlines, 
 from elastickv.redis_api.values.hash.following import REPLICATION_RULES
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
-from elastickv.redis_api.values.kind import Kind
+from elastickv.redis_api.values.kind import ElementCost, Kind
 from elastickv.redis_api.values.pieces import Piece, RdbValue
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record, summary_of
@@ -51,6 +51,7 @@ _FIELDS_BETWEEN_PAUSES: Final = 128
 
 class HashKind(Kind):
     members_infix = b""
+    element_cost = ElementCost(inline=2, split=21, copies=1)
 
     def encoding(self, db: Database, record: Record) -> bytes:
         return ENCODINGS[encoding_of(record)]

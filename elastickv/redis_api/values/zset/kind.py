@@ -56,6 +56,7 @@ class SortedSetKind(Kind):
     def copy(self, target: Database, key: bytes, record: Record) -> None:
         found = opened(target, b"", record)
         if isinstance(found, SplitSet) and found.awaits_purge:
+            target.view.check_size(len(found) * self.element_cost.split)
             found.copy_members(target, key)
         else:
             super().copy(target, key, record)

@@ -36,7 +36,6 @@ ABOVE_ALL: Final = b"\xff\xff"
 _RANGES: Final = b"x"
 _CUT_NODE: Final = b"y"
 _NO_TIME: Final = bytes(8)
-_MAX_BOUNDS: Final = 8192
 
 
 class RemovedRanges:
@@ -49,7 +48,7 @@ class RemovedRanges:
 
     @property
     def is_full(self) -> bool:
-        return len(self._bounds) >= _MAX_BOUNDS
+        return len(self._bounds) >= THRESHOLDS.removed_bounds
 
     def record_with(self, low: bytes, high: bytes, time: bytes) -> bytes:
         """Return the record after a removal of the entries with low <= entry < high."""

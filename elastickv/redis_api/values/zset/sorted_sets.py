@@ -53,8 +53,6 @@ ENCODINGS: Final = {LISTPACK: b"listpack", SKIPLIST: b"skiplist"}
 
 _INLINE_HEADER: Final = bytes((INLINE,))
 _HAS_REMOVED: Final = 0x80
-_LEAST_MEMBER_BYTES: Final = 38
-"""What an empty member of a split set takes in a log entry."""
 _Entries = set[bytes]
 """An alias for annotations in `SplitSet`, where the name `set` is a method."""
 
@@ -376,7 +374,6 @@ class SplitSet(SortedSet):
     def copy_members(self, target: Database, key: bytes) -> None:
         """Store a copy that lacks the records of removed members."""
         entries, size = [], 0
-        self._view.check_size(self._count * _LEAST_MEMBER_BYTES)
         for entry in self.in_order():
             entries.append(entry)
             size += len(entry)
