@@ -78,6 +78,7 @@ FORMATS: Final = {
         "Large ranges of sorted sets, lists and pending entries are removed in the background. "
         "Streams have tallies of their entries. "
         "The state lists the deleted ranges whose records are still in its file. "
+        "Its records may be compressed, with dictionaries that are in the same file. "
         "It has the positions of DynamoDB indexes and restored tables that are being filled. "
         "Followers tell the leader how far their disks are behind, and whether they are full.",
     ),
@@ -164,6 +165,8 @@ class Since:
     """A node of an earlier release would take a fence (`redis_api.messages.unsent_reads`) for a changed key."""
     DELETED_RANGES: Final = 7
     """An earlier release cannot read a mark with `storage.deleted_ranges`."""
+    COMPRESSION: Final = 7
+    """An earlier release would take a compressed record (`storage.compression`) for damage."""
     LARGE_REMOVALS: Final = 7
     """Ranges of collections that wait for the purge (`redis_api.values.removals`), and the tallies of streams."""
 

@@ -421,6 +421,14 @@ class Thresholds:
     """How many large neighbours a transaction remembers."""
     known_gap_bytes: int = _threshold(4 << 20, least=0)
     """The memory for pairs of neighbours whose checksums were right, so that further misses there test nothing."""
+    least_compressed_bytes: int = _threshold(100, least=16)
+    """A shorter value is not compressed."""
+    sampled_bytes: int = _threshold(512 << 10, least=256)
+    """A dictionary is trained on this much of the written values."""
+    training_pause_bytes: int = _threshold(64 << 20, least=256)
+    """After at most this much of further values, their family looks for a better dictionary."""
+    dictionaries: int = _threshold(128, least=1)
+    """While a file has so many dictionaries, it gets no new one."""
     least_commit_keys: int = _threshold(64, least=1)
     """The commits of a slow disk get fewer keys, but not fewer than these."""
     erased_records: int = _threshold(16384, least=1)

@@ -10,6 +10,7 @@ from elastickv.admin.changes import ELECTION_SECONDS, QUERY_SECONDS, transfer_le
 from elastickv.admin.client import AdminError, Report
 from elastickv.admin.cluster import POLL_SECONDS, ask_members, learners_of, problems, summary
 from elastickv.admin.watching import Watcher
+from elastickv.formats import Since, needs_finalize
 from elastickv.long_work import Kind
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import Code
@@ -35,6 +36,7 @@ def defragment(
     force: bool = False,
     dry_run: bool = False,
     watcher: Watcher | None = None,
+    rewrite: bool = False,
 ) -> Iterator[NodeChange]:
     """Defragment these nodes, or all, and yield the result of each. The leader comes last, after it has transferred its
     leadership. Without a timeout, each node may take as long as it makes progress.
@@ -48,16 +50,18 @@ def defragment(
     for node_id in node_ids:
         if node_id not in members:
             raise AdminError(f"{node_id} is not a member; the members are {', '.join(members)}")
+    if rewrite and facts["format_version"] < Since.COMPRESSION:
+        raise AdminError(needs_finalize("--rewrite", Since.COMPRESSION))
 
     def call(node_id: str, *, dry_run: bool) -> NodeChange:
-        request = pb.DefragmentRequest(dry_run=dry_run, min_percent=min_percent)
+        request = pb.DefragmentRequest(dry_run=dry_run, min_percent=min_percent, rewrite=rewrite)
         try:
             with (watcher or Watcher()).client(members[node_id], Kind.DEFRAG, timeout, secret) as client:
                 done = client.call(request, pb.DefragmentResponse)
         except AdminError as error:
             raise AdminError(f"{node_id} cannot be defragmented: {error}", code=error.code) from None
         before, after = done.bytes_before, done.bytes_after
-        return {"id": node_id, "changed": after != before, "bytes_before": before, "bytes_after": after}
+        return {"id": node_id, "changed": rewrite or after != before, "bytes_before": before, "bytes_after": after}
 
     chosen = [report for report in reports if report["id"] in (node_ids or members)]
     for report in chosen:

@@ -87,7 +87,7 @@ class NodeMetrics:
             "console": url,
             "redis_clients": len(parts.redis.hub.clients),
             "dynamodb_clients": len(parts.dynamo.context.connections),
-            "data_bytes": parts.store.used_bytes(),
+            "data_bytes": parts.store.used_bytes() - parts.replica.engine.saved_bytes,
             "log_bytes": parts.replica.log.size_bytes(),
             **self._disk_reads.figures(),
             # In seconds, since the node has started.
@@ -140,6 +140,7 @@ class NodeMetrics:
         # Installing a snapshot replaces the engine, so it is looked up each time.
         metrics.register_value(m.STORAGE_STATE_BYTES, lambda: group.replica.engine.size_bytes(), group_id)  # noqa: PLW0108
         metrics.register_value(m.STORAGE_DELETED_RANGES, lambda: group.replica.engine.deleted.count, group_id)
+        metrics.register_value(m.STORAGE_SAVED_BYTES, lambda: group.replica.engine.saved_bytes, group_id)
         metrics.register_value(m.STORAGE_BEHIND, lambda: int(bool(group.flushing.backlog.warning)), group_id)
         metrics.register_value(m.STORAGE_RECLAIMABLE_BYTES, lambda: group.reserve.reclaimable_bytes, group_id)
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, group_id)

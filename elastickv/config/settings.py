@@ -535,6 +535,13 @@ class StorageSettings:
         "the reserve: when less disk space than this is free, requests that add data are refused, but requests that "
         "remove data still work, for which they need at least 4mb. The reserve is at most a quarter of the disk",
     )
+    compression: bool = flag(
+        "storageCompression",
+        BOOLEAN,
+        "true",
+        "compress the records that this node writes to its database file, from format version 7 on. Records that are "
+        "compressed already stay readable without it",
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -402,7 +402,9 @@ class RaftAdmin:
 
     async def defragment(self, request: pb.DefragmentRequest, _: Context) -> pb.DefragmentResponse:
         """Defragment the state of this node. Unlike most operations, this is cancelled together with its call."""
-        done = await self._control.defragment(min_percent=request.min_percent, dry_run=request.dry_run)
+        done = await self._control.defragment(
+            min_percent=request.min_percent, dry_run=request.dry_run, rewrite=request.rewrite
+        )
         return pb.DefragmentResponse(bytes_before=done.bytes_before, bytes_after=done.bytes_after)
 
     async def digest(self, request: pb.DigestRequest, context: Context) -> pb.DigestResponse:

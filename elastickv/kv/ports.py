@@ -138,8 +138,8 @@ class Store(Protocol):
         ...
 
     def used_bytes(self) -> int:
-        """The size of this node's copy of the data: on disk, without the free space in the file, and in memory until it
-        is flushed (where a key that was written twice may count twice)."""
+        """The size of this node's copy of the data: on disk, without the free space in the file and with all values
+        uncompressed, and in memory until it is flushed (where a key that was written twice may count twice)."""
         ...
 
     @property
@@ -287,10 +287,12 @@ class ClusterControl(NodeControl, Protocol):
         cluster uses it already. Raises CONFLICT when a member does not know that version, or does not answer."""
         ...
 
-    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
+    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False, rewrite: bool = False) -> Defragmented:
         """Return the free pages of the state to the file system, if they are at least `min_percent` of the state and 1
         MiB; with `dry_run` only check and estimate this. Works on every node. Raises DISK_FULL, CONFLICT or OVERLOAD,
-        and then, as after a cancellation, the data are intact."""
+        and then, as after a cancellation, the data are intact.
+
+        With `rewrite`, all records are written anew in full pages, and `min_percent` does not count."""
         ...
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:

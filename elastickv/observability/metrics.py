@@ -410,6 +410,9 @@ STORAGE_RECLAIMABLE_BYTES = _gauge(
     "Free pages in the database file, which `elastickv defrag` would return to the file system.",
     "group",
 )
+STORAGE_SAVED_BYTES = _gauge(
+    "elastickv_storage_saved_bytes", "By how much compression has shortened the values in the database file.", "group"
+)
 STORAGE_HIDDEN_BYTES = _gauge(
     "elastickv_storage_hidden_bytes",
     "An estimate of the space that is kept for history or awaits a purge, for each "

@@ -130,6 +130,8 @@ class Facts(TypedDict, total=False):
     """The size of the state on disk; 0 when it is unknown."""
     reclaimable_bytes: int
     """How much of `state_bytes` `elastickv defrag` would return to the file system."""
+    saved_bytes: int
+    """By how much compression has shortened the values in the state."""
     hidden_bytes: dict[str, int]
     """An estimate of the space that is kept for history or awaits a purge, for each reason (`Hidden`) that the node
     could measure; empty for earlier releases."""
@@ -304,6 +306,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "disk_refuses_writes": stats.get("disk_refuses_writes") == "True",
         "state_bytes": int(stats.get("state_bytes", "0")),
         "reclaimable_bytes": int(stats.get("reclaimable_bytes", "0")),
+        "saved_bytes": int(stats.get("saved_bytes", "0")),
         "hidden_bytes": json.loads(stats.get("hidden_bytes", "{}")),
         "certificate_expires": time("certificate_expires"),
         "certificate_renewal_due": time("certificate_renewal_due"),

@@ -350,12 +350,14 @@ class CorrectTimeResponse(_message.Message):
     def __init__(self, previous_unix_ms: _Optional[int] = ..., unix_ms: _Optional[int] = ...) -> None: ...
 
 class DefragmentRequest(_message.Message):
-    __slots__ = ("dry_run", "min_percent")
+    __slots__ = ("dry_run", "min_percent", "rewrite")
     DRY_RUN_FIELD_NUMBER: _ClassVar[int]
     MIN_PERCENT_FIELD_NUMBER: _ClassVar[int]
+    REWRITE_FIELD_NUMBER: _ClassVar[int]
     dry_run: bool
     min_percent: int
-    def __init__(self, dry_run: _Optional[bool] = ..., min_percent: _Optional[int] = ...) -> None: ...
+    rewrite: bool
+    def __init__(self, dry_run: _Optional[bool] = ..., min_percent: _Optional[int] = ..., rewrite: _Optional[bool] = ...) -> None: ...
 
 class DefragmentResponse(_message.Message):
     __slots__ = ("bytes_before", "bytes_after")

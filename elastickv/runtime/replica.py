@@ -151,7 +151,12 @@ class Replica:
         self.clock.set_lead(corrections.lead_ms)
 
     def open_engine(self) -> LmdbEngine:
-        engine = LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes, on_damage=self._damaged)
+        engine = LmdbEngine(
+            self.data_dir.state_dir,
+            first_map_bytes=self.settings.map_bytes,
+            on_damage=self._damaged,
+            compresses=self.settings.compresses,
+        )
         engine.on_error = self._failed
         return engine
 

@@ -79,6 +79,8 @@ class GroupSettings:
     disk_reserve_bytes: int = 16 << 20
     """When less disk space than this is free, a leader refuses requests that add data."""
     map_bytes: int = 1 << 40
+    compresses: bool = True
+    """Whether the records that this node writes to its state are compressed."""
     ticks_per_heartbeat: int = 5
     max_clock_offset: float = 0.5
     """How much wall clocks may differ (`cluster_clock`)."""

@@ -140,6 +140,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "disk_refuses_writes": not group.reserve.accepts_deletes,
             "state_bytes": group.reserve.state_bytes,
             "reclaimable_bytes": group.reserve.reclaimable_bytes,
+            "saved_bytes": replica.engine.saved_bytes,
         },
     )
 

@@ -141,7 +141,8 @@ class GroupStore:
         view = self._view
         layers = (view.forming, *view.inflight, view.applied, view.frozen)
         in_memory = view.buffer.data_bytes + sum(layer.size_bytes for layer in layers if layer is not None)
-        return self._replica.engine.used_bytes() + in_memory
+        engine = self._replica.engine
+        return engine.used_bytes() + engine.saved_bytes + in_memory
 
     @property
     def exclusion(self) -> str:

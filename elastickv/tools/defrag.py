@@ -27,6 +27,12 @@ class DefragSettings(ChangeSettings):
     timeout: float | None = flag(
         "timeout", TOTAL_TIME, "", "how long each node may take; by default, as long as it makes progress"
     )
+    rewrite: bool = flag(
+        "rewrite",
+        BOOLEAN,
+        "false",
+        "write all records anew, compressed and in full pages. This takes longer, and skips no node",
+    )
 
 
 USAGE = """\
@@ -54,6 +60,7 @@ def _defrag(call: Call[DefragSettings]) -> None:
         force=settings.force,
         dry_run=settings.dry_run,
         watcher=watcher,
+        rewrite=settings.rewrite,
     )
     while True:
         with showing(watcher.progress):
@@ -61,17 +68,16 @@ def _defrag(call: Call[DefragSettings]) -> None:
         if node is None:
             break
         before, after = (f"{size / 2**20:,.1f} MiB" for size in (node["bytes_before"], node["bytes_after"]))
-        what = settings.tense(
-            node["changed"],
-            f"has {before}, and too little of it is free",
-            f"has shrunk from {before} to {after}",
-            f"would shrink from {before} to about {after}",
-        )
+        done, planned = f"has shrunk from {before} to {after}", f"would shrink from {before} to about {after}"
+        if settings.rewrite:
+            done = f"was rewritten from {before} to {after}"
+            planned = f"would be rewritten from {before} to at most about {after}"
+        what = settings.tense(node["changed"], f"has {before}, and too little of it is free", done, planned)
         nodes.append(node)
         lines.append(f"the state of {node['id']} {what}")
         if not settings.as_json:
             call.show(lines[-1])
-    returned = sum(node["bytes_before"] - node["bytes_after"] for node in nodes)
+    returned = sum(max(node["bytes_before"] - node["bytes_after"], 0) for node in nodes)
     facts = {"changed": any(node["changed"] for node in nodes), "returned_bytes": returned, "nodes": nodes}
     total = f"{returned / 2**20:,.1f} MiB {'would be' if settings.dry_run else 'were'} returned"
     call.result(facts | {"lines": [*lines, total]}, total)

@@ -159,9 +159,17 @@ def _status(call: Call[StatusSettings]) -> int:
         lines = [*table(facts), *zone_lines(facts), formats, cluster, *integrity_lines(reports, time.time())]
         verified = max((report.get("backup_verified") or 0 for report in own_answers(reports)), default=0)
         backup = f"backups: the newest verified backup is {age_text(time.time() - verified)} old" if verified else ""
-        lines += [*work_lines(reports), backup, archive, _reclaimable(reports), compared, *notice_lines(others)]
+        lines += [*work_lines(reports), backup, archive, _saved(reports), _reclaimable(reports), compared]
+        lines += notice_lines(others)
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
+
+
+def _saved(reports: Sequence[Report]) -> str:
+    sizes = [
+        f"{size >> 20:,} MiB on {report['id']}" for report in reports if (size := report.get("saved_bytes", 0)) >> 20
+    ]
+    return f"compression saves {', '.join(sizes)}" if sizes else ""
 
 
 def _reclaimable(reports: Sequence[Report]) -> str:

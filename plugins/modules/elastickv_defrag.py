@@ -22,6 +22,12 @@ options:
     description: Nodes that would return less than this share of their state are skipped.
     type: int
     default: 10
+  rewrite:
+    description:
+      - Write all records anew, compressed and in full pages. This takes longer, and skips no node.
+      - The cluster must use format version 7.
+    type: bool
+    default: false
   timeout:
     description:
       - Timeout for each node in seconds.
@@ -59,12 +65,15 @@ def main() -> None:
             "nodes": {"type": "dict", "required": True},
             "only": {"type": "list", "elements": "str", "default": []},
             "min_percent": {"type": "int", "default": 10},
+            "rewrite": {"type": "bool", "default": False},
             "timeout": {"type": "float", "default": 0},
         },
         supports_check_mode=True,
     )
     p = module.params
     flags = [f"--only={','.join(p['only'])}", f"--minPercent={p['min_percent']}", *timeout_flags(p["timeout"])]
+    if p["rewrite"]:
+        flags.append("--rewrite")
     with progress_file.opened():
         module.exit_json(**change(module, ["defrag", *flags], p["nodes"]))
 

@@ -67,6 +67,7 @@ function tiles(state) {
   const renewalDue = answering.some((node) =>
     node.certificate_expires && now > (node.certificate_renewal_due || node.certificate_expires - limits.certificate));
   const sizes = Object.values(state.figures).map(({data_bytes}) => data_bytes ?? 0);
+  const saved = Math.min(...answering.map((node) => node.saved_bytes ?? 0));
   const agreed = Math.max(...answering.map((node) => node.data_agreed ?? 0));
   const leader = answering.find(({id}) => id === summary.leader);
   const doubtful = leader?.comparison_overdue || Object.keys(leader?.disputed_digests ?? {}).length;
@@ -78,7 +79,7 @@ function tiles(state) {
     ${tile("Leader", summary.leader || "none", `term ${summary.term}`, summary.leader ? "" : "problem")}
     ${tile("Nodes", `${answering.length} of ${summary.nodes.length}`,
       summary.can_lose ? `${summary.can_lose} more may fail` : "none may fail", summary.silent.length ? "problem" : "")}
-    ${sizes.length ? tile("Data per node", size(Math.max(...sizes)), "") : nothing}
+    ${sizes.length ? tile("Data per node", size(Math.max(...sizes)), saved > 0 ? `compression saves ${size(saved)}` : "") : nothing}
     ${tile("Copies agreed", agreed > 0 ? ago(agreed) : "not yet", unchecked ? "records lack checksums" : "", warning(doubtful))}
     ${tile("Verified backup", ago(backup), failed ? "the last attempt failed" : "",
       warning(failed || (backup > 0 && now - backup >= limits.backup)))}

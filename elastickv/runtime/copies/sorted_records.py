@@ -1,19 +1,27 @@
-"""Reads the records of a database file in the order of its pages, and returns them in the order of their keys."""
+"""Reads the records of a database file in the order of its pages, and returns them in the order of their keys.
+
+Compressed records are sorted as they are, so the scratch file is no larger than the data in the database file.
+"""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator
 from contextlib import closing
-from typing import Protocol
+from typing import Final, Protocol
 
 from elastickv.kv.views.layers import Layer, Puts
 from elastickv.kv.views.merging import Pair, merged
 from elastickv.long_work import Work
 from elastickv.runtime.copies.encoded import Encoded, encode, take_step
+from elastickv.storage.compression.frames import Dictionaries, Dictionary, length_of
 from elastickv.storage.io.bulk import BulkThrottle, Scratch
 from elastickv.storage.io.sorting import Sorter
 from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
+
+_TAG_BYTES: Final = 16
+"""So many random bytes stand before each compressed record while it is sorted. No value begins with them."""
 
 Changes = tuple[Puts, list[tuple[bytes, bytes]]]
 """Written keys, and the ranges that were deleted before them."""
@@ -50,11 +58,21 @@ class SortedRecords:
     def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
         self._scratch, self._start = Scratch(tree.file.parent, self._throttle), start
         sorter = Sorter(self._scratch, tree.used_bytes)
-        with closing(tree.records(self._throttle, work)) as pages:
-            for pairs in pages:
-                sorter.add([pair for pair in pairs if pair[0] >= start] if start else pairs)
+        tag = os.urandom(_TAG_BYTES)
+        saved_bytes = 0
+        with closing(tree.records(self._throttle, work, tag.__add__)) as pages:
+            for page in pages:
+                pairs = [pair for pair in page if pair[0] >= start] if start else page
+                sorter.add(pairs)
+                if tree.dictionaries is not None:
+                    saved_bytes += sum([length_of(value) - len(value) for _, value in pairs if value.startswith(tag)])
         self._pairs = sorter.sorted()
-        return sorter.size_bytes
+        if tree.dictionaries is not None:
+            unpack = Dictionaries(map(Dictionary, tree.dictionaries)).unpack
+            self._pairs = (
+                (key, unpack(value[_TAG_BYTES:]) if value.startswith(tag) else value) for key, value in self._pairs
+            )
+        return sorter.size_bytes + saved_bytes
 
     def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
         newer = Layer()

@@ -2,6 +2,7 @@
 
 The state is copied without them to a *draft*. Flushes go on meanwhile, so the draft is then brought up to date from the
 log, in rounds. Only the last, short round holds the flushes back, and ends with the rename that replaces the state.
+A *rewrite* fills the draft record by record instead of page by page, so it also compresses them and fills the pages.
 
 The draft then has all changes that have left the applied and the frozen layer, also those in the write buffer. It gets
 the applied index of the old state, so some keys may be newer than its index, as during a flush (`flushing`). After a
@@ -14,8 +15,9 @@ import asyncio
 import logging
 import threading
 from collections.abc import Callable
-from contextlib import suppress
-from itertools import starmap
+from contextlib import closing, suppress
+from functools import partial
+from itertools import chain, starmap
 from math import inf
 from typing import Final, TypeVar
 
@@ -32,7 +34,8 @@ from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.deleted_ranges import Range
-from elastickv.storage.engine import WriteBatch
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.io.durable import disk_faults, remove_tree
 from elastickv.storage.state.drafts import DRAFT, begin_draft, write_copy
 from elastickv.storage.state.environment import DATA_FILE, MIN_MAP_BYTES
@@ -54,19 +57,21 @@ _KEPT_SHARE: Final = 4
 _GUARD_SECONDS: Final = 0.05
 
 
-async def defragment(replica: Replica, flushing: Flusher, min_percent: int, *, dry_run: bool) -> Defragmented:
+async def defragment(
+    replica: Replica, flushing: Flusher, min_percent: int, *, dry_run: bool, rewrite: bool = False
+) -> Defragmented:
     """See `ClusterControl.defragment`."""
     with suppress(KvError):  # a full disk fails the flush, but needs the defragmentation all the more
         await flushing.flush()
     if not dry_run:
         await _until_erased(replica)
     async with flushing.defragmenting:
-        expected = _expected(replica, min_percent)
+        expected = _expected(replica, min_percent, rewrite)
         before = expected.bytes_before
-        if dry_run or expected.bytes_after == before:
+        if dry_run or (expected.bytes_after == before and not rewrite):
             return expected
         with replica.long_work.begin(Kind.DEFRAG) as work:
-            await _Defragmentation(replica, flushing, work).run()
+            await _Defragmentation(replica, flushing, work).run(rewrite=rewrite)
         after = measure(replica).state_bytes
     _log.info("defragmented the state", extra={"bytes_before": before, "bytes_after": after})
     return Defragmented(before, after)
@@ -91,21 +96,24 @@ async def _until_erased(replica: Replica) -> None:
                 return  # the disk may be too full for a commit
 
 
-def _expected(replica: Replica, min_percent: int) -> Defragmented:
-    """Return the current size of the state and the expected size of its copy. Raises KvError if no copy can be made."""
+def _expected(replica: Replica, min_percent: int, rewrite: bool) -> Defragmented:
+    """Return the current size of the state and the expected size of its copy, which does not foresee what a rewrite
+    saves. Raises KvError if no copy can be made."""
     _refuse_if_busy(replica)
     with disk_faults("to tell its free space"):
         space, room = measure(replica), unallocated(replica)
-    if space.reclaimable_bytes < max(space.state_bytes * min_percent // 100, THRESHOLDS.least_reclaimed_bytes):
+    least_bytes = max(space.state_bytes * min_percent // 100, THRESHOLDS.least_reclaimed_bytes)
+    if space.reclaimable_bytes < least_bytes and not rewrite:
         return Defragmented(space.state_bytes, space.state_bytes)
-    needed = replica.engine.used_bytes() + room.reserve // _KEPT_SHARE
+    growth = replica.engine.saved_bytes if rewrite and not replica.settings.compresses else 0
+    needed = replica.engine.used_bytes() + growth + room.reserve // _KEPT_SHARE
     if needed > room.free:
         raise KvError(
             Fault.DISK_FULL,
             f"no space for a copy of the data: {needed / 2**20:.0f} MiB are needed in {room.path}, and "
             f"{room.free >> 20} MiB are free; delete data, enlarge the disk, or replace the member",
         )
-    return Defragmented(space.state_bytes, space.state_bytes - space.reclaimable_bytes)
+    return Defragmented(space.state_bytes, space.state_bytes - space.reclaimable_bytes + growth)
 
 
 def _refuse_if_busy(replica: Replica) -> None:
@@ -130,11 +138,15 @@ class _Defragmentation:
         self._stop = threading.Event()
         self._failure: KvError | None = None
 
-    async def run(self) -> None:
+    async def run(self, *, rewrite: bool) -> None:
         replica = self._replica
         guard = replica.loop.create_task(self._guard(), name="defragmentation guard")
         try:
-            await self._copy()
+            await self._on_thread(lambda: begin_draft(self._directory))
+            self._check()
+            # A commit may be in progress, so the copy is at least as new as the index that is read before it.
+            self._reach(replica.engine.applied().index)
+            await (self._rewrite() if rewrite else self._copy())
             for attempts_left in reversed(range(_VAIN_ROUNDS)):
                 await self._catch_up()
                 if await self._replace(may_postpone=attempts_left > 0):
@@ -149,22 +161,38 @@ class _Defragmentation:
 
     async def _copy(self) -> None:
         replica, file = self._replica, self._directory / DATA_FILE
-        await self._on_thread(lambda: begin_draft(self._directory))
-        self._check()
-        # A commit may be in progress, so the copy is at least as new as the index that is read before it.
-        self._reach(replica.engine.applied().index)
         self._work.begin_step("copying", replica.engine.used_bytes())
         copy = replica.engine.copy()
         try:
             await self._on_thread(lambda: write_copy(copy, file, self._stop, self._work.advance))
         finally:
             await on_thread(self._stop, copy.close)
-        await self._on_thread(self._open_draft)
+        await self._on_thread(lambda: self._open_draft(file.stat().st_size))
 
-    def _open_draft(self) -> None:
+    async def _rewrite(self) -> None:
+        """Each step reads the newest state, so the file need not grow. The log later corrects the earlier steps."""
+        engine, throttle, start = self._replica.engine, BulkThrottle(self._stop), b""
+        await self._on_thread(lambda: self._open_draft(0))
+        await self._write(WriteBatch(Applied()))
+        draft = self._draft
+        assert draft is not None
+        with closing(engine.fixed_state()) as state:
+            self._work.begin_step("rewriting", state.estimate_record_bytes())
+        while True:
+            with closing(engine.fixed_state()) as state:
+                pairs = await self._on_thread(partial(state.next_records, start, THRESHOLDS.commit_bytes, throttle))
+            if not pairs:
+                return
+            reached("a defragmentation rewrites records")
+            await self._on_thread(partial(draft.append, pairs))
+            draft.refresh()
+            self._work.advance(sum(map(len, chain.from_iterable(pairs))))
+            start = pairs[-1][0] + b"\0"
+
+    def _open_draft(self, size_bytes: int) -> None:
         # A small map, which grows as needed, leaves the address space to the state.
-        map_bytes = max(2 * (self._directory / DATA_FILE).stat().st_size, MIN_MAP_BYTES)
-        self._draft = LmdbEngine(self._directory, first_map_bytes=map_bytes)
+        map_bytes, compresses = max(2 * size_bytes, MIN_MAP_BYTES), self._replica.settings.compresses
+        self._draft = LmdbEngine(self._directory, first_map_bytes=map_bytes, compresses=compresses)
 
     async def _catch_up(self) -> None:
         """Apply the log to the draft until little is left."""

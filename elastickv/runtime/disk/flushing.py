@@ -328,7 +328,7 @@ class Flusher:
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
         self.commits += 1
-        self._reserve.after_commit(batch)
+        self._reserve.after_commit()
         if pause:
             await self._pause(began)
         return unnoted

@@ -17,7 +17,6 @@ from elastickv.errors import KvError
 from elastickv.marks import reached
 from elastickv.runtime.disk.space import PAGE_BYTES, DiskSpace
 from elastickv.runtime.replica import Replica
-from elastickv.storage.engine import WriteBatch
 from elastickv.storage.state.copy import LmdbCopy
 from elastickv.storage.state.environment import DATA_FILE
 
@@ -49,11 +48,11 @@ class FreePages:
             return None
         return max(self._fitting_bytes - max(self._replica.engine.used_bytes() - self._used_bytes, 0), 0)
 
-    def after_commit(self, batch: WriteBatch) -> None:
+    def after_commit(self) -> None:
         before, self._file_bytes = self._file_bytes, self._length_of_file()
         self._has_changed = True
         if self._are_many and self._file_bytes > before:
-            largest = max(map(len, filter(None, batch.puts.values())), default=0)
+            largest = self._replica.engine.largest_written_bytes
             if PAGE_BYTES < largest <= self._file_bytes - before:
                 reached("the state grows for a large value beside free pages")
                 self.value_bytes, self._fitting_bytes = largest, 0

@@ -29,7 +29,6 @@ from elastickv.runtime.disk.free_pages import FreePages
 from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
-from elastickv.storage.engine import WriteBatch
 from elastickv.storage.io.durable import shows_broken_disk
 
 _log = logging.getLogger(__name__)
@@ -164,9 +163,9 @@ class Reserve:
 
     # readers of an old state
 
-    def after_commit(self, batch: WriteBatch) -> None:
+    def after_commit(self) -> None:
         """End the long reads before the next commit, if their pages may have made the file grow into the reserve."""
-        self._free_pages.after_commit(batch)
+        self._free_pages.after_commit()
         if not self.scarce:
             return
         with suppress(OSError):  # `check` reports it

@@ -22,9 +22,9 @@ class Copies(Operations):
         group.truncation.truncate_now(group.flushing.flushed_index)
         return index
 
-    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
+    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False, rewrite: bool = False) -> Defragmented:
         with self._group.standing.occupied():
-            return await defragment(self._replica, self._group.flushing, min_percent, dry_run=dry_run)
+            return await defragment(self._replica, self._group.flushing, min_percent, dry_run=dry_run, rewrite=rewrite)
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         group, replica = self._group, self._replica

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from elastickv.storage.checksums import ALL_KEYS
 from elastickv.storage.codec import Corruption
+from elastickv.storage.compression.catalog import is_key_of_copy
 from elastickv.storage.io.bulk import BulkThrottle, Scratch
 from elastickv.storage.pages.checking import APPLIED_KEY
 from elastickv.storage.pages.file_order import CheckedLeaves, PageList, read_leaf
@@ -53,8 +54,8 @@ class ArrivingFile:
     def _check_leaf(self, page: bytes, number: int) -> None:
         with suppress(Corruption, *MALFORMED):  # the leaf of the main database ends up here
             keys, _, large_values = read_leaf(page, number, ALL_KEYS)
-            if keys == [APPLIED_KEY]:
-                return  # this may be the leaf of the mark
+            if keys[0] == APPLIED_KEY or is_key_of_copy(keys[0]):
+                return  # this may be a leaf of the mark's database
             self.checked.leaves.add((number, keys[0], keys[-1], len(keys)))
             for entry in large_values:
                 self.checked.large_values.add(entry)

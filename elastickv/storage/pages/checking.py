@@ -8,11 +8,12 @@ from contextlib import closing
 from pathlib import Path
 
 from elastickv.long_work import Work
-from elastickv.storage.checksums import NO_KEYS, split_mark
+from elastickv.storage.checksums import NO_KEYS
 from elastickv.storage.codec import Corruption, decode_applied
-from elastickv.storage.deleted_ranges import split_deleted
+from elastickv.storage.compression.catalog import keys_of_copies, read_dictionaries
 from elastickv.storage.engine import Applied
 from elastickv.storage.io.bulk import BulkReader, BulkThrottle
+from elastickv.storage.mark import NO_MARK, decode_mark
 from elastickv.storage.pages.file_order import CheckedLeaves, FileOrder, parsing
 from elastickv.storage.pages.layout import DATABASE_BYTES, NAMED_DATABASE, NO_PAGE, Database, Header, Page, newest_meta
 
@@ -45,11 +46,14 @@ def check(
     work.begin_step("checking", data.pages * page_bytes)
     marks = FileOrder(reader, page_bytes, databases[MARK], NO_KEYS, work).records(scratch_directory)
     records = {key: value for pairs in marks for key, value in pairs}
-    if list(records) != [APPLIED_KEY] and (records or data.records):
+    if APPLIED_KEY not in records and (records or data.records):
         raise Corruption("the applied mark is missing")
-    bound, mark = split_mark(records[APPLIED_KEY]) if records else (NO_KEYS, b"")
-    deque(FileOrder(reader, page_bytes, data, bound, work).records(scratch_directory, known), maxlen=0)
-    return decode_applied(split_deleted(mark)[1]) if mark else Applied()
+    mark = decode_mark(records.pop(APPLIED_KEY)) if records else NO_MARK
+    if records.keys() != {key for entry in mark.catalog.entries for key in keys_of_copies(entry.digest)}:
+        raise Corruption("its list of dictionaries is wrong")
+    read_dictionaries(mark.catalog, records.get)
+    deque(FileOrder(reader, page_bytes, data, mark.bound, work).records(scratch_directory, known), maxlen=0)
+    return decode_applied(mark.applied) if mark.applied else Applied()
 
 
 def check_compact_file(file: Path, stop: threading.Event, work: Work, known: CheckedLeaves | None = None) -> Applied:

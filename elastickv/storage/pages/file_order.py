@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from elastickv.long_work import Work
-from elastickv.storage.checksums import ALL_KEYS, checked
+from elastickv.storage.checksums import ALL_KEYS, Unpack, checked
 from elastickv.storage.codec import Corruption
 from elastickv.storage.io.bulk import BulkReader, Place, Scratch
 from elastickv.storage.pages.layout import (
@@ -89,7 +89,9 @@ class CheckedLeaves(NamedTuple):
     """What `read_leaf` has returned for them."""
 
 
-def read_leaf(data: bytes, number: int, bound: bytes) -> tuple[list[bytes], list[Pair], list[tuple[int, bytes, int]]]:
+def read_leaf(
+    data: bytes, number: int, bound: bytes, unpack: Unpack = bytes
+) -> tuple[list[bytes], list[Pair], list[tuple[int, bytes, int]]]:
     """Return all keys, the records whose values are in the leaf, and the first page, key and size of each large value.
     Raises Corruption, and one of MALFORMED."""
     keys, pairs, large_values = [], [], []
@@ -99,7 +101,7 @@ def read_leaf(data: bytes, number: int, bound: bytes) -> tuple[list[bytes], list
         keys.append(key)
         if not flags:
             stored = page.stored(index)
-            pairs.append((key, checked(key, stored) if bound is ALL_KEYS or key < bound else stored))
+            pairs.append((key, checked(key, stored, unpack) if bound is ALL_KEYS or key < bound else stored))
         elif flags == IN_OVERFLOW_PAGES:
             large_values.append((page.overflow_page(index) or 0, key, page.value_bytes(index)))
         else:
@@ -110,8 +112,12 @@ def read_leaf(data: bytes, number: int, bound: bytes) -> tuple[list[bytes], list
 
 
 class FileOrder:
-    def __init__(self, reader: BulkReader, page_bytes: int, tree: Database, bound: bytes, work: Work) -> None:
-        """The records before `bound` have checksums. `work` advances by the size of each page of the tree."""
+    def __init__(
+        self, reader: BulkReader, page_bytes: int, tree: Database, bound: bytes, work: Work, unpack: Unpack = bytes
+    ) -> None:
+        """The records before `bound` have checksums. `work` advances by the size of each page of the tree. For
+        `unpack`, see `checksums.checked`."""
+        self._unpack = unpack
         self._reader = reader
         self._page_bytes = page_bytes
         self._tree = tree
@@ -146,7 +152,7 @@ class FileOrder:
         page_bytes = self._page_bytes
         pages = self._reader.extents([(entry[0] * page_bytes, page_bytes) for entry in entries])
         for number, low, high in entries:
-            keys, pairs, pointers = read_leaf(next(pages), number, self._bound)
+            keys, pairs, pointers = read_leaf(next(pages), number, self._bound, self._unpack)
             self._count_leaf(low, high, keys[0], keys[-1], len(keys))
             for pointer in pointers:
                 large_values.add(pointer)
@@ -228,4 +234,4 @@ class FileOrder:
         if len(stored) != size or pages * self._page_bytes < len(run):
             raise Corruption(f"the value in page {number} is incomplete")
         self._overflow_pages += pages
-        return checked(key, stored) if key < self._bound else stored
+        return checked(key, stored, self._unpack) if key < self._bound else stored

@@ -8,6 +8,7 @@ from typing import Final
 
 import lmdb
 
+from elastickv.storage.compression.packing import Packing
 from elastickv.storage.deleted_ranges import Range
 from elastickv.storage.engine import ErasingStep
 from elastickv.storage.pages.read_ahead import ReadAhead
@@ -31,6 +32,7 @@ class Erasure:
         read_ahead: Callable[[], ReadAhead],
         step: ErasingStep | None,
         counted_bound: bytes = b"",
+        packing: Packing | None = None,
     ) -> None:
         """The records before `bound` have checksums. Without a `step`, each range is removed whole."""
         self.counted = 0
@@ -43,6 +45,8 @@ class Erasure:
         self._read_ahead = read_ahead
         self._step = step
         self._counted_bound = counted_bound
+        self._packing = packing if packing is not None and packing.saved_bytes else None
+        """None if no record is compressed. Then the values need not be read."""
         self._work = 0
 
     def erase(self, ranges: list[Range], after: bytes = b"") -> list[Range]:
@@ -65,8 +69,8 @@ class Erasure:
         """Return the first key that is left; empty if there is none."""
         records = Records(self._transaction, self._bound, self._database)
         with records.cursor as cursor:
-            records.get(end)  # check both ends of the range, because a damaged key may be on the wrong side of an end
-            records.get(start)
+            records.test(end)  # check both ends of the range, because a damaged key may be on the wrong side of an end
+            records.test(start)
             first_left = self._delete(cursor, start, end)
             records.find(start)  # a damaged key within the range would have ended the loop too early
         self._work += 1
@@ -78,6 +82,8 @@ class Erasure:
             for key, _ in pairs:
                 if (self._work == most or not self._work % _RECORDS_AT_ONCE) and self._is_over():
                     return key
+                if self._packing is not None:
+                    self._packing.release(key, cursor.value())
                 cursor.delete()
                 self._work += 1
                 if key < self._counted_bound:
@@ -90,7 +96,8 @@ class Erasure:
         for count, pair in enumerate(pairs, 1):
             yield pair
             if count == _RECORDS_AT_ONCE:
-                yield from self._read_ahead().beside(pairs, pair[0], _AHEAD_BYTES, end, whole_values=False)
+                whole_values = self._packing is not None
+                yield from self._read_ahead().beside(pairs, pair[0], _AHEAD_BYTES, end, whole_values=whole_values)
 
 
 def _first_records(cursor: lmdb.Cursor[bytes], start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:

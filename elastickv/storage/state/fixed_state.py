@@ -7,6 +7,7 @@ few, for a short time. A fixed state becomes invalid when the environment is rep
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, closing, contextmanager
 from itertools import islice
@@ -28,6 +29,9 @@ from elastickv.thresholds import THRESHOLDS
 
 _RECORD_OVERHEAD_BYTES: Final = 14
 """The offset and the header of a node, and the checksum."""
+_PAIR_OVERHEAD_BYTES: Final = 130
+_STEP_AHEAD_BYTES: Final = 512 << 10
+"""A client's read may have to wait for these pages."""
 
 
 class LmdbFixedState:
@@ -92,6 +96,24 @@ class LmdbFixedState:
             if not start and not deleted.count:
                 raise self._environment.translated(Corruption("it has a wrong number of records"), "a read")
 
+    def next_records(self, start: bytes, most_bytes: int, throttle: BulkThrottle) -> list[tuple[bytes, bytes]]:
+        """Return the records from `start` on that take about this much memory, on any thread but the event loop's."""
+        records: list[tuple[bytes, bytes]] = []
+        pairs = self.everything(start=start, ahead_bytes=_STEP_AHEAD_BYTES)
+        while most_bytes > 0:
+            throttle.pause()
+            began, count = time.perf_counter(), len(records)
+            with self.in_use:
+                for pair in islice(pairs, THRESHOLDS.past_step_pairs):
+                    records.append(pair)
+                    most_bytes -= len(pair[0]) + len(pair[1]) + _PAIR_OVERHEAD_BYTES
+                    if most_bytes <= 0:
+                        break
+            throttle.used_disk(began)
+            if len(records) == count:
+                break
+        return records
+
     def check(self, stop: threading.Event, work: Work | None = None) -> None:
         """Read everything in the order of the keys, on any thread, unless `stop` is set before. Raises DamagedState."""
         pairs = self.everything(look_up=True)
@@ -108,7 +130,7 @@ class LmdbFixedState:
         `in_use` on other threads than the event loop's."""
         figures = self._figures()
         page_bytes = figures["psize"] * (figures["leaf_pages"] + figures["overflow_pages"])
-        return max(page_bytes * 2 // 3 - _RECORD_OVERHEAD_BYTES * figures["entries"], 0)
+        return max(page_bytes * 2 // 3 - _RECORD_OVERHEAD_BYTES * figures["entries"], 0) + self._records.saved_bytes
 
     def _figures(self) -> Mapping[str, int]:
         try:
@@ -133,8 +155,10 @@ class LmdbFixedState:
         record, page_bytes = self._tree()
         file = environment.directory / DATA_FILE
         try:
-            deleted = tuple(self._records.deleted.ranges())
-            yield TreeInFile(file, environment.inode, page_bytes, Database.of(record), self._records.bound, deleted)
+            records, tree = self._records, Database.of(record)
+            deleted = tuple(records.deleted.ranges())
+            dictionaries = records.dictionaries.contents() if records.saved_bytes else None
+            yield TreeInFile(file, environment.inode, page_bytes, tree, records.bound, deleted, dictionaries)
         except Corruption as error:
             self._require_valid()  # otherwise LMDB may have used the pages again
             raise environment.translated(error, "a read") from error

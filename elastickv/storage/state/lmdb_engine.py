@@ -1,7 +1,7 @@
 """The storage engine with LMDB.
 
-One environment contains two databases: the data, and the record of the last log entry in it (the *mark*). Reads
-test the checksums (`records`), and raise DamagedState.
+One environment contains two databases: the data, and the `mark` with the dictionaries for `compression`. Reads test
+the checksums (`records`), and raise DamagedState.
 
 Reads on the event loop's thread share a read transaction until the next `refresh`. So they see a consistent state.
 `write` runs on a worker thread at the same time.
@@ -15,9 +15,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import closing, contextmanager
 from functools import partial
 from itertools import islice
+from operator import lt
 from pathlib import Path
 
 import lmdb
@@ -25,10 +26,14 @@ import lmdb
 from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.formats import Since
-from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark, with_checksum
+from elastickv.storage.checksums import ALL_KEYS, NO_KEYS
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
-from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges, Range, join_deleted, split_deleted
+from elastickv.storage.compression.catalog import Catalog, read_dictionaries
+from elastickv.storage.compression.frames import NO_DICTIONARIES, Dictionaries
+from elastickv.storage.compression.packing import Learning, Packing
+from elastickv.storage.deleted_ranges import DeletedRanges, Range
 from elastickv.storage.engine import Applied, WriteBatch, check_keys
+from elastickv.storage.mark import NO_MARK, Mark, decode_mark
 from elastickv.storage.pages.checking import APPLIED_KEY, DATA, MARK
 from elastickv.storage.pages.uncached import ColdPages
 from elastickv.storage.state.census import Census
@@ -62,8 +67,10 @@ class LmdbEngine:
         map_limit_bytes: int = MAP_LIMIT_BYTES,
         first_map_bytes: int | None = None,
         on_damage: Callable[[str], None] | None = None,
+        compresses: bool = True,
     ) -> None:
-        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread."""
+        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread. An engine
+        that `compresses` nothing still reads compressed records."""
         self.on_error: Callable[[BaseException], None] = _ignore
         """Called when a read of the event loop's thread has no memory, before it raises NotServing."""
         self.directory = directory
@@ -77,12 +84,18 @@ class LmdbEngine:
         self._census: Census | None = None
         self._erased_in = b""
         """`Erasure.stopped_in` of the last commit."""
+        self._learning = Learning() if compresses else None
+        self._known_dictionaries = NO_DICTIONARIES
+        self._format_version = 1
+        """That of the last `write`."""
+        self.largest_written_bytes = 0
+        """The size of the largest record of the last commit, as it is stored."""
         try:
             self._applied = self._read_applied()
             self._generation = self._environment.generation
             self._records = self._begin()
             self._records.remember_gaps()
-            self._is_new = not self._mark(self._records.transaction)[2]
+            self._is_new = not self._mark(self._records.transaction).applied
             """Nothing was written yet, so the first write decides whether records get checksums."""
         except BaseException:
             self._environment.close()
@@ -160,14 +173,15 @@ class LmdbEngine:
             generation = self._environment.generation
             transaction = self._environment.begin(DATA)
             try:
-                bound, deleted, _ = self._mark(transaction)
-                return Records(transaction, bound, None, deleted)
+                mark = self._mark(transaction)
+                dictionaries = self._dictionaries(transaction, mark.catalog, self._known_dictionaries)
+                return Records(transaction, mark.bound, None, mark.deleted, dictionaries, mark.catalog.saved_bytes)
             except (lmdb.Error, Corruption) as error:
                 if generation == self._environment.generation:
                     raise self._environment.translated(error, "a read") from error
 
-    def _mark(self, transaction: ReadTransaction) -> tuple[bytes, DeletedRanges, bytes]:
-        """Return the checksum bound, the deleted ranges and the JSON of `Applied` (`checksums`). Raises Corruption."""
+    def _mark(self, transaction: ReadTransaction) -> Mark:
+        """Raises Corruption."""
         # If the name of a database is damaged, opening it has created an empty one. A running node tests this, too, or
         # it would send snapshots that no node can open.
         if transaction.stat(self._environment.handle(b""))["entries"] != 2:
@@ -175,9 +189,18 @@ class LmdbEngine:
         mark = transaction.get(APPLIED_KEY, db=self._environment.handle(MARK))
         if mark is None and transaction.stat(self._environment.handle(DATA))["entries"]:
             raise Corruption("the applied mark is missing")
-        bound, rest = (NO_KEYS, b"") if mark is None else split_mark(mark)
-        ranges, applied = split_deleted(rest)
-        return bound, DeletedRanges(ranges) if ranges else NONE_DELETED, applied
+        return NO_MARK if mark is None else decode_mark(mark)
+
+    def _dictionaries(self, transaction: ReadTransaction, catalog: Catalog, known: Dictionaries | None) -> Dictionaries:
+        """Raises Corruption."""
+        get = partial(transaction.get, db=self._environment.handle(MARK))
+        self._known_dictionaries = dictionaries = read_dictionaries(catalog, get, known)
+        return dictionaries
+
+    @property
+    def saved_bytes(self) -> int:
+        """By how much compression has shortened the values in the file, as of the last `refresh`."""
+        return self._records.saved_bytes
 
     def fixed_state(self) -> LmdbFixedState:
         """Fix the latest state. Raises KvError(OVERLOAD) unless some of LMDB's reader slots remain
@@ -200,7 +223,7 @@ class LmdbEngine:
     def write(self, batch: WriteBatch) -> list[Range]:
         applied = encode_applied(batch.applied)
         check_keys(batch.puts)
-        version = max(batch.format_version, batch.applied.conf_state.format_version)
+        self._format_version = version = max(batch.format_version, batch.applied.conf_state.format_version)
 
         census, self._census = self._census, None  # it is unknown what a write that fails has changed
         counted, others = ({}, batch.puts) if census is None else census.split(batch.puts)
@@ -208,9 +231,11 @@ class LmdbEngine:
         def body(transaction: WriteTransaction) -> tuple[int, list[Range]]:
             """Return how many records the counted keys have gained, and the result of `write`."""
             data = self._environment.handle(DATA)
-            bound, deleted, _ = self._mark(transaction)
+            mark = self._mark(transaction)
+            bound, deleted, packing = mark.bound, mark.deleted, self._begin_packing(transaction, mark)
             read_ahead = partial(self._environment.read_ahead, transaction, DATA)
-            erasure = Erasure(transaction, data, bound, read_ahead, batch.erasing, census.bound if census else b"")
+            counted_bound = census.bound if census else b""
+            erasure = Erasure(transaction, data, bound, read_ahead, batch.erasing, counted_bound, packing)
             may_note = deleted.count > 0 or (version >= Since.DELETED_RANGES and bound != NO_KEYS)
             unnoted: list[Range] = []
             if batch.erasing is None:
@@ -222,13 +247,13 @@ class LmdbEngine:
             records_before = transaction.stat(data)["entries"]
             if version >= Since.CHECKSUMS and (batch.adds_checksums or not records_before):
                 bound = _add_checksums(transaction, data, bound)
-            put_sorted(transaction, data, counted, bound)
+            packing.learning = self._learning_for(bound)
+            put_sorted(transaction, data, counted, bound, packing)
             gained = transaction.stat(data)["entries"] - records_before - erasure.counted
-            put_sorted(transaction, data, others, bound)
+            put_sorted(transaction, data, others, bound, packing)
             if deleted.count:
                 deleted = deleted.without([key for key, value in batch.puts.items() if value is not None])
-            mark = join_mark(bound, join_deleted(deleted.ranges(), applied))
-            transaction.put(APPLIED_KEY, mark, db=self._environment.handle(MARK))
+            self._write_mark(transaction, Mark(bound, deleted, mark.catalog, applied), packing)
             return gained, unnoted
 
         gained, unnoted = self._environment.transact(body)
@@ -238,37 +263,72 @@ class LmdbEngine:
             self._census = census
         return unnoted
 
+    def _begin_packing(self, transaction: WriteTransaction, mark: Mark) -> Packing:
+        return Packing(mark.catalog, self._dictionaries(transaction, mark.catalog, self._known_dictionaries))
+
+    def _learning_for(self, bound: bytes) -> Learning | None:
+        """While some records lack a checksum, none is compressed, because any value could pass for a compressed one."""
+        return self._learning if self._format_version >= Since.COMPRESSION and bound == ALL_KEYS else None
+
+    def _write_mark(self, transaction: WriteTransaction, mark: Mark, packing: Packing) -> None:
+        database = self._environment.handle(MARK)
+        catalog, copies = packing.finish()
+        for key, content in copies.items():
+            if content is None:
+                transaction.delete(key, db=database)
+            else:
+                transaction.put(key, content, db=database)
+        transaction.put(APPLIED_KEY, Mark(mark.bound, mark.deleted, catalog, mark.applied).encoded(), db=database)
+        self.largest_written_bytes = packing.largest_bytes
+
     def count_records(self, start: bytes, end: bytes) -> None:
         """Count the records of a range (`census`). Nothing may write meanwhile.
 
-        When the ranges have covered all keys from the first one on, this raises DamagedState if records are missing."""
+        When the ranges have covered all keys from the first one on, this raises DamagedState if records are missing.
+        With the first range, it also checks the dictionaries in the file, which requests never read again."""
         environment = self._environment
+        if not start:
+            with self._reading() as transaction:
+                self._dictionaries(transaction, self._mark(transaction).catalog, None)
         census, self._census = self._census if start else Census(environment.generation), None
         if census is None or census.generation != environment.generation or start > census.bound:
             return
         if self.deleted.overlaps(census.bound, end):
             return  # counting these records would read them all, while flushes wait
-        with environment.in_use:
-            transaction = environment.begin(DATA)
-            try:
-                census.count(transaction.cursor(), end, transaction.stat(environment.handle(DATA))["entries"])
-            except (lmdb.Error, Corruption) as error:
-                raise environment.translated(error, "a read") from error
-            finally:
-                transaction.abort()
+        with self._reading() as transaction:
+            census.count(transaction.cursor(), end, transaction.stat(environment.handle(DATA))["entries"])
         self._census = census if end else None
 
+    @contextmanager
+    def _reading(self) -> Iterator[ReadTransaction]:
+        """A short transaction of the latest state, on any thread."""
+        with self._environment.in_use:
+            transaction = self._environment.begin(DATA)
+            try:
+                yield transaction
+            except NewerFormat:
+                raise
+            except (lmdb.Error, Corruption) as error:
+                raise self._environment.translated(error, "a read") from error
+            finally:
+                transaction.abort()
+
     def append(self, pairs: list[tuple[bytes, bytes]]) -> None:
-        """Write records durably, and leave the mark as it is. A `write` must have come first. Keys that ascend from the
-        end of the database need no search, and their pages are full and in the order of the keys."""
+        """Write records durably, and leave `applied` as it is. A `write` must have come first. Keys that ascend from
+        the end of the database need no search, and their pages are full and in the order of the keys."""
 
         def body(transaction: WriteTransaction) -> None:
-            data, bound = self._environment.handle(DATA), self._mark(transaction)[0]
-            stored = [(key, with_checksum(key, value) if key < bound else value) for key, value in pairs]
+            data, mark = self._environment.handle(DATA), self._mark(transaction)
+            bound, packing = mark.bound, self._begin_packing(transaction, mark)
+            packing.learning = self._learning_for(bound)
             with transaction.cursor(data) as cursor:
-                added = cursor.putmulti(stored, append=True)[1]
-            if added < len(pairs):
-                put_sorted(transaction, data, dict(pairs), bound)
+                keys = [cursor.key() if cursor.last() else b"", *[pair[0] for pair in pairs]]
+                if all(map(lt, keys, keys[1:])):
+                    stored = [(key, packing.stored(key, value) if key < bound else value) for key, value in pairs]
+                    cursor.putmulti(stored, append=True)
+                else:
+                    put_sorted(transaction, data, dict(pairs), bound, packing)
+            self._write_mark(transaction, mark, packing)
 
         self._environment.transact(body)
 
@@ -309,7 +369,7 @@ class LmdbEngine:
     def _read_applied(self) -> Applied:
         transaction = self._environment.begin()
         try:
-            mark = self._mark(transaction)[2]
+            mark = self._mark(transaction).applied
             return decode_applied(mark) if mark else Applied()
         except NewerFormat:
             raise
@@ -336,10 +396,15 @@ def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, boun
 
 
 def put_sorted(
-    transaction: WriteTransaction, database: lmdb._Database, puts: dict[bytes, bytes | None], bound: bytes = NO_KEYS
+    transaction: WriteTransaction,
+    database: lmdb._Database,
+    puts: dict[bytes, bytes | None],
+    bound: bytes = NO_KEYS,
+    packing: Packing | None = None,
 ) -> None:
     """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree. Records with keys
-    before `bound` get checksums."""
+    before `bound` get checksums. Without `packing`, the database must have no compressed records."""
+    packing = packing or Packing(Catalog(), NO_DICTIONARIES)
     records = Records(transaction, bound, database)
     with records.cursor as cursor:
         rest = iter(puts)
@@ -347,8 +412,10 @@ def put_sorted(
             keys.sort()
             for key in keys:
                 value, found = puts[key], records.find(key)
+                if found and packing.saved_bytes:
+                    packing.release(key, cursor.value())
                 if value is not None:
-                    cursor.put(key, with_checksum(key, value) if bound is ALL_KEYS or key < bound else value)
+                    cursor.put(key, packing.stored(key, value) if bound is ALL_KEYS or key < bound else value)
                 elif found:
                     cursor.delete()
 

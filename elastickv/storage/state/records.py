@@ -17,6 +17,7 @@ import lmdb
 from elastickv.marks import reached
 from elastickv.storage.checksums import ALL_KEYS, checked
 from elastickv.storage.codec import Corruption
+from elastickv.storage.compression.frames import NO_DICTIONARIES, Dictionaries
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.engine import MAX_KEY_BYTES
 from elastickv.storage.state.environment import ReadTransaction
@@ -35,10 +36,16 @@ class Records:
         bound: bytes,
         database: lmdb._Database | None = None,
         deleted: DeletedRanges = NONE_DELETED,
+        dictionaries: Dictionaries = NO_DICTIONARIES,
+        saved_bytes: int = 0,
     ) -> None:
         """The records before `bound` have checksums. Without `database`, the transaction's database is read. `get` and
         the scans skip the `deleted` records."""
         self.deleted = deleted
+        self.dictionaries = dictionaries
+        self.saved_bytes = saved_bytes
+        """What compression saves."""
+        self._unpack = dictionaries.unpack
         self.transaction = transaction
         self.bound = bound
         self.cursor = transaction.cursor(database)
@@ -70,7 +77,12 @@ class Records:
                 return None
             stored = self.cursor.value()
         # The same as `_value`, without the call (docs/decisions/0041).
-        return checked(key, stored) if self.bound is ALL_KEYS or key < self.bound else stored
+        return checked(key, stored, self._unpack) if self.bound is ALL_KEYS or key < self.bound else stored
+
+    def test(self, key: bytes) -> None:
+        """Verify the record with this key, or that there is none."""
+        if self.find(key):
+            self._test(self.cursor, key)
 
     def find(self, key: bytes) -> bool:
         """Move `cursor` to the record with this key and return True, or verify that there is none and return False."""
@@ -150,7 +162,7 @@ class Records:
             yield key, value
 
     def _value(self, key: bytes, stored: bytes) -> bytes:
-        return checked(key, stored) if self.bound is ALL_KEYS or key < self.bound else stored
+        return checked(key, stored, self._unpack) if self.bound is ALL_KEYS or key < self.bound else stored
 
     def _test_before(self, cursor: lmdb.Cursor[bytes], key: bytes, found: bool) -> bool:
         """Move from where `seek` has ended to the record before, and test it. Return False if there is none."""

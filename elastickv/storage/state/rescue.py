@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from elastickv.storage.checksums import checked, split_mark
+from elastickv.storage.checksums import checked
 from elastickv.storage.codec import Corruption, decode_applied
-from elastickv.storage.deleted_ranges import DeletedRanges, split_deleted
+from elastickv.storage.compression.catalog import rescue_dictionaries
+from elastickv.storage.mark import decode_mark
 from elastickv.storage.pages.checking import APPLIED_KEY, DATA, MARK
 from elastickv.storage.pages.layout import MALFORMED, PAGE_HEADER_BYTES, Database, Page, newest_meta
 from elastickv.storage.state.environment import DATA_FILE
@@ -34,9 +35,10 @@ class Rescue:
             databases = self._small_tree(meta.root)
             data = Database.of(databases[DATA])
             self.record_count, self._root = data.records, data.root
-            self._bound, mark = split_mark(self._small_tree(Database.of(databases[MARK]).root)[APPLIED_KEY])
-            deleted, applied = split_deleted(mark)
-            self.applied, self._deleted = decode_applied(applied), DeletedRanges(deleted)
+            beside_mark = self._small_tree(Database.of(databases[MARK]).root)
+            mark = decode_mark(beside_mark[APPLIED_KEY])
+            self._bound, self._deleted, self.applied = mark.bound, mark.deleted, decode_applied(mark.applied)
+            self._unpack = rescue_dictionaries(mark.catalog, beside_mark).unpack
         except (*_UNREADABLE, KeyError, Corruption) as error:
             self.close()
             raise Corruption("the header of the state cannot be read") from error
@@ -53,7 +55,7 @@ class Rescue:
                 continue
             key, stored = pair
             try:
-                value = checked(key, stored) if key < self._bound else stored
+                value = checked(key, stored, self._unpack) if key < self._bound else stored
             except Corruption:
                 yield None
                 continue

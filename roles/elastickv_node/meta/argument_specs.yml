@@ -25,7 +25,11 @@ argument_specs:
   defrag:
     short_description: Return the space of deleted data to the file systems
     description: Runs C(elastickv defrag) for the nodes of the play, while clients use the cluster.
-    options: {}
+    options:
+      elastickv_defrag_rewrite:
+        type: bool
+        default: false
+        description: Write all records anew, compressed and in full pages. This takes longer, and skips no node.
   maintain:
     short_description: Run tasks of the operator on one machine after the other
     description:

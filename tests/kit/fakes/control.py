@@ -129,7 +129,7 @@ class FakeControl:
     async def finalize_upgrade(self, *, timeout: float | None = None) -> int:
         return await self._answer("finalize_upgrade", timeout=timeout)
 
-    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
+    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False, rewrite: bool = False) -> Defragmented:
         return Defragmented(100, await self._answer("defragment", min_percent, dry_run, timeout=None))
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from itertools import product
+from random import Random
 from typing import TYPE_CHECKING
 
 from elastickv.errors import KvError
@@ -194,11 +195,12 @@ class FaultSchedule:
     def _snapshot(self) -> None:
         """Request a snapshot, a compaction of the log and a defragmentation, as an operator does."""
         node = self._any()
+        rewrite = Random(f"rewrite/{self._cluster.seed}/{self._cluster.world.now}").random() < 0.5
 
         async def make() -> None:
             try:
                 await node.control.snapshot()
-                await node.control.defragment()
+                await node.control.defragment(rewrite=rewrite)
             except KvError as error:
                 self._cluster.note(node.id, "no snapshot or defragmentation", error)
 
