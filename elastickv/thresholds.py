@@ -429,6 +429,12 @@ class Thresholds:
     """After at most this much of further values, their family looks for a better dictionary."""
     dictionaries: int = _threshold(128, least=1)
     """While a file has so many dictionaries, it gets no new one."""
+    proven_missing_keys: int = _threshold(32_768, least=1)
+    """A transaction remembers this many keys of which the leaves alone have shown that they are missing."""
+    batched_reads: int = _threshold(8, least=1)
+    """One thread begins this many reads of the disk together, and waits for all of them."""
+    guessed_jobs: int = _threshold(32, least=1)
+    """The keys of this many jobs of a queue are fetched before a script pops them."""
     least_commit_keys: int = _threshold(64, least=1)
     """The commits of a slow disk get fewer keys, but not fewer than these."""
     erased_records: int = _threshold(16384, least=1)

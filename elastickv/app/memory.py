@@ -39,6 +39,11 @@ class MemoryShares:
         return self.total // 8
 
     @property
+    def page_cache(self) -> int:
+        """What the process usually leaves to the page cache."""
+        return max(self.total * 3 // 4 - (128 << 20), 0)
+
+    @property
     def process(self) -> int:
         """The limit for the resident memory. The rest is for the kernel's buffers and the page cache, and for what one
         step of a request takes."""

@@ -248,6 +248,7 @@ def _group_settings(settings: Settings, shares: MemoryShares) -> GroupSettings:
         flush_interval=storage.flush_interval or FLUSH_SECONDS,
         buffer_seconds=storage.flush_interval or BUFFER_SECONDS,
         memtable_bytes=storage.memtable_bytes or shares.memtable,
+        page_cache_bytes=shares.page_cache,
         compresses=storage.compression,
         memtable_most_bytes=0 if storage.memtable_bytes else shares.write_buffer,
         disk_reserve_bytes=settings.storage.reserve_bytes,

@@ -50,6 +50,7 @@ from elastickv.runtime.disk.flushing import Flusher
 from elastickv.runtime.disk.old_records import OldRecords
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
+from elastickv.runtime.disk.warming import Warming
 from elastickv.runtime.full_majority import check_majority
 from elastickv.runtime.leadership.elections import ElectionLog
 from elastickv.runtime.leadership.fitness import Fitness
@@ -138,6 +139,7 @@ class Group:
         self.flushing = Flusher(replica, self.executor, self.reserve, self.truncation, threads)
         self._old_records = OldRecords(replica, self.flushing, self.reserve)
         self._eraser = Eraser(replica, self.flushing)
+        self._warming = Warming(replica, threads)
         self.snapshots = Snapshots(
             replica,
             self.flushing,
@@ -240,6 +242,7 @@ class Group:
         await self.snapshots.stop()
         await asyncio.to_thread(self.writer.stop)
         await self.flushing.stop()
+        await self._warming.stop()
         self._page_loaders.stop()
         self.waiting.close(KvError(Fault.SHUTTING_DOWN))
         self.rounds.fail(Fault.SHUTTING_DOWN)
@@ -304,6 +307,7 @@ class Group:
         self.process_ready()
         self.flushing.tick(now)
         self._eraser.tick(now)
+        self._warming.tick()
         self._old_records.tick(now)
         self._backpressure.tick(self.executor.flush_fails)
         self._throttle.tick(now)

@@ -79,6 +79,8 @@ class GroupSettings:
     disk_reserve_bytes: int = 16 << 20
     """When less disk space than this is free, a leader refuses requests that add data."""
     map_bytes: int = 1 << 40
+    page_cache_bytes: int = 0
+    """A database file of at most this size is read into the page cache at once (`disk.warming`)."""
     compresses: bool = True
     """Whether the records that this node writes to its state are compressed."""
     ticks_per_heartbeat: int = 5

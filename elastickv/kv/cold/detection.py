@@ -56,6 +56,11 @@ class ColdReads:
         elif not self.fetcher.waiting and self.stopwatch_ns() > self._active_until:
             self.is_active = not self._is_cached(state, _SAMPLES_TO_END)
 
+    def end_if_cached(self, state: PagedState) -> None:
+        """The whole state has just been read, so the earlier misses say nothing."""
+        self._active_until = 0
+        self.check(state)
+
     def notice_faults(self) -> bool:
         """Become active, and return True, if the event loop has waited for the disk. Call this after slow work."""
         faults = self._page_faults() - self._faults_before

@@ -13,7 +13,7 @@ Three queues take turns, so that none of them can use up the disk:
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple, Protocol
 
 from elastickv.marks import reached
@@ -40,6 +40,8 @@ class PageFinder(Protocol):
     def of_range(self, start: bytes, end: bytes, reverse: bool, records: int) -> tuple[list[Extent], int]: ...
 
     def has_sample(self, draw: int) -> bool: ...
+
+    def of_file(self) -> Iterator[Extent | None]: ...
 
 
 class PagedState(Protocol):
@@ -142,6 +144,7 @@ class Fetcher:
             while (has_more := self._step()) and self._stopwatch_ns() < end:
                 pass
         finally:
+            self.loaders.submit()
             if has_more:
                 self._work_soon()
 

@@ -468,7 +468,9 @@ def _keyspace(call: Call) -> Lines:
 
 
 def _average_ttl(call: Call, database: Database) -> int:
-    estimate = partial(key_scans.average_ttl, database, database.databases.rng.getrandbits(64))
+    # While the state is not cached, each call takes the same sample, whose pages then stay in the cache.
+    position = 0 if call.view.cold.is_active else database.databases.rng.getrandbits(64)
+    estimate = partial(key_scans.average_ttl, database, position)
     return _figure(call, f"average TTL {database.number}", estimate) or 0
 
 

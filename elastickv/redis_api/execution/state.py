@@ -21,6 +21,7 @@ from elastickv.redis_api.acl.audit import AuditLog
 from elastickv.redis_api.acl.users import Users
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.execution.memory_limit import OUT_OF_MEMORY, MemoryLimit
+from elastickv.redis_api.execution.queue_guesses import QueueGuesses
 from elastickv.redis_api.execution.route import Routes
 from elastickv.redis_api.execution.versions import Versions, versions_of
 from elastickv.redis_api.messages.notifications import Notifier
@@ -167,6 +168,7 @@ class ServerState:
         """maxmemory-clients: bytes, or a percentage of maxmemory as a negative number; 0 for no limit."""
         self.jobs = Jobs(store, clock)
         self.scheduler = Scheduler(store, self.jobs)
+        self.queue_guesses = QueueGuesses(store.view)
         self.on_job_ended: Callable[[], None] = lambda: None
         """Called when a job has ended for which other clients may have waited."""
         self.deferred: deque[Callable[[], None]] = deque()

@@ -125,7 +125,10 @@ class Bridge:
                 return _BAD_WORDS
         if not argv:
             return _NO_WORDS
-        reply = to_lua(self._router.perform(call, argv, self._policy), self.protocol, lua)
+        result = self._router.perform(call, argv, self._policy)
+        if self.wrote and call.view.cold.is_active:
+            self._state.queue_guesses.after_command(call.db, argv, result)
+        reply = to_lua(result, self.protocol, lua)
         if isinstance(reply, tuple) and reply == NO_ROOM:  # not `is`: compiled code copies tuples
             self.ended = self.out_of_memory = True
         return reply

@@ -16,6 +16,7 @@ import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
+from operator import itemgetter
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -97,6 +98,7 @@ class BulkReader:
         self._direct = -1
         with suppress(OSError):  # some file systems do not offer this
             self._direct = os.open(path, os.O_RDONLY | os.O_DIRECT | os.O_CLOEXEC)
+            system_calls.advise(self._direct, 0, 0, os.POSIX_FADV_RANDOM)
         self._buffer = mmap.mmap(-1, max(THRESHOLDS.bulk_request_bytes, _ALIGNMENT))
 
     def size_bytes(self) -> int:
@@ -128,8 +130,12 @@ class BulkReader:
         self.throttle.pause()
         if self._is_cached(offset, size):
             return os.pread(self._file.fileno(), size, offset)
-        began = time.perf_counter()
+        began, holes = time.perf_counter(), self._cache.holes(offset, size)
         data = self._read_directly(offset, size) or os.pread(self._file.fileno(), size, offset)
+        # Even a direct read may go through the cache without a word, as on ext4 with encryption or data=journal.
+        if holes and self._cache.has(*max(holes, key=itemgetter(1))):
+            for hole in holes:
+                system_calls.advise(self._file.fileno(), *hole, os.POSIX_FADV_DONTNEED)
         self.throttle.used_disk(began)
         return data
 

@@ -10,9 +10,10 @@ import ctypes
 import math
 import mmap
 import os
+import re
 import resource
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
@@ -29,6 +30,8 @@ _UNSEEN_SECONDS: Final = 600.0
 _ERROR_SECONDS: Final = 10.0
 """After a call has failed, the kernel is not asked for this long."""
 _BEYOND_ANY_FILE: Final = 1 << 60
+_LOADS_BETWEEN_TESTS: Final = 16
+_WANTED_PARTS: Final = 1024
 _LOWEST_BIT: Final = bytes(number & 1 for number in range(256))
 
 # Unlike CDLL, PyDLL keeps the interpreter lock. These calls do not wait, and getting the lock back may take long.
@@ -47,6 +50,9 @@ MAX_EXTENT_BYTES: Final = 256 << 10
 class Loadable(Protocol):
     def load(self, offset: int, size: int) -> None:
         """Bring this part into the page cache, and wait for that. Never fails. May be called on any thread."""
+
+    def announce(self, offset: int, size: int) -> None:
+        """Begin to load this part. That waits only if the device's queue is full, but may do so for long."""
 
 
 class Extent(NamedTuple):
@@ -72,9 +78,11 @@ class CachedFile:
         self._address = 0
         self._mapped_bytes = 0
         """`mincore` needs a mapping. This one is never accessed, so it takes only address space."""
-        self._unseen_reads = 0
+        self._loads = self._unseen_reads = 0
         self._vector = ctypes.create_string_buffer(1)
-        self._buffer = ctypes.create_string_buffer(1)
+        self._buffer = self._discarded = ctypes.create_string_buffer(1)
+        self._wanted: set[int] = set()
+        """The offsets of the large values that were loaded last."""
         if reason := self._lasting_obstacle(path):
             self._stop_asking(reason, math.inf)
 
@@ -122,13 +130,47 @@ class CachedFile:
 
     def _is_resident(self, offset: int, size: int, vector: ctypes.Array[ctypes.c_char]) -> bool | None:
         """None if `mincore` has failed."""
+        residence = self._residence(offset, size, vector)
+        return None if residence is None else 0 not in residence
+
+    def _residence(self, offset: int, size: int, vector: ctypes.Array[ctypes.c_char]) -> bytes | None:
+        """Return 1 for each page that is cached, and 0 for the others."""
         skipped = offset % mmap.PAGESIZE
         pages = -(-(skipped + size) // mmap.PAGESIZE)
         if pages != len(vector):
             vector = ctypes.create_string_buffer(pages)
         if _libc.mincore(self._address + offset - skipped, skipped + size, vector):
             return None
-        return 0 not in vector.raw.translate(_LOWEST_BIT)
+        return vector.raw.translate(_LOWEST_BIT)
+
+    def holes(self, offset: int, size: int) -> list[tuple[int, int]]:
+        """Return the offset and size of each run of pages in this part that is not cached, as far as that is known."""
+        residence = self._residence(offset, size, self._vector) if self.contains(offset + size) else None
+        first = offset - offset % mmap.PAGESIZE
+        runs = re.finditer(b"\0+", residence or b"")
+        return [(first + run.start() * mmap.PAGESIZE, len(run[0]) * mmap.PAGESIZE) for run in runs]
+
+    def uncached_parts(self, size: int) -> Iterator[Extent | None]:
+        """Yield the whole file in parts of this size, and None for each that is cached. Only for the event loop."""
+        file_bytes = os.fstat(self._descriptor).st_size if self._descriptor >= 0 else 0
+        for offset in range(0, file_bytes, size):
+            extent = Extent(self, offset, min(size, file_bytes - offset))
+            yield None if self.has(offset, extent.size) else extent
+
+    def note_wanted(self, offset: int) -> None:
+        """A request waits for the large value at this offset, so `note_use` must not count the same request again."""
+        if len(self._wanted) >= _WANTED_PARTS:
+            self._wanted.clear()
+        self._wanted.add(offset)
+
+    def note_use(self, offset: int, size: int) -> None:
+        """Tell the kernel that this cached part is in use, by reading it. Only for the event loop's thread.
+
+        LMDB's map is marked as random, and from Linux 6.4 on, reads through such a map do not keep a page cached."""
+        if offset not in self._wanted:
+            if len(self._discarded) < size:
+                self._discarded = ctypes.create_string_buffer(MAX_EXTENT_BYTES)
+            _libc.pread(self._descriptor, self._discarded, min(size, MAX_EXTENT_BYTES), offset)
 
     def _map(self, end: int) -> bool:
         """Extend the mapping because the file has grown. Return whether it reaches `end` now."""
@@ -161,11 +203,15 @@ class CachedFile:
             raise OSError("the file cannot be read")
         return self._buffer.raw[:read_bytes]
 
+    def announce(self, offset: int, size: int) -> None:
+        system_calls.advise(self._descriptor, offset, size, os.POSIX_FADV_WILLNEED)
+
     def load(self, offset: int, size: int) -> None:
         # An error is left to the read that needs the page.
         with suppress(OSError):
             os.pread(self._descriptor, size, offset)
-            if self.warning:
+            self._loads += 1
+            if self.warning or not (self._unseen_reads or self._loads % _LOADS_BETWEEN_TESTS == 1):
                 return
             # On this thread, the call also fails while the event loop replaces the mapping.
             is_unseen = self._is_resident(offset, 1, ctypes.create_string_buffer(1)) is False

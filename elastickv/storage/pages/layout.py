@@ -157,6 +157,16 @@ class Page:
         node = self._node(index)
         return self.data[node + _NODE_BYTES : node + _NODE_BYTES + _u16(self.data, node + 6)]
 
+    def is_ordered(self) -> bool:
+        """Whether the keys ascend, so that every way of searching the page has the same result."""
+        last = b""
+        for index in range(0 if self.is_leaf else 1, self.count):
+            key = self.key(index)
+            if key <= last:
+                return False
+            last = key
+        return True
+
     def first_from(self, key: bytes) -> int:
         """Return the first node whose key is not below `key`. In a branch, that is never the first node."""
         low, high = 0 if self.is_leaf else 1, self.count

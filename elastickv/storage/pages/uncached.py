@@ -5,14 +5,20 @@ When these pages are loaded, the next walk gets one level further. Like `state.r
 sides of a missing key, and one record beyond each end of a scan.
 
 The result is only advice. So a page that makes no sense, because it is damaged or has been reused, ends the walk.
+
+The exception is a key whose neighbours *prove* that it is missing (`key_kinds.prove_gap`). That needs only its leaf,
+and `state.records` relies on it, because a cursor of LMDB would wait for the neighbours' values.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
+from elastickv.marks import reached
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.io.page_cache import MAX_EXTENT_BYTES, CachedFile, Extent
+from elastickv.storage.key_kinds import prove_gap
 from elastickv.storage.pages.layout import DATABASE_BYTES, MALFORMED, MAX_DEPTH, PAGE_HEADER_BYTES, Database, Page
 from elastickv.thresholds import THRESHOLDS
 
@@ -23,6 +29,7 @@ _KEPT_HEIGHT: Final = 3
 _KEPT_PAGES: Final = 256
 """This many pages from `_KEPT_HEIGHT` up are kept. So many reads use them that they stay in the page cache."""
 _MAX_EXTENTS: Final = 32
+_KEPT_PATHS: Final = 256
 _NONSENSE: Final = (*MALFORMED, OSError)
 
 
@@ -40,6 +47,8 @@ class _Walk:
         """The number of records in the last leaf, which is the guess for leaves that are not cached."""
         self.last_key = b""
         self.extents: list[Extent] = []
+        self.is_used = True
+        """Whether somebody is going to read the records."""
 
     def is_beyond(self, key: bytes) -> bool:
         return bool(self.stop) and (key >= self.stop if self.step > 0 else key < self.stop)
@@ -48,13 +57,33 @@ class _Walk:
         return self.records_left > 0 and self.bytes_left > 0 and len(self.extents) < _MAX_EXTENTS
 
 
+class _Path:
+    """The way to the leaf of a key, as far as it is known."""
+
+    def __init__(self, root: int) -> None:
+        self.pages: list[Page] = []
+        self.next_page = root
+        self.low = self.high = b""
+        """The keys in the branches that enclose the next page; empty if there is none."""
+
+
 class ColdPages:
     """The tree of one transaction. Must be used on the event loop's thread."""
 
     def __init__(
-        self, file: CachedFile, database: bytes, page_bytes: int, deleted: DeletedRanges = NONE_DELETED
+        self,
+        file: CachedFile,
+        database: bytes,
+        page_bytes: int,
+        deleted: DeletedRanges = NONE_DELETED,
+        hash_seed: int = 0,
     ) -> None:
         """`database` is the record that describes the database in the transaction. Reads skip the `deleted` keys."""
+        self.missing: dict[bytes, bool] = {}
+        """True for the keys that are proven to be missing. False for those that were in the transaction before."""
+        self._hash_seed = hash_seed
+        self._paths: dict[bytes, _Path] = {}
+        """Those of the keys that wait for a page."""
         tree = Database.of(database) if len(database) == DATABASE_BYTES else Database()
         self._file = file
         self._deleted = deleted
@@ -67,10 +96,57 @@ class ColdPages:
         """Return the next parts of the file that must be loaded to look up this key; nothing if all are cached."""
         if self._deleted.count and self._deleted.has(key):
             return []
-        walk = self._walk(_Walk(1, 1, b""), key)
-        if walk.last_key == key or (walk.extents and not walk.records):
-            return walk.extents
-        return walk.extents + self._walk(_Walk(-1, 1, b""), key).extents
+        if not self._depth or self.missing.get(key):
+            return []
+        walk, path = _Walk(1, 1, b""), self._paths.pop(key, None) or _Path(self._root)
+        try:
+            is_enough = self._follow(walk, path, key)
+        except _NONSENSE:
+            return []
+        if not is_enough:
+            return self._walk(walk, key).extents + self._walk(_Walk(-1, 1, b""), key).extents
+        if walk.extents:
+            if len(self._paths) >= _KEPT_PATHS:
+                self._paths.clear()
+            self._paths[key] = path
+        return walk.extents
+
+    def _follow(self, walk: _Walk, path: _Path, key: bytes) -> bool:
+        """Go on towards the value of a key. Return False if it is missing, and its neighbours must be read."""
+        while (height := self._depth - len(path.pages)) > 0:
+            page = self._page(walk, path.next_page, height)
+            if page is None:
+                return True
+            path.pages.append(page)
+            if height > 1:
+                index = page.node_for(key)
+                path.next_page = page.child(index)
+                if index:
+                    path.low = page.key(index)
+                if index + 1 < page.count:
+                    path.high = page.key(index + 1)
+        leaf = path.pages[-1]
+        index = leaf.first_from(key)
+        if index < leaf.count and leaf.key(index) == key:
+            self._visit_value(walk, leaf, index)
+            return True
+        before = leaf.key(index - 1) if index else path.low
+        after = leaf.key(index) if index < leaf.count else path.high
+        is_enclosed = path.low <= leaf.key(0) and (not path.high or leaf.key(leaf.count - 1) < path.high)
+        if not (is_enclosed and before <= key < after and prove_gap(before, after, self._hash_seed)):
+            return False
+        # A flush relies on the proof too, and LMDB's search for the new key's place looks at other keys than ours.
+        if not all(page.is_ordered() for page in path.pages):
+            return False
+        reached("the keys in a leaf prove that a key is missing")
+        if len(self.missing) >= THRESHOLDS.proven_missing_keys:
+            self.missing.clear()
+        self.missing[key] = True
+        return True
+
+    def of_file(self) -> Iterator[Extent | None]:
+        """Yield the parts of the whole file in their order, and None for each that is cached."""
+        return self._file.uncached_parts(THRESHOLDS.bulk_request_bytes)
 
     def of_range(self, start: bytes, end: bytes, reverse: bool, records: int) -> tuple[list[Extent], int]:
         """Like `of_key`, for the first `records` of a scan. Also return how many records that covers, which is fewer
@@ -94,6 +170,7 @@ class ColdPages:
     def has_sample(self, draw: int) -> bool:
         """Whether a record is cached that this random number of 64 bits chooses."""
         walk, number = _Walk(1, 1, b""), self._root
+        walk.is_used = False
         try:
             for height in range(self._depth, 0, -1):
                 page = self._page(walk, number, height)
@@ -162,6 +239,10 @@ class ColdPages:
             size = min(MAX_EXTENT_BYTES, end - offset)
             if not self._file.has(offset, size):
                 walk.extents.append(Extent(self._file, offset, size))
+                if walk.is_used:
+                    self._file.note_wanted(offset)
+            elif walk.is_used:
+                self._file.note_use(offset, size)
             offset += size
 
     def _page(self, walk: _Walk, number: int, height: int) -> Page | None:

@@ -46,6 +46,7 @@ from elastickv.storage.io.durable import (
 )
 from elastickv.storage.io.file_systems import release_deleted, space
 from elastickv.storage.io.page_cache import CachedFile
+from elastickv.storage.key_kinds import SEED_KEY
 from elastickv.storage.pages.read_ahead import ReadAhead
 from elastickv.storage.pages.uncached import ColdPages
 from elastickv.storage.state.copy import LmdbCopy
@@ -118,6 +119,7 @@ class LmdbEnvironment:
         so that other readers do not have to wait for that thread."""
         self._copies: set[LmdbCopy] = set()
         self._cached_file: CachedFile | None = None
+        self._hash_seed = 0
         self._closed = False
         self.inode = 0
         with disk_faults("to create the database"):
@@ -188,10 +190,13 @@ class LmdbEnvironment:
         try:
             record = transaction.get(database, db=self.handle(b"")) or b""
             page_bytes = transaction.stat(self.handle(database))["psize"]
+            # A damaged seed only makes the proofs fail.
+            self._hash_seed = self._hash_seed or int.from_bytes((transaction.get(SEED_KEY) or b"")[:8])
             with self._replacing:
                 if self._cached_file is None and not self._closed:
                     self._cached_file = CachedFile(self.directory / DATA_FILE, logger.warning)
-                return None if self._cached_file is None else ColdPages(self._cached_file, record, page_bytes, deleted)
+                file = self._cached_file
+                return None if file is None else ColdPages(file, record, page_bytes, deleted, self._hash_seed)
         except (lmdb.Error, OSError):
             return None
 
@@ -406,6 +411,7 @@ class LmdbEnvironment:
         for copy in list(self._copies):
             copy.close("the state was closed or replaced while it was being copied")
         self.generation += 1
+        self._hash_seed = 0
         if self._cached_file is not None:
             self._cached_file.close()
             self._cached_file = None

@@ -64,6 +64,8 @@ class LmdbFixedState:
     def cold_pages(self) -> ColdPages | None:
         if self._cold_pages is None:
             self._cold_pages = self._environment.cold_pages(self._transaction, self._database, self._records.deleted)
+            if self._cold_pages is not None:
+                self._records.trust(self._cold_pages)
         return self._cold_pages
 
     def everything(

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from functools import partial
 from itertools import islice
 from operator import lt
@@ -51,6 +51,7 @@ from elastickv.storage.state.records import Records, seek
 from elastickv.thresholds import THRESHOLDS
 
 _RESERVED_READERS = 8
+_REPEATED_PROOFS = 8192
 
 
 def _ignore(error: BaseException) -> None:
@@ -81,6 +82,8 @@ class LmdbEngine:
             first_map_bytes=first_map_bytes,
         )
         self._cold_pages: ColdPages | None = None
+        self._proofs: tuple[int, int, dict[bytes, bool]] = (-1, 0, {})
+        """A generation, a transaction, and its `ColdPages.missing`."""
         self._census: Census | None = None
         self._erased_in = b""
         """`Erasure.stopped_in` of the last commit."""
@@ -135,8 +138,18 @@ class LmdbEngine:
 
     def cold_pages(self) -> ColdPages | None:
         if self._cold_pages is None:
-            self._cold_pages = self._environment.cold_pages(self._records.transaction, DATA, self._records.deleted)
+            records = self._records
+            self._cold_pages = self._environment.cold_pages(records.transaction, DATA, records.deleted)
+            if self._cold_pages is not None:
+                records.trust(self._cold_pages)
+                with suppress(lmdb.Error):  # the writer's thread has replaced the environment
+                    self._proofs = self._generation, records.transaction.id(), records.missing
         return self._cold_pages
+
+    @property
+    def file_identity(self) -> tuple[int, int]:
+        """Changes when the file is replaced."""
+        return id(self), self._environment.inode
 
     def page_cache_warning(self) -> str:
         return self._environment.page_cache_warning()
@@ -152,7 +165,11 @@ class LmdbEngine:
         fresh = self._begin()
         fresh.remember_gaps()
         self._records.transaction.abort()
+        were_missing = self._records.missing
         self._records, self._is_new, self._cold_pages = fresh, False, None
+        if were_missing and self.cold_pages() is not None:  # a request may have waited for such a key a moment ago
+            newest = [key for key, is_proven in islice(reversed(were_missing.items()), _REPEATED_PROOFS) if is_proven]
+            fresh.missing.update(dict.fromkeys(newest, False))
 
     @property
     def lacks_checksums(self) -> bool:
@@ -248,9 +265,12 @@ class LmdbEngine:
             if version >= Since.CHECKSUMS and (batch.adds_checksums or not records_before):
                 bound = _add_checksums(transaction, data, bound)
             packing.learning = self._learning_for(bound)
-            put_sorted(transaction, data, counted, bound, packing)
+            generation, proven_in, missing = self._proofs
+            if (generation, proven_in + 1) != (self._environment.generation, transaction.id()):
+                missing = {}
+            put_sorted(transaction, data, counted, bound, packing, missing)
             gained = transaction.stat(data)["entries"] - records_before - erasure.counted
-            put_sorted(transaction, data, others, bound, packing)
+            put_sorted(transaction, data, others, bound, packing, missing)
             if deleted.count:
                 deleted = deleted.without([key for key, value in batch.puts.items() if value is not None])
             self._write_mark(transaction, Mark(bound, deleted, mark.catalog, applied), packing)
@@ -401,9 +421,11 @@ def put_sorted(
     puts: dict[bytes, bytes | None],
     bound: bytes = NO_KEYS,
     packing: Packing | None = None,
+    missing: dict[bytes, bool] | None = None,
 ) -> None:
     """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree. Records with keys
-    before `bound` get checksums. Without `packing`, the database must have no compressed records."""
+    before `bound` get checksums. Without `packing`, the database must have no compressed records. The neighbours of
+    keys that are proven to be `missing` are not read."""
     packing = packing or Packing(Catalog(), NO_DICTIONARIES)
     records = Records(transaction, bound, database)
     with records.cursor as cursor:
@@ -411,7 +433,7 @@ def put_sorted(
         while keys := list(islice(rest, THRESHOLDS.engine_sorted_puts)):
             keys.sort()
             for key in keys:
-                value, found = puts[key], records.find(key)
+                value, found = puts[key], not (missing and missing.get(key)) and records.find(key)
                 if found and packing.saved_bytes:
                     packing.release(key, cursor.value())
                 if value is not None:

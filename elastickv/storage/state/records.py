@@ -3,6 +3,8 @@
 A damaged key, in a leaf or in a branch page, misleads searches. Such a search ends beside that key, or between two
 records that do not enclose the wanted one. So a key is only missing, and a scan only begins, where the records on both
 sides are intact and in order. Writes test this, too, because a new record beside a damaged one would hide it.
+
+While the file is not cached, the keys of those records often suffice (`pages.uncached`).
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.compression.frames import NO_DICTIONARIES, Dictionaries
 from elastickv.storage.deleted_ranges import NONE_DELETED, DeletedRanges
 from elastickv.storage.engine import MAX_KEY_BYTES
+from elastickv.storage.pages.uncached import ColdPages
 from elastickv.storage.state.environment import ReadTransaction
 from elastickv.thresholds import THRESHOLDS
 
@@ -51,6 +54,9 @@ class Records:
         self.cursor = transaction.cursor(database)
         self._get = transaction.get if database is None else partial(transaction.get, db=database)
         self._last_found = False
+        self.missing: dict[bytes, bool] = {}
+        """`ColdPages.missing`."""
+        self._cold_pages: ColdPages | None = None
         self._large_neighbours: set[bytes] = set()
         """The keys of large records whose checksums were verified. Without this set, many misses beside one record
         would each copy its large value."""
@@ -65,9 +71,20 @@ class Records:
         """Test the neighbours of a gap only for the first miss in it. The transaction must not write."""
         self._gap_bytes_left = THRESHOLDS.known_gap_bytes
 
+    def trust(self, cold_pages: ColdPages) -> None:
+        """Rely on the proofs of these pages, which must be those of the same transaction."""
+        self._cold_pages, self.missing = cold_pages, cold_pages.missing
+
+    def _is_proven_missing(self, key: bytes) -> bool:
+        if self._cold_pages is not None and self.missing.get(key) is False:
+            self._cold_pages.of_key(key)
+        return self.missing.get(key, False)
+
     def get(self, key: bytes) -> bytes | None:
         if self.deleted.count and self.deleted.has(key):
             reached("a read skips a deleted range that is still in the file")
+            return None
+        if self.missing and self._is_proven_missing(key):
             return None
         # `Transaction.get` is faster than the cursor for a hit, but after a miss the cursor must search again.
         stored = self._get(key) if self._last_found and key else None

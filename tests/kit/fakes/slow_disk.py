@@ -54,6 +54,9 @@ class _Pages:
         keys = [key for key, _ in islice(self._engine.scan(start, end, reverse=reverse), records)]
         return [extent for key in keys for extent in self.of_key(key)], records if len(keys) == records else WHOLE_SCAN
 
+    def of_file(self):
+        return iter(())
+
     def has_sample(self, draw):
         return False
 
@@ -91,6 +94,9 @@ class SlowDisk:
     def touch(self, key):
         if self.cold.pop(key, None) is not None:
             self.blocking.append(key)
+
+    def announce(self, offset, size):
+        """`load` does all the work."""
 
     def load(self, offset, size):
         self._runs.wait()

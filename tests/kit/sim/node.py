@@ -165,6 +165,7 @@ class SimProcess(Node):
             log_cache_bytes=profile.log_cache_bytes,
             log_segment_bytes=4 << 10,
             least_log_retain=profile.log_retain,
+            page_cache_bytes=Random(f"page cache/{machine.cluster.seed}/{machine.id}").choice([0, 0, 0, 1 << 40]),
             stable_timeouts=machine.cluster.zones.stable_timeouts,
         )
         if profile.buffer_bytes:

@@ -78,6 +78,7 @@ class PageCache:
         self._world, self._loop, self._clock, self._threads = node.cluster.world, node.loop, node.clock, node.threads
         self._salt = crc32(f"{node.cluster.seed}/{node.id}".encode())
         self._used_at: dict[bytes, float] = {}
+        self._arrives_at: dict[bytes, float] = {}
         self._offsets: dict[bytes, int] = {}
         self._pages: list[bytes] = []
         self._disk_is_free_at = 0.0
@@ -97,11 +98,17 @@ class PageCache:
             self._pages.append(page)
         return Extent(self, self._offsets[page], PAGE_BYTES)
 
+    def announce(self, offset: int, size: int) -> None:
+        page = self._pages[offset // PAGE_BYTES]
+        if not self.has(page) and page not in self._arrives_at:
+            self.loads += 1
+            self._arrives_at[page] = self._end_of_read(self._world.now)
+
     def load(self, offset: int, size: int) -> None:
         page = self._pages[offset // PAGE_BYTES]
-        if not self.has(page):
-            self.loads += 1
-            self._threads.sleep(self._end_of_read(self._world.now) - self._world.now)
+        self.announce(offset, size)
+        if (seconds := self._arrives_at.pop(page, 0.0) - self._world.now) > 0:
+            self._threads.sleep(seconds)
         self._use(page, self._world.now)
 
     def touch(self, page: bytes) -> None:
@@ -188,7 +195,12 @@ class PagedState(CachedState):
         return self
 
     def of_key(self, key: bytes) -> list[Extent]:
+        if (real := self._state.cold_pages()) is not None:
+            real.of_key(key)  # for its proofs that keys are missing
         return self._extents([self._page_of(key)])
+
+    def of_file(self) -> Iterator[Extent | None]:
+        return (None if self._cache.has(page) else self._cache.extent_of(page) for page in self._pages())
 
     def of_range(self, start: bytes, end: bytes, reverse: bool, records: int) -> tuple[list[Extent], int]:
         pages = self._pages()
