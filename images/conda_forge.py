@@ -22,6 +22,7 @@ PACKAGES = {
     "actionlint": "actionlint=1.7",
     "go": "go-nocgo=1.26",  # only the benchmarks and `make libraries` install it
     "grpcurl": "grpcurl=1.9.3",  # the version of the guide
+    "kvrocks": "kvrocks=2.14",  # only the benchmarks install it
     "minio": "minio-server=2025.01.20.14.49.07",  # only for x86-64
     "node": "nodejs=24",
     "npm": "nodejs=24",

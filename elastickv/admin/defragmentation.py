@@ -50,7 +50,7 @@ def defragment(
     for node_id in node_ids:
         if node_id not in members:
             raise AdminError(f"{node_id} is not a member; the members are {', '.join(members)}")
-    if rewrite and facts["format_version"] < Since.COMPRESSION:
+    if rewrite and max(report.get("format_version", 0) for report in reports) < Since.COMPRESSION:
         raise AdminError(needs_finalize("--rewrite", Since.COMPRESSION))
 
     def call(node_id: str, *, dry_run: bool) -> NodeChange:

@@ -20,6 +20,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--minutes", type=float, default=15, help="of each seed")
     parser.add_argument("--build", type=Path, help="take the package elastickv from this directory")
     parser.add_argument("--busy", action="store_true", help="other programs use the machine, so nodes may be unready")
+    parser.add_argument("--upgrade", action="store_true", help="begin with the last release, and upgrade under load")
     parser.add_argument(
         "--keep", type=Path, default=REPOSITORY / "build/endurance", help="for the data, and the files of failed seeds"
     )
@@ -36,7 +37,16 @@ def main() -> int:
     for seed in range(arguments.start, arguments.start + arguments.seeds):
         root = Path(tempfile.mkdtemp(prefix=f"seed-{seed}-", dir=kept))
         seconds, judges_speed = 60 * arguments.minutes, not arguments.busy
-        scene = run_trial(seed, seconds, root, kept, build.executable, build.environment, judges_speed=judges_speed)
+        scene = run_trial(
+            seed,
+            seconds,
+            root,
+            kept,
+            build.executable,
+            build.environment,
+            judges_speed=judges_speed,
+            upgrades=arguments.upgrade,
+        )
         print(scene, flush=True)
         if scene.findings:
             failures += 1

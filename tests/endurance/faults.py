@@ -58,6 +58,21 @@ class Faults:
             harm.has_healed.set()
         scene.done[f"{kind}s"] += 1
 
+    async def upgrade(self) -> None:
+        """Restart one node of the last release after the other with the present one."""
+        for node in self._scene.cluster.nodes:
+            await asyncio.sleep(self._scene.mixture.calm_seconds / 2)
+            harm = Harm("stop", node, node.id == self._scene.leader_id, time.monotonic())
+            self._scene.harms.append(harm)
+            self._scene.note(f"upgrade of {node.id}")
+            node.launcher = node.launcher[: node.launcher.index("env")]
+            try:
+                await self._harm(harm, 0)
+                await self._wait_until_healed(node)
+            finally:
+                harm.healed = time.monotonic()
+                harm.has_healed.set()
+
     async def _harm(self, harm: Harm, seconds: float) -> None:
         node, ballast = harm.node, harm.node.data_dir.with_name("ballast")
         if harm.kind == "full disk":

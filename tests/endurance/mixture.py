@@ -33,6 +33,9 @@ class Mixture:
     has_lease_reads: bool
     calm_seconds: float
     """The mean time between two faults."""
+    trains_often: bool = True
+    rewrites: bool = False
+    """Whether `defrag` also writes all records anew, which takes minutes."""
 
     @classmethod
     def of(cls, seed: int) -> Mixture:
@@ -47,6 +50,8 @@ class Mixture:
             retained_entries=rng.choice([100, 2000]),
             has_lease_reads=rng.random() < 0.75,
             calm_seconds=rng.choice([10, 15, 25]),
+            trains_often=seed % 3 != 2,
+            rewrites=seed % 2 == 1,
         )
 
     @property
@@ -79,4 +84,5 @@ class Mixture:
 
     def faults_of_machine(self) -> dict[str, str]:
         """The variables for tests/kit/fakes/faulty_machine."""
-        return {"SWITCH_SECONDS": str(self.switch_seconds), "COMPARED_RANGES": str(self.compared_ranges)}
+        faults = {"SWITCH_SECONDS": str(self.switch_seconds), "COMPARED_RANGES": str(self.compared_ranges)}
+        return faults | ({"SAMPLED_BYTES": str(64 << 10)} if self.trains_often else {})

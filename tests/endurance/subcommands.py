@@ -20,6 +20,7 @@ class Subcommands:
         addresses = ",".join(node.address for node in scene.cluster.nodes)
         self._connection = ["--address", addresses, "--raftDataDir", scene.cluster.nodes[0].data_dir, *tls_flags]
         self._turns: list[str] = []
+        self._rewrites = False
 
     @asynccontextmanager
     async def _started(self, *words: str | Path, log: object = PIPE) -> AsyncIterator[Process]:
@@ -77,7 +78,15 @@ class Subcommands:
                 await self._work("digests", "status", "--digest", "--timeout=30s")
             case "defrag":
                 node = self._rng.choice(self._scene.cluster.nodes)
-                await self._work("defrags", "defrag", "--minPercent=0", "--only", node.id)
+                self._rewrites = self._scene.mixture.rewrites and not self._rewrites
+                if self._rewrites:
+                    await self._work("rewrites", "defrag", "--rewrite", "--only", node.id)
+                else:
+                    await self._work("defrags", "defrag", "--minPercent=0", "--only", node.id)
+
+    async def finalize(self) -> None:
+        if not await self._work("upgrades", "finalize"):
+            raise Finding("the upgrade cannot be finalized")
 
     @asynccontextmanager
     async def archiving(self) -> AsyncIterator[None]:

@@ -12,6 +12,8 @@ from pathlib import Path
 
 from elastickv.admin.client import use_tls
 from elastickv.config.tls_client import TlsClientSettings
+from tests.bench.compiled_nodes import nodes_of
+from tests.bench.releases.builds import release_of
 from tests.endurance.churn import Churn
 from tests.endurance.clients import Clients
 from tests.endurance.faults import Faults
@@ -22,6 +24,7 @@ from tests.endurance.scene import PATIENCE_SECONDS, Finding, Scene
 from tests.endurance.stored_data import Overwrites, Scans
 from tests.endurance.subcommands import Subcommands
 from tests.endurance.watching import Watch
+from tests.formats.released import COMMITS
 from tests.kit.certificates import Authority
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.clusters.machines import machine
@@ -33,25 +36,37 @@ REQUIRED = (
     *("scans", "overwritten values", "writes without a reply", "writes that were given up"),
     *("large deletions", "expiry", "filled search indexes", "filled table indexes", "deleted raw batches"),
     *("compared MB", "backups", "archived backups", "defrags", "snapshots", "kills", "pauses"),
-    *("deletions of cold streams", "full disks"),
+    *("deletions of cold streams", "full disks", "compressed MB"),
 )
 """A trial goes on until each of these has succeeded, so that it cannot pass by doing nothing."""
 
 
 @contextmanager
 def _cluster(
-    mixture: Mixture, root: Path, kept: Path, executable: Sequence[str], environment: dict[str, str], flags: list[str]
+    mixture: Mixture,
+    root: Path,
+    kept: Path,
+    executable: Sequence[str],
+    environment: dict[str, str],
+    flags: list[str],
+    upgrades: bool,
 ) -> Iterator[tuple[LocalCluster, Authority | None]]:
     def cluster_in(directory: Path, nodes: int, flags: Sequence[str] = ()) -> LocalCluster:
         options = {"executable": executable, "environment": environment, "extra_flags": flags}
         return LocalCluster(directory, nodes=nodes, base=f"{fresh_network()}11", **options)
 
-    state = kept_state(kept / f"data-{mixture.memory_mb}", mixture.counts, cluster_in(root / "loading", 1))
+    # The last release runs uncompiled, because its compiled code can crash during a comparison.
+    old = nodes_of(release_of(max(COMMITS), compiled=False).source)[1] if upgrades else {}
+    as_old = ["env", *(f"{name}={value}" for name, value in old.items())] if upgrades else []
+    loading = cluster_in(root / "loading", 1)
+    loading.nodes[0].launcher = as_old
+    state = kept_state(kept / f"data-{mixture.memory_mb}{'-old' * upgrades}", mixture.counts, loading)
     assert state.used_bytes > mixture.memory_mb * MB
     cluster, authority = cluster_in(root, 3, flags), Authority(root / "tls") if mixture.has_tls else None
     with ExitStack() as stack:
         for node, speed in zip(cluster.nodes, mixture.disks, strict=True):
             stack.enter_context(machine(root / node.id, mixture.memory_mb * MB, speed)).host(node)
+            node.launcher = [*node.launcher, *as_old]
             if authority:
                 node.own_flags, node.authority = authority.flags(node.id, node.ip), authority.certificate
         install(state, cluster.nodes)
@@ -78,7 +93,7 @@ async def _wait_for_end(scene: Scene, subcommands: Subcommands, seconds: float) 
     scene.seconds = time.monotonic() - scene.began
 
 
-async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
+async def _run(scene: Scene, watches: list[Watch], seconds: float, upgrades: bool) -> None:
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(128))
     tls_flags = ["--tlsCaFile", str(scene.authority)] if scene.authority else []
     subcommands = Subcommands(scene, tls_flags)
@@ -87,13 +102,17 @@ async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
         histories, scans = Histories(scene, clients), Scans(scene, clients)
         overwrites, churn = Overwrites(scene, clients), Churn(scene, clients, scans)
         leavers = Leavers(scene, clients, stack)
+        faults = Faults(scene)
         steps = [
             *[(histories.step, 0.1)] * 4,
             *[(scans.step, 0.1)] * 3,
             *[(scans.many_in_script, 0.02)] * 2,
+            (overwrites.step, 0.1),
+            *[(watch.step, 0.5) for watch in watches],
+        ]
+        later_steps = [
             *[(partial(leavers.step, PATIENT_SECONDS), 0.05)] * 18,
             *[(partial(leavers.step, HASTY_SECONDS), 0.05)] * 6,
-            (overwrites.step, 0.1),
             (churn.delete_large_key, 5),
             (churn.delete_cold_streams, 60),
             (churn.expire_keys, 4),
@@ -101,11 +120,15 @@ async def _run(scene: Scene, watches: list[Watch], seconds: float) -> None:
             (churn.fill_table_index, 5),
             (churn.delete_raw_keys, 3),
             (subcommands.step, 3),
-            (Faults(scene).step, 0),
-            *[(watch.step, 0.5) for watch in watches],
+            (faults.step, 0),
         ]
         async with subcommands.archiving(), asyncio.TaskGroup() as tasks:
             for step, pause_seconds in steps:
+                tasks.create_task(scene.repeat(step, pause_seconds))
+            if upgrades:
+                await faults.upgrade()
+                await subcommands.finalize()
+            for step, pause_seconds in later_steps:
                 tasks.create_task(scene.repeat(step, pause_seconds))
             await _wait_for_end(scene, subcommands, seconds)
         await _judge(scene, leavers, histories, overwrites, subcommands)
@@ -130,15 +153,18 @@ def run_trial(
     environment: dict[str, str],
     *,
     judges_speed: bool,
+    upgrades: bool = False,
 ) -> Scene:
-    """Run until the first finding, or for at least `seconds`. `kept` keeps the data with which nodes start."""
+    """Run until the first finding, or for at least `seconds`. `kept` keeps the data with which nodes start.
+
+    If the trial `upgrades`, the nodes begin with the last release, and the faults when the upgrade is finalized."""
     mixture = Mixture.of(seed)
     print(mixture, flush=True)
     flags = mixture.flags() + ([] if judges_speed else ["--watchdogTimeout=2m", "--shutdownTimeout=1m"])
-    with _cluster(mixture, root, kept, executable, environment, flags) as (cluster, authority):
+    with _cluster(mixture, root, kept, executable, environment, flags, upgrades) as (cluster, authority):
         scene = Scene(mixture, cluster, authority and authority.certificate, judges_speed)
         watches = [Watch(scene, node) for node in cluster.nodes]
-        asyncio.run(_run(scene, watches, seconds))
+        asyncio.run(_run(scene, watches, seconds, upgrades))
         if not scene.findings:
             cluster.stop()
             if any(codes := [node.process.poll() for node in cluster.nodes]):

@@ -83,6 +83,7 @@ class Watch:
         self._scene.commit_index = max(self._scene.commit_index, report["commit_index"])
         for harm in self._scene.harms[-1:]:  # `defrag` may have moved the leadership just before
             harm.hit_leader |= harm.ended > now and harm.node.id == report["leader_id"]
+        self._scene.done["compressed MB"] = max(self._scene.done["compressed MB"], -(-report["saved_bytes"] // MB))
         for work in report.get("long_work") or ():
             if work["kind"] == "comparison" and report["state"] == "leader":
                 self._scene.done["compared MB"] += max(0, work["done_bytes"] // MB - self._compared_bytes // MB)

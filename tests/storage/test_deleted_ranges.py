@@ -22,7 +22,7 @@ MARK = Applied(1, 1, ConfState(format_version=7))
 
 
 def filled(directory, keys=KEYS, size=10, mark=MARK):
-    engine = LmdbEngine(directory)
+    engine = LmdbEngine(directory, compresses=False)
     engine.write(WriteBatch(mark, dict.fromkeys(keys, bytes(size))))
     engine.refresh()
     return closing(engine)

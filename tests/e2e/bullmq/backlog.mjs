@@ -1,7 +1,7 @@
-// For tests/kit/large_data. Both forms write the number of jobs in the end, and fail after an error.
-//   node backlog.mjs HOST PORT add JOBS BYTES     adds jobs of this size
+// For tests/kit/large_data. All forms write the number of jobs in the end, and fail after an error.
+//   node backlog.mjs HOST PORT add JOBS BYTES     adds jobs of this size; `add-named` gives them UUIDs
 //   node backlog.mjs HOST PORT work SECONDS BYTES completes such jobs with five workers, until the queue is empty at most
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { Queue, Worker } from 'bullmq';
 
 const [host, port, action, amount, bytes] = process.argv.slice(2);
@@ -17,11 +17,12 @@ async function check(job) {
   if (job.data.text.length !== Number(bytes)) fail(`job ${job.id} has wrong data`);
 }
 
-if (action === 'add') {
+if (action.startsWith('add')) {
   const queue = new Queue('backlog', { connection }).on('error', fail);
   while (jobs < Number(amount)) {
     const length = Math.min(50, Number(amount) - jobs);
-    const job = () => ({ name: 'check', data: { text: randomBytes(bytes / 2).toString('hex') }, opts: { removeOnComplete: 100 } });
+    const opts = () => ({ removeOnComplete: 100, jobId: action === 'add' ? undefined : randomUUID() });
+    const job = () => ({ name: 'check', data: { text: randomBytes(bytes / 2).toString('hex') }, opts: opts() });
     jobs += (await queue.addBulk(Array.from({ length }, job))).length;
   }
 } else {

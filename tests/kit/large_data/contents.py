@@ -65,7 +65,10 @@ class Counts:
 
     def value(self, number: int, version: int = 0) -> bytes:
         name = f"value:{number}:{version}"
-        return noise(name, 1000 + crc32(name.encode()) % (self.largest_value_bytes - 1000))
+        size = 1000 + crc32(name.encode()) % (self.largest_value_bytes - 1000)
+        # Later versions have a part in common, which changes now and then, so that they need new dictionaries.
+        common = noise(f"kind:{version // 50}", 600) if version else b""
+        return common + noise(name, size - len(common))
 
 
 def noise(name: str, size: int) -> bytes:

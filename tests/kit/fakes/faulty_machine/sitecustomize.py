@@ -5,6 +5,7 @@ clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that
 fsync of a file whose path contains HANGING_FILES. With OLD_CPU, numpy cannot be imported.
 With SLOW_READ, the page cache seems to lack a third of the pages at random, and a read takes that many seconds.
 With SWITCH_SECONDS, threads take turns that often, and with COMPARED_RANGES, a comparison has that many ranges.
+With SAMPLED_BYTES, dictionaries are trained on that much, and again after four times as much.
 
 FAULTS names a directory in which a test changes the faults of a running process: its syncs hang while the file
 `<pid>.hang` exists, and fail while `<pid>.broken` does.
@@ -79,6 +80,11 @@ if "COMPARED_RANGES" in os.environ:
     from elastickv.thresholds import THRESHOLDS
 
     THRESHOLDS.compared_ranges, THRESHOLDS.least_range_bytes = int(os.environ["COMPARED_RANGES"]), 64 << 10
+if "SAMPLED_BYTES" in os.environ:
+    from elastickv.thresholds import THRESHOLDS
+
+    THRESHOLDS.sampled_bytes = int(os.environ["SAMPLED_BYTES"])
+    THRESHOLDS.training_pause_bytes = 4 * THRESHOLDS.sampled_bytes
 if "OLD_CPU" in os.environ:
     sys.modules["numpy"] = None
 if _FAULTS:
