@@ -66,7 +66,9 @@ def _session(number: int) -> Command:
         "user": packages()[number % len(packages())].get("Maintainer", ""),
         "csrf_token": rng.randbytes(24).hex(),
         "address": ".".join(str(rng.randrange(256)) for _ in range(4)),
-        "agent": f"Mozilla/5.0 (X11; Linux x86_64; rv:{(version := rng.randrange(110, 140))}.0) Gecko/20100101 Firefox/{version}.0",
+        "agent": "Mozilla/5.0 (X11; Linux x86_64; rv:{0}.0) Gecko/20100101 Firefox/{0}.0".format(
+            rng.randrange(110, 140)
+        ),
         "created": 1_800_000_000 + rng.randrange(10**6),
         "cart": [rng.choice(packages())["Package"] for _ in range(rng.randrange(8))],
     }

@@ -41,7 +41,8 @@ def send(node: Node, commands: Iterable[Command], at_a_time: int = 16) -> int:
             writer.write(b"".join(map(hiredis.pack_command, batch)))
             for _ in batch:
                 while (reply := parser.gets()) is False:
-                    assert (received := await reader.read(1 << 20)), "the node has closed the connection"
+                    received = await reader.read(1 << 20)
+                    assert received, "the node has closed the connection"
                     parser.feed(received)
                 assert not isinstance(reply, Exception), reply
             sent += len(batch)
