@@ -80,6 +80,7 @@ FORMATS: Final = {
         "The state lists the deleted ranges whose records are still in its file. "
         "Its records may be compressed, with dictionaries that are in the same file. "
         "It has the positions of DynamoDB indexes and restored tables that are being filled. "
+        "The backups and log entries in an archive may be compressed. "
         "Followers tell the leader how far their disks are behind, and whether they are full.",
     ),
 }
@@ -167,6 +168,8 @@ class Since:
     """An earlier release cannot read a mark with `storage.deleted_ranges`."""
     COMPRESSION: Final = 7
     """An earlier release would take a compressed record (`storage.compression`) for damage."""
+    COMPRESSED_ARCHIVES: Final = 7
+    """An earlier release would take compressed entries (`tools.archives.compression`) for the end of their file."""
     LARGE_REMOVALS: Final = 7
     """Ranges of collections that wait for the purge (`redis_api.values.removals`), and the tallies of streams."""
 

@@ -23,6 +23,7 @@ from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.tools.archive_locations import open_store
 from elastickv.tools.archives import restore_points
 from elastickv.tools.archives.archive import BACKUP, ENTRIES
+from elastickv.tools.archives.compression import compressing
 from elastickv.tools.archiving.follower import Diverged, Follower, Schedule, Truncated
 from elastickv.tools.recovery import restoring
 from tests.kit.clusters.group_cluster import GroupCluster
@@ -191,8 +192,8 @@ class World:
         try:
             await self._barrier(node)
             data = b"".join([part async for part in node.control.backup()])
-            with backup.draft.writing() as file:
-                file.write(data)
+            with backup.draft.writing() as file, compressing(file) as target:
+                target.write(data)
             backup.header = BackupReader(io.BytesIO(data), "").header
         except KvError:
             pass

@@ -1,6 +1,7 @@
 """The archive on two real servers, and behind a proxy that differs from them as providers document it."""
 
 import json
+import random
 import re
 import time
 from contextlib import closing, suppress
@@ -16,10 +17,11 @@ from elastickv.tools.archives import restore_points
 from elastickv.tools.archives.archive import Status
 from elastickv.tools.archives.store import Displaced
 from elastickv.tools.object_storage import bucket_writer, encryption, s3
+from elastickv.tools.object_storage.bucket_timeline import read_head
 from elastickv.tools.restore import restore
 from tests.ansible.plugins import run_module
 from tests.kit import object_storage
-from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, empty_archive, entry
+from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, empty_archive, entry, follow
 from tests.kit.object_storage import KEYS, VERSIONED, cheap_key, client_of, lock_objects, policy_of_the_manual
 
 FORMER = "f" * 32
@@ -331,3 +333,34 @@ def test_the_playbooks_see_the_clusters_and_a_deletion_without_the_password(vers
     delete_all(versioned)
     assert (survey()["clusters"], survey()["deleted"]) == ({}, pytest.approx(time.time(), abs=120))
     assert versioned.store().prepare(), "the recovered cluster begins a new archive"
+
+
+@pytest.mark.parametrize("name", ["seaweedfs", "minio"])
+def test_objects_are_compressed_before_they_are_encrypted(name, request, monkeypatch):
+    monkeypatch.setattr(bucket_writer, "_MERGE_COUNT", 4)
+    monkeypatch.setattr(bucket_writer, "PART_BYTES", 200_000)
+    text, value = b"a value that repeats " * 1000, random.Random(1).randbytes(500_000).hex().encode()
+    entries = [entry(index, text) for index in range(11, 17)]
+    with empty_archive(request.getfixturevalue(name), monkeypatch, VERSIONED) as place:
+
+        def size(part):
+            objects = place.server.client.list_objects_v2(Bucket=VERSIONED, Prefix=f"{place.prefix}/")["Contents"]
+            return sum(listed["Size"] for listed in objects if part in listed["Key"])
+
+        writer = place.begun(format_version=7)
+        append(writer, 11)
+        entries[0] = entry(11)
+        follow(writer, *entries[:2])
+        assert read_head(writer._bucket, CLUSTER)[0].format_version == 4
+        add_backup(writer, 12, value, 7)
+        follow(writer, *entries[1:])
+        writer.clean_up()
+        assert read_head(writer._bucket, CLUSTER)[0].format_version == 7
+        assert len(text) < size("/merged/") < len(text) + 2000, "one plain text, and two compressed ones"
+        assert size("/entries/") < 2000
+        assert 490_000 < size("/parts/") < 600_000
+        assert place.restored() == (value, entries[2:])
+        assert [one for part in writer.timeline.entries_after(10) for one in part] == entries
+        place.proxy.requests.clear()
+        assert [span.last_index for span in restore_points.spans(place.store())] == [16]
+        assert not [path for _, path in place.proxy.requests if "/parts/" in path]

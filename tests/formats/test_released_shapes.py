@@ -22,8 +22,8 @@ from elastickv.redis_api.values.collections import elements
 from elastickv.redis_api.values.json.document import inline_text
 from elastickv.redis_api.values.records import RecordType, key_of, parse
 from elastickv.storage.backup_file import BackupReader
-from elastickv.storage.log.archive_format import records_in
 from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.tools.archives.compression import stored_records
 from tests.formats import released
 from tests.formats.filters_and_extensions import SEALED
 from tests.formats.json_and_search import INDEXES
@@ -80,7 +80,7 @@ def sources_of(files, index, segment):
     """Return the segments that this one has replaced, according to the log entries in the archive."""
     key = index.prefix + layout.MANIFEST
     (timeline,) = [path for path in (files / "archive").glob("*/") if path.is_dir() and not path.suffix]
-    records = [record for path in sorted(timeline.glob("*.entries")) for record in records_in(path.read_bytes())]
+    records = [record for path in sorted(timeline.glob("*.entries")) for record in stored_records(path.read_bytes())]
     entries = [entry for record in records for entry in record.entries if entry.kind is EntryKind.NORMAL]
     manifests = [effects.decode(entry.data).puts.get(key) for entry in entries if key in entry.data]
     history = [{fields[0] for fields in json.loads(manifest)[0]} for manifest in manifests if manifest]

@@ -95,13 +95,19 @@ def test_the_archive_of_a_release_is_continued_beyond_finalize(version, tmp_path
     (node,) = cluster.nodes
     flags = [f"--address={node.address}", f"--raftDataDir={node.data_dir}"]
 
+    text = b"a value that repeats " * 100
+
     def is_archived(unix_ms):
         return any(json.loads(file.read_text())["unix_ms"] > unix_ms for file in archive.glob("*/status.json"))
 
     def count():
         with node.redis() as client:
             client.incr("counter")
+            client.set("text", text)
         cluster.wait_until(partial(is_archived, time.time() * 1000), "archived")
+
+    def newest(suffix):
+        return max(archive.glob(f"*/*.{suffix}")).read_bytes()
 
     command = [sys.executable, "-m", "elastickv", "archive", archive, *flags]
     for release in (old, REPOSITORY):
@@ -114,10 +120,17 @@ def test_the_archive_of_a_release_is_continued_beyond_finalize(version, tmp_path
             if release == REPOSITORY:
                 assert cli.main(["finalize", *flags]) == 0
                 count()
+    assert text in newest("entries"), "no backup of the new format keeps the earlier release away yet"
+    with cluster, ExitStack() as stack:
+        cluster.wait_until_ready()
+        stack.callback(stack.enter_context(subprocess.Popen([*command, "--every=2s"], cwd=REPOSITORY)).kill)
+        cluster.wait_until(lambda: len(list(archive.glob("*/*.backup"))) > 1, "a backup of the new format")
+        count()
+    assert (text in newest("backup"), text in newest("entries")) == (False, False)
     node.wipe()
     assert cli.main(["restore", str(archive), "--raftId=n1", *flags]) == 0
     with cluster:
         cluster.wait_until_ready()
         with node.redis() as client:
-            assert client.get("counter") == b"3"
+            assert client.mget("counter", "text") == [b"4", text]
         assert node.status()["format_version"] == SUPPORTED.newest

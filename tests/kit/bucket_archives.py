@@ -10,9 +10,11 @@ from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.replication.effects import encode
 from elastickv.kv.views.layers import Layer
 from elastickv.raft.types import Entry
-from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
+from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pairs
 from elastickv.storage.log.archive_format import encode_entries
 from elastickv.tools.archive_locations import open_store
+from elastickv.tools.archives.compression import compressing
+from elastickv.tools.archiving.follower import Follower, Schedule
 from elastickv.tools.object_storage import bucket_writer
 from elastickv.tools.recovery import restoring
 from tests.kit.object_storage import BUCKET, Proxy, cheap_key, use_password
@@ -66,12 +68,27 @@ def empty_archive(server, monkeypatch, bucket=BUCKET):
         yield made
 
 
-def add_backup(writer, index, value):
-    header, pair = Header(1, "0.1.0", writer.timeline.cluster_id, index, 1, index * 1000), encode_pair(b"key", value)
+def backup_of(header, pairs):
+    data = encode_pairs(pairs)
+    return encode_header(header) + data + encode_end(header, End(len(pairs), xxhash.xxh3_128_hexdigest(data)))
+
+
+def add_backup(writer, index, value, format_version=1):
+    header = Header(format_version, "0.1.0", writer.timeline.cluster_id, index, 1, index * 1000)
     draft = writer.draft()
-    with draft.writing() as file:
-        file.write(encode_header(header) + pair + encode_end(header, End(1, xxhash.xxh3_128_hexdigest(pair))))
+    with draft.writing() as file, compressing(file) as target:
+        target.write(backup_of(header, [(b"key", value)]))
     draft.add(index)
+
+
+def follow(writer, last, *entries):
+    """Let an archiver continue after the last entry of the timeline, and save each new one by itself."""
+    follower = Follower(writer, Schedule(10**6, 10**6))
+    follower.receive(encode_entries(follower.connect(), 1, [last]))
+    for new in entries:
+        follower.receive(encode_entries(new.index - 1, 1, [new]))
+        follower._save()
+    follower.disconnect()
 
 
 def entry(index, text=b"secret of a user"):

@@ -4,6 +4,8 @@
     entries     each has the log entries after a log entry, up to the next of these files (`storage.log.archive_format`)
     status      up to which log entry and time everything is archived
 
+Backups and entries may be compressed (`compression`).
+
 A *timeline* is one history without gaps. It ends when the log of the cluster does not continue it: because the nodes
 were set back to an older copy of their disks, or have deleted entries before they were archived. Archives of format 1
 have only one timeline, which may have gaps.
@@ -27,7 +29,7 @@ from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
-from elastickv.storage.log.archive_format import records_in
+from elastickv.tools.archives.compression import stored_records, stored_records_backwards
 
 _log = logging.getLogger(__name__)
 
@@ -126,7 +128,7 @@ class Timeline(ABC):
         for _, file in reversed(self.files(ENTRIES)):
             with file.open("rb") as stream:
                 data = stream.read()
-            for entry in reversed([entry for record in records_in(data) for entry in record.entries]):
+            for entry in (entry for record in stored_records_backwards(data) for entry in reversed(record.entries)):
                 if tail and entry.index + 1 < tail[0].index:
                     return []
                 if not tail or entry.index < tail[0].index:
@@ -181,7 +183,7 @@ class Timeline(ABC):
         files = self.files(ENTRIES)
         first = max((number for number, (after, _) in enumerate(files) if after <= index), default=0)
         for data in self.read([file for _, file in files[first:]]):
-            for record in records_in(data):
+            for record in stored_records(data):
                 last = record.previous_index + len(record.entries)
                 if last <= index:
                     continue

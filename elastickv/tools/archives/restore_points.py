@@ -17,6 +17,7 @@ from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
 from elastickv.tools.archives.archive import BACKUP, Timeline, timestamp_of
+from elastickv.tools.archives.compression import read_backup
 from elastickv.tools.archives.store import Store
 
 _log = logging.getLogger(__name__)
@@ -145,7 +146,7 @@ def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], clus
             reader = None
             try:
                 with file.open("rb") as stream:
-                    reader = BackupReader(stream, str(file))
+                    reader = read_backup(stream, str(file))
                     later = _entries_until(archive, header, None if until_ms is None else steady_ms)
                     return restore(Source(reader, later, unix_ms, archive.last_index(), newest_timestamp, newest))
             except NewerFormat:

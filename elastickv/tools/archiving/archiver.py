@@ -16,6 +16,7 @@ from elastickv.admin.client import AdminClient, AdminError
 from elastickv.admin.cluster import ask_members
 from elastickv.errors import KvError
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.tools.archives.compression import compressing
 from elastickv.tools.archives.store import Displaced, Store, Writer
 from elastickv.tools.archiving.follower import Diverged, Follower, NewBackup, Schedule, Truncated
 from elastickv.tools.archiving.reporting import Cluster, Reporter
@@ -168,7 +169,7 @@ class Archiver:
 
     def _back_up(self, backup: NewBackup, cluster_id: str) -> None:
         try:
-            with backup.draft.writing() as target:
+            with backup.draft.writing() as file, compressing(file) as target:
                 _, reader = receive(self._addresses, target, timeout=None, secret=self._secret, cluster_id=cluster_id)
             backup.header = reader.header
         except (AdminError, KvError, OSError) as error:

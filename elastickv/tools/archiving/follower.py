@@ -22,6 +22,7 @@ from elastickv.storage.backup_file import Header
 from elastickv.storage.codec import Corruption
 from elastickv.storage.log.archive_format import decode_entries
 from elastickv.tools.archives.archive import BACKUP, Status, timestamp_of
+from elastickv.tools.archives.compression import compress_records, is_allowed_after
 from elastickv.tools.archives.store import Draft, Writer
 
 _log = logging.getLogger(__name__)
@@ -166,8 +167,9 @@ class Follower:
     def _save(self) -> None:
         if not self._unsaved:
             return
+        records = bytes(self._unsaved)
         try:
-            self.writer.append(self._saved, bytes(self._unsaved))
+            self.writer.append(self._saved, compress_records(records) if is_allowed_after(self._newest) else records)
         except Corruption as error:
             self._unsaved.clear()
             self._tail = []

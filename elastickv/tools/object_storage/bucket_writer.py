@@ -25,8 +25,8 @@ from typing import TYPE_CHECKING, BinaryIO, Final, NoReturn, cast
 from elastickv.errors import KvError
 from elastickv.formats import Since
 from elastickv.storage.codec import Corruption
-from elastickv.storage.log.archive_format import records_in
 from elastickv.tools.archives.archive import Status
+from elastickv.tools.archives.compression import is_block, stored_records
 from elastickv.tools.archives.store import Displaced, Writer
 from elastickv.tools.object_storage.bucket_timeline import (
     CLUSTERS,
@@ -117,6 +117,9 @@ class BucketWriter(Writer):
         self._renew()
         self._confirm()
         self._check_key()
+        if is_block(records) and self._head.format_version < Since.COMPRESSED_ARCHIVES:
+            with self._changing:  # or an earlier archiver takes the lock, and fetches all entries before it gives up
+                self._write_head(replace(self._head, format_version=Since.COMPRESSED_ARCHIVES))
         name = f"{self.timeline.folder}entries/{after:016}"
         try:
             self._bucket.put(name, records, "")
@@ -277,7 +280,7 @@ def _joined(timeline: BucketTimeline, group: Sequence[Entries], last: int) -> by
         contents = list(timeline.read(group))
     except Corruption:
         return b""
-    ends = [max((r.previous_index + len(r.entries) for r in records_in(data)), default=0) for data in contents]
+    ends = [max((r.previous_index + len(r.entries) for r in stored_records(data)), default=0) for data in contents]
     return b"".join(contents) if ends == [*(file.after for file in group[1:]), last] else b""
 
 

@@ -14,10 +14,10 @@ from typing import Any, TypeVar
 from elastickv.formats import Since
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.long_work import Kind, Work
-from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.tools.archive_locations import is_archive, open_store
 from elastickv.tools.archives import restore_points
+from elastickv.tools.archives.compression import read_backup
 from elastickv.tools.archives.restore_points import Source, time_text
 from elastickv.tools.progress_bar import showing
 from elastickv.tools.recovery import directories
@@ -41,7 +41,7 @@ def with_source(
         with closing(open_store(file, unix_ms(as_of))) as store:
             return restore_points.use(store, until_ms, work, cluster_id)
     with sys.stdin.buffer if file == "-" else Path(file).open("rb") as stream:
-        reader = BackupReader(stream, "the backup" if file == "-" else file, _size_of(file))
+        reader = read_backup(stream, "the backup" if file == "-" else file, _size_of(file))
         return work(Source(reader, None, reader.header.unix_ms, reader.header.index))
 
 
