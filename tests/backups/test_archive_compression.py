@@ -8,6 +8,7 @@ import tracemalloc
 from contextlib import closing
 
 import pytest
+import zstandard
 
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import Header, encode_header
@@ -66,7 +67,7 @@ def block(index, text=TEXT):
 
 
 def unzstd(data):
-    return subprocess.run(["zstd", "-d"], input=data, stdout=subprocess.PIPE, check=True).stdout
+    return zstandard.ZstdDecompressor().stream_reader(data, read_across_frames=True).read()
 
 
 def test_recorded_blocks_are_read():
