@@ -20,7 +20,7 @@ from elastickv.storage.engine import MAX_KEY_BYTES
 
 NO_KEYS: Final = b""
 ALL_KEYS: Final = b"\xff" * (MAX_KEY_BYTES + 1)
-_COMPRESSED: Final = bytes((number + 91) % 256 for number in range(256))
+_COMPRESSED: Final = bytes([(number + 91) % 256 for number in range(256)])
 
 Unpack = Callable[[bytes], bytes]
 """Gets a compressed record without its checksum, and returns what stands for its value."""

@@ -136,7 +136,7 @@ class ColdPages:
         if not (is_enclosed and before <= key < after and prove_gap(before, after, self._hash_seed)):
             return False
         # A flush relies on the proof too, and LMDB's search for the new key's place looks at other keys than ours.
-        if not all(page.is_ordered() for page in path.pages):
+        if not all(map(Page.is_ordered, path.pages)):
             return False
         reached("the keys in a leaf prove that a key is missing")
         if len(self.missing) >= THRESHOLDS.proven_missing_keys:
