@@ -9,6 +9,7 @@ import pytest
 pytestmark = pytest.mark.e2e
 
 PROCESSES = {"_elastickv_processes": True, "elastickv_gate_stable_seconds": 0}
+from tests.kit.noise import incompressible
 
 MOVE_LEADER = """
 - hosts: n1
@@ -62,7 +63,7 @@ def test_defragmentation_of_the_chosen_node(controller):
         cluster.wait_until_ready()
         node = cluster["n1"]
         with node.redis() as client:
-            client.mset({f"k{number}": b"x" * 50_000 for number in range(80)})
+            client.mset({f"k{number}": incompressible(50_000, number) for number in range(80)})
             client.save()
             client.delete(*client.keys())
         cluster.wait_until(lambda: node.status()["reclaimable_bytes"] > 3 << 20, "the pages are free")

@@ -26,9 +26,10 @@ from elastickv.tools.backups.verify import verify
 from elastickv.tools.recovery.directories import restore, restored_view
 from tests.kit.compiled import needs_source
 from tests.kit.fakes.view import FakeView
+from tests.kit.noise import incompressible
 from tests.kit.thresholds import set_thresholds
 
-PAIRS = [(b"r%05d" % number, b"v" * (number % 4 * 1000)) for number in range(3000)]
+PAIRS = [(b"r%05d" % number, incompressible(number % 4 * 1000, number)) for number in range(3000)]
 
 
 def backup_of(pairs, format_version=SUPPORTED.newest):

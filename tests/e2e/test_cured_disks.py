@@ -10,6 +10,7 @@ from elastickv.storage.losses import AWAITS_SNAPSHOT
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.forks import elastickv
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import mounted
 
 MIB = 1 << 20
@@ -53,7 +54,7 @@ def test_scattered_free_pages_do_not_cost_the_reserve(make_cluster: ClusterFacto
         cluster.start()
         cluster.wait_until_ready()
         for first in range(0, 8000, 100):
-            client.mset({f"small{number:05}": bytes(3000) for number in range(first, first + 100)})
+            client.mset({f"small{number:05}": incompressible(3000, number) for number in range(first, first + 100)})
         client.save()
         for first in range(0, 8000, 100):
             client.delete(*(f"small{number:05}" for number in range(first, first + 100) if number % 3))
@@ -79,7 +80,7 @@ def overfill(cluster: LocalCluster, client: redis.Redis, follower: Node) -> None
     for number in range(240):
         client.set(f"large{number}", LARGE)
     for number in range(0, 20_000, 500):
-        client.mset({f"large{other}": bytes(100) for other in range(240 + number, 740 + number)})
+        client.mset({f"large{other}": incompressible(100, other) for other in range(240 + number, 740 + number)})
     cluster.wait_until(lambda: "disk" in follower.status()["problem"], "the follower is full")
 
 

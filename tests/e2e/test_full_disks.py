@@ -15,6 +15,7 @@ from tests.kit.clients.load import Load
 from tests.kit.clients.programs import redis_cli
 from tests.kit.clusters.damage import flush
 from tests.kit.forks import elastickv
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import mounted
 
 MEBIBYTES = 96
@@ -73,7 +74,7 @@ def test_data_can_be_deleted_while_the_disk_is_full(
         count = refusals = 0
         while refusals < 20:
             try:
-                client.set(f"k{count}", b"x" * value_bytes)
+                client.set(f"k{count}", incompressible(value_bytes, count))
             except redis.ResponseError as error:
                 if "disk full" not in str(error):
                     raise
@@ -135,7 +136,7 @@ def test_keys_expire_and_are_evicted_while_the_disk_is_full(make_cluster: Cluste
         cluster.wait_until_ready()
         client.config_set("maxmemory-policy", "allkeys-lru")
         for number in range(200):
-            client.set(f"k{number}", b"x" * 16384)
+            client.set(f"k{number}", incompressible(16384, number))
         client.set("brief", "1", ex=1000)
         flush(node)
         disk.fill(leave_bytes=12 << 20)  # half of the reserve, of which PEXPIRE may use a quarter

@@ -2,6 +2,7 @@
 
 import re
 import socket
+from base64 import b64encode
 from contextlib import ExitStack, suppress
 from itertools import count
 
@@ -11,9 +12,15 @@ import redis
 from tests.formats import released
 from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clients.resp import pipeline
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import mounted
 
 VALUE = "x" * 6000
+
+
+def text_of(number):
+    """Compression saves only a quarter of it."""
+    return b64encode(incompressible(4500, number))
 
 
 def errors_of(client, commands, size=50):
@@ -31,7 +38,7 @@ def errors_of(client, commands, size=50):
 def fill(client):
     """Write hashes until the disk is full, and return their number."""
     numbers = count()
-    error = next(errors_of(client, (("HSET", f"k{number}", "text", VALUE, "n", 1) for number in numbers)))
+    error = next(errors_of(client, (("HSET", f"k{number}", "text", text_of(number), "n", 1) for number in numbers)))
     assert "disk full" in error
     return next(numbers)
 

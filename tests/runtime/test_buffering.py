@@ -22,6 +22,7 @@ from elastickv.runtime.store import GroupStore
 from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.single_group import single_group
 from tests.kit.eventually import eventually
+from tests.kit.noise import incompressible
 
 KEYS = [b"%05d" % number for number in range(4000)]
 LIMIT = 100_000
@@ -64,7 +65,7 @@ async def large_node(path: Path, **changes: float) -> AsyncIterator[Node]:
     async with single_group(path, **settings | {"flush_chunk_keys": 64, "flush_interval": 1000} | changes) as parts:
         node = Node(*parts)
         if node.view.get(KEYS[0]) is None:
-            await node.write(dict.fromkeys(KEYS, bytes(100)))
+            await node.write(dict.fromkeys(KEYS, incompressible(100)))
         node.flushing.check_space()
         assert node.flushing.buffering.limit == LIMIT
         yield node
@@ -76,7 +77,7 @@ async def test_the_oldest_blocks_are_written_and_a_crash_loses_nothing(tmp_path:
         for _ in range(4):
             await node.overwrite()
         assert node.flushing.flushed_index == first
-        assert {value for _, value in node.replica.engine.scan(b"0", b"9")} == {bytes(100)}
+        assert {value for _, value in node.replica.engine.scan(b"0", b"9")} == {incompressible(100)}
         for _ in range(25):
             await node.overwrite()
             assert LIMIT // 2 < node.view.buffer.size_bytes < LIMIT

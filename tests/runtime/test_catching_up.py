@@ -15,6 +15,7 @@ from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.compiled import needs_source
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_flushes import SlowFlushes
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import mounted
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -46,7 +47,7 @@ async def three(tmp_path: Path, disks: ExitStack, monkeypatch: pytest.MonkeyPatc
 async def write(cluster: GroupCluster, count: int, size: int = 8 * KIB, keys: int = 1000) -> None:
     """Write entries, and wait until all running nodes have flushed them."""
     for number in range(count):
-        await cluster.put(b"k%d" % (number % keys), bytes(size))
+        await cluster.put(b"k%d" % (number % keys), incompressible(size))
     await cluster.converged()
     for node in cluster.running.values():
         await node.group.flushing.flush()
@@ -58,7 +59,7 @@ async def without_n3(cluster: GroupCluster, state_mebibytes: int = 4) -> int:
     await cluster.start()
     await cluster.lead("n1")
     for number in range(state_mebibytes):
-        await cluster.put(b"large%d" % number, bytes(MIB))
+        await cluster.put(b"large%d" % number, incompressible(MIB))
     await write(cluster, 3)
     last = cluster.running["n3"].group.replica.log.last_index()
     await cluster.stop("n3")
@@ -159,7 +160,7 @@ async def test_the_entries_for_a_snapshot_do_not_fill_the_disk_of_the_log(tmp_pa
         await write(single, 40, 64 * KIB, keys=2)
         assert node.group.replica.log.first_index() <= 2
         for _ in range(100):
-            await node.store.execute(lambda view: view.put(b"k", bytes(64 * KIB)))  # raises if it is refused
+            await node.store.execute(lambda view: view.put(b"k", incompressible(64 * KIB)))  # raises if it is refused
     finally:
         await single.stop()
 
@@ -209,7 +210,7 @@ async def test_after_a_snapshot_the_entries_stay_while_the_member_catches_up_des
     await eventually(lambda: log.kept_after is not None)
     n3.group.deliver = lambda message: None if message.kind is Kind.APPEND else deliver(message)
     for number in range(10):
-        await three.put(b"k%d" % number, bytes(8 * KIB))
+        await three.put(b"k%d" % number, incompressible(8 * KIB))
     await eventually(lambda: log.caught_up_to is not None)
     monkeypatch.setattr(snapshots, "_KEEP_SECONDS", 0.0)
     await eventually(lambda: log.kept_after is None)

@@ -21,9 +21,10 @@ from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
+from tests.kit.noise import incompressible
 
 KEYS = [b"k%04d" % number for number in range(400)]
-VALUE = b"v" * 995
+VALUE = incompressible(995)
 RANGE_KEYS = 50
 MIDDLE = KEYS[199] + b"\0"
 """The start of the fifth range."""
@@ -255,7 +256,7 @@ async def test_the_growth_of_the_file(
     node = await cluster.leader()
 
     async def overwrite() -> None:
-        await fill(cluster, rng.sample(keys, 10), bytes(2500))
+        await fill(cluster, rng.sample(keys, 10), incompressible(2500))
         await node.group.flushing.flush()
 
     def steps(state: PastState, **options):
@@ -269,7 +270,7 @@ async def test_the_growth_of_the_file(
     monkeypatch.setattr(PastState, "steps", steps)
     monkeypatch.setattr(THRESHOLDS, "past_step_pairs", 80)
     try:
-        await fill(cluster, keys, bytes(2500))
+        await fill(cluster, keys, incompressible(2500))
         for _ in range(4):
             await overwrite()
         size_before = node.group.replica.engine.size_bytes()

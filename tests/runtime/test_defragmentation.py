@@ -6,6 +6,7 @@ import shutil
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -17,12 +18,15 @@ from elastickv.kv.views.merging import merged
 from elastickv.runtime.disk.defragmentation import _Defragmentation
 from elastickv.storage.state.copy import LmdbCopy
 from elastickv.storage.state.lmdb_engine import LmdbEngine
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode, cluster
 from tests.kit.eventually import eventually
+from tests.kit.noise import incompressible
+from tests.kit.similar_documents import document
 from tests.kit.small_disk import SmallDisk, mounted
 
 MIB = 1 << 20
-VALUE = b"x" * (MIB // 2)
+VALUE = incompressible(MIB // 2)
 
 
 @pytest.fixture
@@ -244,3 +248,43 @@ async def test_it_is_given_up_without_harm(
     await single.put(b"k0", b"later")
     await (await single.leader()).group.flushing.flush()
     assert [await single.get(key) for key in (b"k0", b"k1")] == [b"later", VALUE]
+
+
+async def test_a_rewrite_compresses_old_records_and_keeps_what_is_written_meanwhile(tmp_path, monkeypatch):
+    THRESHOLDS.commit_bytes, THRESHOLDS.sampled_bytes = 50_000, 64 << 10
+    made, model = GroupCluster(tmp_path, size=1, changes={"compresses": False}), {}
+
+    async def write(puts, deleted=None):
+        def change(view):
+            if deleted:
+                view.delete_range(*deleted)
+            for key, value in puts.items():
+                view.put(key, value)
+
+        await (await made.leader()).store.execute(change)
+        for key in [key for key in model if deleted and deleted[0] <= key < deleted[1]]:
+            del model[key]
+        model.update(puts)
+
+    await made.start()
+    for turn in range(4):
+        await write({b"k%04d" % number: document(number) for number in range(turn, 4000, 4)})
+        await (await made.leader()).group.flushing.flush()
+    node, steps, on_thread = await made.leader(), count(), _Defragmentation._on_thread
+    object.__setattr__(node.group.replica.settings, "compresses", True)
+
+    async def write_before_step(defragmentation, step):
+        if (number := next(steps)) < 40 and number % 4 == 3:
+            first = number * 7919 % 4000
+            await write({b"k%04d" % (3999 - first): b"new"}, (b"k%04d" % first, b"k%04d" % (first + 30)))
+            await node.group.flushing.flush()
+        return await on_thread(defragmentation, step)
+
+    monkeypatch.setattr(_Defragmentation, "_on_thread", write_before_step)
+    try:
+        done = await node.control.defragment(min_percent=100, rewrite=True)
+        assert next(steps) > 60
+        assert done.bytes_after < done.bytes_before / 3
+        assert dict(node.group.replica.engine.scan(b"k", b"l")) == model
+    finally:
+        await made.stop()

@@ -20,6 +20,7 @@ from elastickv.tools.recovery.directories import recover, restore
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import SmallDisk, mounted
 from tests.kit.tools import program
 
@@ -53,7 +54,7 @@ async def three(tmp_path: Path, disks: ExitStack) -> AsyncIterator[GroupCluster]
     await cluster.stop()
 
 
-async def write(cluster: GroupCluster, mebibytes: int, value: bytes = b"x" * (MIB // 2)) -> RunningNode:
+async def write(cluster: GroupCluster, mebibytes: int, value: bytes = incompressible(MIB // 2)) -> RunningNode:
     """Write this much data, and return the leader when it has flushed it."""
     for number in range(2 * mebibytes):
         await cluster.put(b"k%d" % number, value)
@@ -97,7 +98,7 @@ async def test_data_that_occupies_less_than_its_size_does_not_reduce_the_free_sp
     """Holes look like compression: the file has fewer blocks than pages."""
     disk = disks.enter_context(mounted(single.root / "n1", 32))
     await single.start()
-    node = await write(single, 8, bytes(MIB // 2))
+    node = await write(single, 8, incompressible(MIB // 2, seed=1))
     dig = [program("fallocate"), "--dig-holes", str(disk.path / "state" / "data.mdb")]
     await asyncio.to_thread(subprocess.run, dig, check=True)
     assert node.group.replica.engine.size_bytes() < 2 * MIB
@@ -131,7 +132,7 @@ async def test_on_btrfs_the_space_of_deleted_data_is_free_when_it_can_be_used(
         await single.put(b"small", b"2")
         await single.stop()
         await single.start()
-        assert (await single.get(b"small"), await single.get(b"k0")) == (b"2", b"x" * (MIB // 2))
+        assert (await single.get(b"small"), await single.get(b"k0")) == (b"2", incompressible(MIB // 2))
 
 
 @pytest.mark.parametrize("full", ["log", "state", ""])

@@ -18,6 +18,7 @@ from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import SmallDisk, mounted
 
 MIB = 1 << 20
@@ -42,7 +43,7 @@ async def three(tmp_path: Path, disks: ExitStack, monkeypatch: pytest.MonkeyPatc
 
 async def write(cluster: GroupCluster, prefix: bytes, mebibytes: int) -> None:
     for number in range(4 * mebibytes):
-        await cluster.put(b"%s%d" % (prefix, number), b"x" * (MIB // 4))
+        await cluster.put(b"%s%d" % (prefix, number), incompressible(MIB // 4))
 
 
 async def fill(cluster: GroupCluster, *disks: SmallDisk) -> None:

@@ -19,6 +19,7 @@ from elastickv.tools.recovery.directories import recover
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import SmallDisk, mounted
 
 MIB = 1 << 20
@@ -66,7 +67,7 @@ async def start(cluster: GroupCluster) -> None:
 
 async def write(cluster: GroupCluster, prefix: bytes, mebibytes: int) -> None:
     for number in range(4 * mebibytes):
-        await cluster.put(b"%s%d" % (prefix, number), b"x" * (MIB // 4))
+        await cluster.put(b"%s%d" % (prefix, number), incompressible(MIB // 4))
 
 
 async def n3_needs_a_snapshot(cluster: GroupCluster) -> RunningNode:
@@ -93,7 +94,7 @@ async def assert_n3_has_everything(cluster: GroupCluster) -> None:
     await cluster.converged()
     node = cluster.running["n3"]
     view = node.group.replica.view
-    assert (view.get(b"k0"), view.get(b"k15"), view.get(b"last")) == (b"new", b"x" * (MIB // 4), b"acknowledged")
+    assert (view.get(b"k0"), view.get(b"k15"), view.get(b"last")) == (b"new", incompressible(MIB // 4), b"acknowledged")
     await eventually(lambda: not node.control.status().problem)
 
 

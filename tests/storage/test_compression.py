@@ -19,6 +19,7 @@ from elastickv.storage.checksums import checked, is_compressed
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.compression import frames
 from elastickv.storage.compression.packing import Learning
+from elastickv.storage.compression.training import Samples
 from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
 from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.mark import decode_mark
@@ -155,15 +156,27 @@ def test_random_values_take_no_more_space_and_few_are_even_tried(engine, monkeyp
     assert sum(is_compressed(*pair) for pair in raw(engine).items()) > 900
 
 
-def test_a_new_kind_of_data_gets_a_new_dictionary_and_an_old_kind_its_old_one(engine):
+def test_a_new_kind_of_data_gets_a_new_dictionary(engine):
     digests = []
-    for number in range(8):
+    for number in range(2):
         write(engine, documents(2000 * number, 2000, number % 2))
         digests.append({entry.digest for entry in catalog(engine).entries})
         key = b"k%06d" % (2000 * number + 1999)
         assert len(raw(engine)[key]) < len(engine.get(key)) / 3
     assert digests[0] < digests[1]
-    assert len(digests[7]) < 6  # samples from both kinds may give further ones
+
+
+def test_an_old_kind_of_data_gets_its_old_dictionary():
+    def best(kind, *old):
+        samples = Samples(0)
+        for key, value in documents(0, 150, kind).items():
+            samples.add(key, value)
+        return samples.best_dictionary(old, may_train=True)
+
+    first = best(0, frames.NO_DICTIONARY)
+    second = best(1, first)
+    assert second is not first
+    assert best(0, second, first) is first
 
 
 def test_no_dictionary_is_added_beyond_the_limit(engine):
