@@ -6,10 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.kit.noise import incompressible
+
 pytestmark = pytest.mark.e2e
 
 PROCESSES = {"_elastickv_processes": True, "elastickv_gate_stable_seconds": 0}
-from tests.kit.noise import incompressible
 
 MOVE_LEADER = """
 - hosts: n1

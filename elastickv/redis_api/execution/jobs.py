@@ -250,8 +250,7 @@ class WriteJob(RequestJob):
     def wait_for(self, state: PagedState, wanted: list[bytes | Span]) -> None:
         # After a whole slice of work, repeating it for each further record would hold up others for too long.
         self._give_way(AwaitsDisk([] if self.slices else wanted))
-        if isinstance(first := wanted[0], bytes):
-            self.state.queue_guesses.note_wait(first)
+        self.state.queue_guesses.note_wait(wanted)
         super().wait_for(state, wanted)
 
     def prepare(self, step: Callable[[View], bool]) -> None:

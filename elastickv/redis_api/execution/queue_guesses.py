@@ -29,7 +29,7 @@ _FROM_END: Final = {b"LPOP": False, b"RPOP": True, b"RPOPLPUSH": True, b"LMOVE":
 _MAX_ID_BYTES: Final = 200
 _REMEMBERED_IDS: Final = 256
 _QUEUES: Final = 256
-_PATTERNS: Final = 8
+_PATTERNS: Final = 12
 _FETCHED_ELEMENTS: Final = 32
 _NAME_AT: Final = PREFIX_LENGTH + 8
 _IN_WORD: Final = re.compile(rb"[0-9A-Za-z]{2}")
@@ -39,10 +39,12 @@ class _Queue:
     def __init__(self) -> None:
         self.patterns: list[tuple[bytes, bytes]] = []
         """What stands before and after the ID in a key."""
+        self.new_patterns: list[tuple[bytes, bytes]] = []
         self.guessed: set[bytes] = set()
         """The IDs of the last guess."""
         self.pops_until_guess = 0
-        self.is_fetching = False
+        self.fetches = 0
+        """How many have not ended."""
 
 
 class QueueGuesses:
@@ -69,22 +71,25 @@ class QueueGuesses:
             if len(remembered) > most:
                 del remembered[next(iter(remembered))]
         queue.pops_until_guess -= 1
-        if queue.patterns and queue.pops_until_guess <= 0 and not queue.is_fetching:
+        if queue.patterns and queue.pops_until_guess <= 0 and queue.fetches <= THRESHOLDS.guessed_jobs:
             from_end = argv[3].upper() == b"RIGHT" if name == b"LMOVE" else _FROM_END[name]
             self._guess(db, queue, self._next_ids(db, physical, from_end))
 
-    def note_wait(self, physical: bytes) -> None:
-        """A job that writes has to sleep for this record."""
-        if not physical.startswith(REDIS):
-            return
-        key = physical[_NAME_AT:]
+    def note_wait(self, wanted: list[bytes | Span]) -> None:
+        """A job that writes has to sleep for these records."""
+        for physical in wanted[:_PATTERNS]:
+            if isinstance(physical, bytes) and physical.startswith(REDIS):
+                self._learn(physical[_NAME_AT:])
+
+    def _learn(self, key: bytes) -> None:
         for job_id in sorted([job_id for job_id in self._popped if job_id in key], key=len, reverse=True):
             before, _, after = key.rpartition(job_id)
             if not (_IN_WORD.match(before[-1:] + job_id[:1]) or _IN_WORD.match(job_id[-1:] + after[:1])):
                 queue = self._popped[job_id]
                 if (before, after) not in queue.patterns:
                     queue.patterns = [*queue.patterns[1 - _PATTERNS :], (before, after)]
-                    queue.guessed, queue.pops_until_guess = set(), 0
+                    queue.new_patterns = [*queue.new_patterns[1 - _PATTERNS :], (before, after)]
+                    queue.pops_until_guess = 0
                 return
 
     def _next_ids(self, db: Database, physical: bytes, from_end: bool) -> list[bytes]:
@@ -102,20 +107,29 @@ class QueueGuesses:
         return ids[::-1] if from_end else ids
 
     def _guess(self, db: Database, queue: _Queue, ids: list[bytes]) -> None:
-        view, new_ids = self._view, [job_id for job_id in ids if job_id not in queue.guessed]
+        """Each job has a fetch of its own, so that the next one is ready first."""
+        new_patterns, queue.new_patterns = queue.new_patterns, []
+        for job_id in ids:
+            self._fetch(db, queue, [job_id], new_patterns if job_id in queue.guessed else queue.patterns)
+        if new_patterns:  # later scripts may need them for the jobs that have begun
+            self._fetch(db, queue, [job_id for job_id, of in self._popped.items() if of is queue], new_patterns)
         queue.guessed, queue.pops_until_guess = set(ids), len(ids) // 4
-        guesses = [db.physical(before + job_id + after) for job_id in new_ids for before, after in queue.patterns]
+
+    def _fetch(self, db: Database, queue: _Queue, ids: list[bytes], patterns: list[tuple[bytes, bytes]]) -> None:
+        view = self._view
+        guesses = [db.physical(before + job_id + after) for job_id in ids for before, after in patterns]
         if keys := [key for key in guesses if not view.is_in_memory(key)]:
             reached("the keys of the next jobs of a queue are fetched")
-            queue.is_fetching = True
-            view.cold.fetches.start(view.flushed, [*keys], partial(self._fetch_elements, queue, keys), is_own=True)
+            queue.fetches += 1
+            view.cold.fetches.start(view.flushed, [*keys], partial(self._fetch_elements, queue, keys))
 
     def _fetch_elements(self, queue: _Queue, keys: list[bytes]) -> None:
         """A large job has its fields in records of their own."""
-        view, queue.is_fetching = self._view, False
+        view = self._view
+        queue.fetches -= 1
         spans: list[bytes | Span] = []
         with suppress(KvError):  # the state is closed or damaged
-            for key in keys:
+            for key in keys[:_PATTERNS]:  # the jobs that have begun are cached
                 raw = None if view.cold.lacks(view.flushed, key) else view.flushed.get(key)
                 if raw and (incarnation := incarnation_of(raw)) is not None:
                     prefix = elements(incarnation)

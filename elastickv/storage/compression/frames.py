@@ -47,12 +47,13 @@ class Dictionary:
             dictionary.precompute_compress(compression_params=parameters)
         return zstandard.ZstdCompressor(dict_data=dictionary, compression_params=parameters)
 
-    def decompress(self, frame: bytes, length: int) -> bytes:
+    def decompress(self, packed: bytes) -> bytes:
+        """zstd ignores what follows the frame."""
         try:
             decompressor = self._idle.pop()
         except IndexError:
             decompressor = zstandard.ZstdDecompressor(self._for_zstd(), format=zstandard.FORMAT_ZSTD1_MAGICLESS)
-        value = decompressor.decompress(frame, length)
+        value = decompressor.decompress(packed, length_of(packed))
         self._idle.append(decompressor)
         return value
 
@@ -88,7 +89,7 @@ class Dictionaries:
         if dictionary is None:
             raise Corruption("the dictionary of a record is missing")
         try:
-            return dictionary.decompress(packed[:-TRAILER_BYTES], length_of(packed))
+            return dictionary.decompress(packed)
         except zstandard.ZstdError as error:
             if "allocat" in str(error).lower() or "could not create" in str(error):
                 raise MemoryError(str(error)) from error  # zstd has no class for this, and it is no damage

@@ -154,11 +154,13 @@ class Measurements:
         yield "Rate of random SETs from an empty cache, beside a cached file", seconds[0] / seconds[1]
 
     def queue(self) -> Rows:
-        """A read of the disk takes 1 ms."""
+        """A read of the disk takes 1 ms. Other keys lie between those of the jobs."""
+        rng = Random(4)
         for ids, action in (("numbers", "add"), ("UUIDs", "add-named")):
             cluster, slow = self._make_cluster(), DiskSpeed(read_milliseconds=1)
             with self._running(cluster, _LARGE_MEMORY, slow) as (node, _):
-                contents.backlog(node, action, 16_000)
+                send(node, (("SET", key, rng.randbytes(rng.randrange(1000, 3000))) for key in range(150_000)))
+                contents.backlog(node, action, 6000)
             with self._running(cluster, _SMALL_MEMORY, slow) as (node, _):
                 jobs = contents.backlog(node, "work", self._seconds / 2)
             yield f"BullMQ jobs a second from a cold backlog, with {ids} as IDs", jobs / (self._seconds / 2)

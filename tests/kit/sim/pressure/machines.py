@@ -34,7 +34,8 @@ class PressureNode(SimNode):
             raft=replace(settings.raft, max_inflight_bytes=1 << 20),
             grpc=replace(settings.grpc, raw_retention=self.cluster.load.raw_retention_seconds),
             redis=replace(settings.redis, databases=1),
-            storage=replace(settings.storage, reserve_bytes=RESERVE_BYTES),
+            # The values of the loads are monotonous, so they fill a disk much later if they are compressed.
+            storage=replace(settings.storage, reserve_bytes=RESERVE_BYTES, compression=self.cluster.seed % 4 == 3),
         )
 
     def space(self):
