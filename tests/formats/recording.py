@@ -221,6 +221,10 @@ def _slow_disk_records(version: int, applied: bytes) -> Iterator[tuple[str, Enco
     ranges = [(b"", b"a"), (b"b\0", b"")]
     mark = deleted_ranges.join_deleted(ranges, applied)
     yield "deleted ranges in the applied mark", Encoded(mark, deleted_ranges.split_deleted, (ranges, applied))
+    if version >= Since.COMPRESSION:
+        catalog = Catalog(70_000, (Dictionary(b"digest:8", 3, b"R\0\0\0\1"),))
+        mark = Mark(checksums.ALL_KEYS, NONE_DELETED, catalog, applied).encoded()
+        yield "mark with dictionaries", (mark, lambda data: decode_mark(data).catalog)
 
 
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:
