@@ -52,9 +52,11 @@ from elastickv.runtime.comparing import records as comparisons
 from elastickv.runtime.copies import digests
 from elastickv.runtime.leadership.reports import FollowerReport, Trouble
 from elastickv.storage import backup_file, checksums, codec, data_dir, deleted_ranges, snapshot_file
+from elastickv.storage.compression import catalog as catalogs
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
 from elastickv.storage.log import segment as log_segment
+from elastickv.storage.mark import Mark, decode_mark
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
@@ -222,9 +224,9 @@ def _slow_disk_records(version: int, applied: bytes) -> Iterator[tuple[str, Enco
     mark = deleted_ranges.join_deleted(ranges, applied)
     yield "deleted ranges in the applied mark", Encoded(mark, deleted_ranges.split_deleted, (ranges, applied))
     if version >= Since.COMPRESSION:
-        catalog = Catalog(70_000, (Dictionary(b"digest:8", 3, b"R\0\0\0\1"),))
-        mark = Mark(checksums.ALL_KEYS, NONE_DELETED, catalog, applied).encoded()
-        yield "mark with dictionaries", (mark, lambda data: decode_mark(data).catalog)
+        catalog = catalogs.Catalog(70_000, (catalogs.Entry(b"digest:8", 3, b"R\0\0\0\1"),))
+        mark = Mark(checksums.ALL_KEYS, deleted_ranges.NONE_DELETED, catalog, applied).encoded()
+        yield "mark with dictionaries", Encoded(mark, lambda data: decode_mark(data).catalog, catalog)
 
 
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:

@@ -125,9 +125,7 @@ SETS = (
     DataSet("Sessions with a TTL", 30_000, _session),
     DataSet("DynamoDB items", 20_000, _item),
     DataSet("Random values", 3000, lambda n: ("SET", f"random:{n}", Random(n).randbytes(1000 + n * 7919 % 7000))),
-    DataSet(
-        "Small random values", 12_000, lambda n: ("SET", f"random:{n}", Random(n).randbytes(100 + n * 7919 % 1900))
-    ),
+    DataSet("Small random values", 12_000, lambda n: ("SET", f"r:{n}", Random(n).randbytes(100 + n * 7919 % 1900))),
     DataSet("Counters", 60_000, lambda number: ("SET", f"views:article:{number * 7919}:total", number % 5000)),
     DataSet("Entries of a stream", 40_000, _entry),
     DataSet(
