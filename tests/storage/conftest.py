@@ -4,11 +4,17 @@ from __future__ import annotations
 
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
+from random import Random
 
 import pytest
 
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.state.lmdb_engine import LmdbEngine
+from tests.kit.cold_state import BUILD, KEYS, ColdState
 from tests.kit.small_disk import SmallDisk, mounted
 
 ROOT = Path(__file__).parents[2]
@@ -34,3 +40,23 @@ def python() -> Callable[..., subprocess.Popen[str]]:
         )
 
     return start
+
+
+@pytest.fixture(scope="module")
+def state():
+    """The directory of a state. It is not below /tmp, which may be in memory."""
+    BUILD.mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=BUILD) as name:
+        rng = Random(1)
+        puts = {key: b"v" * rng.choice([10, 10, 10, 300, 3000, 9000]) for key in KEYS}
+        puts[KEYS[77]] = b"v" * 700_000
+        with closing(LmdbEngine(Path(name))) as engine:
+            engine.write(WriteBatch(Applied(), puts, format_version=3))
+        yield Path(name)
+
+
+@pytest.fixture
+def cold(state):
+    with closing(ColdState(state)) as cold:
+        assert len(cold.cached()) < 200, "the file system keeps the file in memory"
+        yield cold

@@ -4,72 +4,18 @@ import ctypes
 import errno
 import mmap
 import os
-import tempfile
 import threading
 from contextlib import closing
 from itertools import islice
-from pathlib import Path
 from random import Random
 
 import pytest
 
-from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.io import file_systems, page_cache
 from elastickv.storage.io.bulk import BulkReader, BulkThrottle
 from elastickv.storage.io.page_cache import CachedFile
 from elastickv.storage.pages.uncached import WHOLE_SCAN, ColdPages
-from elastickv.storage.state.lmdb_engine import LmdbEngine
-
-BUILD = Path(__file__).parents[2] / "build"
-KEYS = [b"%05d" % (2 * number) + b"k" * 150 for number in range(3000)]
-"""Long keys make a tree with three levels."""
-
-
-@pytest.fixture(scope="module")
-def state():
-    """The directory of a state. It is not below /tmp, which may be in memory."""
-    BUILD.mkdir(exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=BUILD) as name:
-        rng = Random(1)
-        puts = {key: b"v" * rng.choice([10, 10, 10, 300, 3000, 9000]) for key in KEYS}
-        puts[KEYS[77]] = b"v" * 700_000
-        with closing(LmdbEngine(Path(name))) as engine:
-            engine.write(WriteBatch(Applied(), puts, format_version=3))
-        yield Path(name)
-
-
-class ColdState:
-    def __init__(self, directory):
-        self.path = directory / "data.mdb"
-        with self.path.open("rb") as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        self.engine = LmdbEngine(directory)
-        self.pages = self.engine.cold_pages()
-        self.file = CachedFile(self.path)
-
-    def cached(self):
-        offsets = range(0, self.path.stat().st_size, mmap.PAGESIZE)
-        return {offset for offset in offsets if self.file.has(offset, mmap.PAGESIZE)}
-
-    def fetch(self, find):
-        for _ in range(16):
-            extents = find()
-            if not extents:
-                return
-            for extent in extents:
-                extent.file.load(extent.offset, extent.size)
-        raise AssertionError("the fetch does not end")
-
-    def close(self):
-        self.file.close()
-        self.engine.close()
-
-
-@pytest.fixture
-def cold(state):
-    with closing(ColdState(state)) as cold:
-        assert len(cold.cached()) < 200, "the file system keeps the file in memory"
-        yield cold
+from tests.kit.cold_state import KEYS, ColdState
 
 
 def test_a_walk_loads_nothing(cold):

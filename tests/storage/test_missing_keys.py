@@ -14,7 +14,7 @@ from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.key_kinds import SEED_KEY
 from elastickv.storage.pages.layout import BRANCH, LEAF, Page, kind_of
 from elastickv.storage.state.lmdb_engine import LmdbEngine
-from tests.storage.test_cold_pages import BUILD, ColdState
+from tests.kit.cold_state import BUILD, ColdState
 
 SEED = 12345
 PREFIXES = {"key": b"R\0\0\0\1", "field": b"E" + bytes(8), "member": b"E" + bytes(8) + b"m"}

@@ -15,15 +15,15 @@ from elastickv.storage.io.page_cache import CachedFile, Extent
 from elastickv.storage.io.page_loaders import PageLoaders
 from elastickv.storage.io.threads import SYSTEM_THREADS
 from tests.kit.clusters.machines import drop_from_cache
+from tests.kit.cold_state import KEYS
 from tests.kit.eventually import eventually
-from tests.storage.test_cold_pages import KEYS, cold, state  # noqa: F401 - fixtures
 
 
 def bytes_read():
     return int(re.search(r"rchar: (\d+)", Path("/proc/thread-self/io").read_text())[1])
 
 
-def test_a_cached_large_value_is_read_for_the_kernel_but_not_for_the_request_that_has_loaded_it(cold):  # noqa: F811
+def test_a_cached_large_value_is_read_for_the_kernel_but_not_for_the_request_that_has_loaded_it(cold):
     """Only such a read keeps the value cached. The value of KEYS[77] has 700,000 bytes."""
     cold.fetch(lambda: cold.pages.of_key(KEYS[77]))
     before = bytes_read()
@@ -35,7 +35,7 @@ def test_a_cached_large_value_is_read_for_the_kernel_but_not_for_the_request_tha
 
 
 @pytest.mark.parametrize("is_direct", [True, False])
-def test_bulk_reads_leave_the_cache_as_it_was_even_if_direct_reads_go_through_it(state, monkeypatch, is_direct):  # noqa: F811
+def test_bulk_reads_leave_the_cache_as_it_was_even_if_direct_reads_go_through_it(state, monkeypatch, is_direct):
     path = state / "data.mdb"
     content = path.read_bytes()
     drop_from_cache(path)

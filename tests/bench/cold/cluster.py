@@ -66,6 +66,9 @@ class ColdCluster:
                 self._machines[node] = own
             if not self.cluster.nodes[0].data_dir.exists():
                 install(self._state, self.cluster.nodes)
+                for node in self.cluster.nodes:  # a node would read a file that fits into its memory at once
+                    with (node.data_dir / "state/data.mdb").open("r+b") as file:
+                        os.posix_fallocate(file.fileno(), 0, MEMORY_BYTES)
             stack.enter_context(self.cluster)
             self.cluster.wait_until_ready()
             yield
