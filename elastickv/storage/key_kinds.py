@@ -11,6 +11,7 @@ SEED_KEY: Final = b"mhash-seed"
 
 _REDIS_KEY: Final = ord("R")
 _ELEMENT: Final = ord("E")
+_RAW_VALUE: Final = ord("r")
 _DYNAMODB: Final = ord("D")
 _ITEMS: Final = b"Dd"
 _REDIS_PREFIX_BYTES: Final = 5
@@ -19,13 +20,15 @@ _HASH_BYTES: Final = 8
 
 def family_of(key: bytes) -> bytes:
     """Return the prefix of the records that share their dictionaries: the keys of a Redis database, the elements of all
-    collections, a DynamoDB table, or another kind of record."""
+    collections, a DynamoDB table, or the present values of RawKV.
+
+    Other records get none. Histories and streams have many copies of one value, which would pass for a common piece."""
     first = key[0]
     if first == _REDIS_KEY:
         return key[:_REDIS_PREFIX_BYTES]
     if first == _DYNAMODB:
-        return key[:6] if key.startswith(_ITEMS) else key[:2]
-    return key[:1]
+        return key[:6] if key.startswith(_ITEMS) else b""
+    return key[:1] if first in (_ELEMENT, _RAW_VALUE) else b""
 
 
 def _has_hash_at(key: bytes, at: int, seed: int) -> bool:

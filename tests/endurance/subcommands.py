@@ -79,10 +79,11 @@ class Subcommands:
             case "defrag":
                 node = self._rng.choice(self._scene.cluster.nodes)
                 self._rewrites = self._scene.mixture.rewrites and not self._rewrites
-                if self._rewrites:
-                    await self._work("rewrites", "defrag", "--rewrite", "--only", node.id)
-                else:
-                    await self._work("defrags", "defrag", "--minPercent=0", "--only", node.id)
+                how = "--rewrite" if self._rewrites else "--minPercent=0"
+                if await self._work("defrags", "defrag", how, "--only", node.id):
+                    self._scene.done["rewrites"] += self._rewrites
+                elif not self._scene.done["defrags"]:  # the trial would have to wait for a whole round
+                    self._turns.insert(len(self._turns) // 2, "defrag")
 
     async def finalize(self) -> None:
         if not await self._work("upgrades", "finalize"):

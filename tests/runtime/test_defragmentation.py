@@ -268,7 +268,7 @@ async def test_a_rewrite_compresses_old_records_and_keeps_what_is_written_meanwh
 
     await made.start()
     for turn in range(4):
-        await write({b"k%04d" % number: document(number) for number in range(turn, 4000, 4)})
+        await write({b"r%04d" % number: document(number) for number in range(turn, 4000, 4)})
         await (await made.leader()).group.flushing.flush()
     node, steps, on_thread = await made.leader(), count(), _Defragmentation._on_thread
     object.__setattr__(node.group.replica.settings, "compresses", True)
@@ -276,7 +276,7 @@ async def test_a_rewrite_compresses_old_records_and_keeps_what_is_written_meanwh
     async def write_before_step(defragmentation, step):
         if (number := next(steps)) < 40 and number % 4 == 3:
             first = number * 7919 % 4000
-            await write({b"k%04d" % (3999 - first): b"new"}, (b"k%04d" % first, b"k%04d" % (first + 30)))
+            await write({b"r%04d" % (3999 - first): b"new"}, (b"r%04d" % first, b"r%04d" % (first + 30)))
             await node.group.flushing.flush()
         return await on_thread(defragmentation, step)
 
@@ -285,6 +285,24 @@ async def test_a_rewrite_compresses_old_records_and_keeps_what_is_written_meanwh
         done = await node.control.defragment(min_percent=100, rewrite=True)
         assert next(steps) > 60
         assert done.bytes_after < done.bytes_before / 3
-        assert dict(node.group.replica.engine.scan(b"k", b"l")) == model
+        assert dict(node.group.replica.engine.scan(b"r", b"s")) == model
     finally:
         await made.stop()
+
+
+async def test_a_rewrite_notices_that_records_have_vanished(tmp_path):
+    THRESHOLDS.commit_bytes = 20_000
+    async with cluster(tmp_path, size=1) as made:
+        await made.start()
+        node = await made.leader()
+        await node.store.execute(lambda view: [view.put(b"k%04d" % number, b"value") for number in range(2000)])
+        await node.group.flushing.flush()
+        file = node.group.replica.data_dir.state_dir / "data.mdb"
+        content = file.read_bytes()
+        lower = content.index(b"k1000value") // 4096 * 4096 + 12  # where the page's list of records ends
+        with file.open("r+b") as opened:
+            opened.seek(lower)
+            opened.write((int.from_bytes(content[lower : lower + 2], "little") - 2).to_bytes(2, "little"))
+        with pytest.raises(KvError, match="damaged"):
+            await node.control.defragment(rewrite=True)
+        await eventually(lambda: node.group.replica.damage)

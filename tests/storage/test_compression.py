@@ -39,7 +39,7 @@ def _few_samples():
     THRESHOLDS.sampled_bytes, THRESHOLDS.training_pause_bytes = 64 << 10, 128 << 10
 
 
-def documents(first, count, kind=0, prefix=b"k"):
+def documents(first, count, kind=0, prefix=b"r"):
     return {b"%b%06d" % (prefix, number): document(number, kind) for number in range(first, first + count)}
 
 
@@ -75,11 +75,11 @@ def test_all_readers_agree_with_a_model_and_the_catalog_with_the_file(engine, se
     for step in range(40):
         puts, ranges = {}, []
         if rng.random() < 0.3:
-            prefix = rng.choice([b"k", b"l"])
+            prefix = rng.choice([b"r", b"E"])
             ranges = [(b"%b%06d" % (prefix, low := rng.randrange(600)), b"%b%06d" % (prefix, low + 300))]
             model = {key: value for key, value in model.items() if not ranges[0][0] <= key < ranges[0][1]}
         else:
-            puts = documents(rng.randrange(500), 150, step // 10, rng.choice([b"k", b"l"]))
+            puts = documents(rng.randrange(500), 150, step // 10, rng.choice([b"r", b"E"]))
             for key in rng.sample(sorted(puts), 30):
                 puts[key] = rng.choice([None, b"", b"short", rng.randbytes(3000), bytes(70_000)])
             model = {key: value for key, value in (model | puts).items() if value is not None}
@@ -106,7 +106,7 @@ def test_all_readers_agree_with_a_model_and_the_catalog_with_the_file(engine, se
 
 def test_a_record_is_a_frame_that_zstd_reads_with_the_stored_dictionary(engine):
     write(engine, documents(0, 1000))
-    (entry,), record = catalog(engine).entries, raw(engine)[b"k000999"]
+    (entry,), record = catalog(engine).entries, raw(engine)[b"r000999"]
     copies = raw(engine, b"mark")
     assert copies[b"0" + entry.digest] == copies[b"z" + entry.digest]
     zstd = zstandard.ZstdDecompressor(zstandard.ZstdCompressionDict(copies[b"0" + entry.digest]))
@@ -147,7 +147,7 @@ def test_random_values_take_no_more_space_and_few_are_even_tried(engine, monkeyp
     tried, compress, rng = [], Learning.compress, Random(1)
     THRESHOLDS.training_pause_bytes = 64 << 20
     monkeypatch.setattr(Learning, "compress", lambda *arguments: tried.append(1) or compress(*arguments))
-    puts = {b"k%06d" % number: rng.randbytes(500) for number in range(20_000)}
+    puts = {b"r%06d" % number: rng.randbytes(500) for number in range(20_000)}
     write(engine, puts)
     assert {key: record[:-4] for key, record in raw(engine).items()} == puts
     assert list(raw(engine, b"mark")) == [b"applied"]
@@ -156,12 +156,33 @@ def test_random_values_take_no_more_space_and_few_are_even_tried(engine, monkeyp
     assert sum(is_compressed(*pair) for pair in raw(engine).items()) > 900
 
 
+def test_small_random_values_do_not_hide_large_texts(engine):
+    rng, text = Random(1), b"all work and no play " * 1000
+    puts = {b"r%06d" % number: rng.randbytes(128) if number % 200 else text for number in range(20_000)}
+    write(engine, puts)
+    assert sum(is_compressed(*pair) for pair in raw(engine).items()) == 100
+
+
+def test_many_tables_that_are_written_evenly_get_dictionaries(engine):
+    THRESHOLDS.sampled_bytes, THRESHOLDS.training_pause_bytes = 16 << 10, 64 << 10
+    for number in range(80):
+        write(engine, {b"Dd\0\0\0%c%d" % (table, number): document(number, table) for table in range(20)})
+    assert len({entry.family for entry in catalog(engine).entries}) >= 16
+
+
+@pytest.mark.parametrize("prefix", [b"Ds", b"h", b"t", b"m"])
+def test_histories_and_streams_are_compressed_without_a_dictionary(engine, prefix):
+    write(engine, {key: value * 2 for key, value in documents(0, 1000, prefix=prefix).items()})
+    assert engine.saved_bytes > 400_000
+    assert catalog(engine).entries == ()
+
+
 def test_a_new_kind_of_data_gets_a_new_dictionary(engine):
     digests = []
     for number in range(2):
         write(engine, documents(2000 * number, 2000, number % 2))
         digests.append({entry.digest for entry in catalog(engine).entries})
-        key = b"k%06d" % (2000 * number + 1999)
+        key = b"r%06d" % (2000 * number + 1999)
         assert len(raw(engine)[key]) < len(engine.get(key)) / 3
     assert digests[0] < digests[1]
 
@@ -184,15 +205,15 @@ def test_no_dictionary_is_added_beyond_the_limit(engine):
     for kind in range(4):
         write(engine, documents(1000 * kind, 1000, kind))
     assert len(catalog(engine).entries) == 2
-    assert engine.get(b"k003999") == document(3999, 3)
+    assert engine.get(b"r003999") == document(3999, 3)
 
 
 def test_a_dictionary_has_nothing_that_belongs_to_few_records(engine):
     rng = Random(2)
     secrets = [rng.randbytes(8).hex().encode() for _ in range(300)]
     for _ in range(5):  # writing a record again does not make its content common
-        write(engine, {b"k%d" % number: document(number) + secrets[number // 3] * 3 for number in range(100)})
-    write(engine, {b"k%d" % number: document(number) + secrets[number // 3] * 3 for number in range(900)})
+        write(engine, {b"r%d" % number: document(number) + secrets[number // 3] * 3 for number in range(100)})
+    write(engine, {b"r%d" % number: document(number) + secrets[number // 3] * 3 for number in range(900)})
     contents = b"".join(raw(engine, b"mark").values())
     assert document(0)[:12] in contents
     assert [secret for secret in secrets if secret[:8] in contents or secret[8:] in contents] == []
@@ -222,7 +243,7 @@ def test_appended_records_are_compressed_and_counted(engine, overlap):
 def test_a_snapshot_with_many_dictionaries_passes_its_check(engine, tmp_path):
     THRESHOLDS.sampled_bytes = 8 << 10
     for prefix in b"abcdefghijkl":
-        write(engine, documents(0, 100, prefix, bytes([prefix])))
+        write(engine, documents(0, 100, prefix, b"R\0\0\0%c" % prefix))
     assert len(catalog(engine).entries) >= 12
     with closing(engine.copy()) as copy:
         write_copy(copy, tmp_path / "data.mdb", STOP)
@@ -252,7 +273,7 @@ def test_a_damaged_dictionary_is_found_and_costs_no_record(engine, copy):
 def test_no_page_but_that_of_the_mark_costs_more_records_than_it_holds(engine, tmp_path):
     THRESHOLDS.sampled_bytes = 16 << 10
     for prefix in b"abcdef":
-        write(engine, documents(0, 60, prefix, bytes([prefix])))
+        write(engine, documents(0, 60, prefix, b"R\0\0\0%c" % prefix))
     with closing(engine.copy()) as copy:
         write_copy(copy, tmp_path / "whole", STOP)
     with lmdb.open(str(tmp_path / "whole"), subdir=False, readonly=True, max_dbs=2) as file, file.begin() as reader:

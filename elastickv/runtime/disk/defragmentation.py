@@ -172,6 +172,7 @@ class _Defragmentation:
     async def _rewrite(self) -> None:
         """Each step reads the newest state, so the file need not grow. The log later corrects the earlier steps."""
         engine, throttle, start = self._replica.engine, BulkThrottle(self._stop), b""
+        await self._check_state()
         await self._on_thread(lambda: self._open_draft(0))
         await self._write(WriteBatch(Applied()))
         draft = self._draft
@@ -188,6 +189,19 @@ class _Defragmentation:
             draft.refresh()
             self._work.advance(sum(map(len, chain.from_iterable(pairs))))
             start = pairs[-1][0] + b"\0"
+
+    async def _check_state(self) -> None:
+        """Only their number shows that records have vanished, and a rewritten file would have a new number."""
+        engine = self._replica.engine
+        copy = engine.copy()
+        try:
+            if copy.is_in_file_order:
+                await self._on_thread(lambda: copy.check(self._stop, self._work, self._directory))
+            else:
+                with closing(engine.fixed_state()) as state:
+                    await self._on_thread(lambda: state.check(self._stop, self._work))
+        finally:
+            await on_thread(self._stop, copy.close)
 
     def _open_draft(self, size_bytes: int) -> None:
         # A small map, which grows as needed, leaves the address space to the state.

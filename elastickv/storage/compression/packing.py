@@ -22,9 +22,10 @@ from elastickv.thresholds import THRESHOLDS
 
 _MAX_VALUE_BYTES: Final = 1 << 20
 """A larger value is not compressed, because reading it would hold up the event loop for several milliseconds."""
+_SIZE_CLASSES: Final = 22
 _LEAST_GAIN: Final = 10
 """Compression must save a tenth."""
-_FAILURES_PER_SKIP: Final = 8
+_FAILURES_PER_SKIP: Final = 32
 _MAX_SKIPS: Final = 64
 _COMPARED_DICTIONARIES: Final = 8
 _MAX_FAMILIES: Final = 1024
@@ -37,9 +38,10 @@ class _Family:
         self.pause_bytes = THRESHOLDS.sampled_bytes
         """This grows with each training."""
         self.bytes_until_samples = 0
-        self.failures = 0
-        """How many values in a row have not shrunk. The more they are, the more values are not even tried."""
-        self.skips = 0
+        self.failures = [0] * _SIZE_CLASSES
+        """How many values in a row have not shrunk. The more they are, the more values are not even tried. Each power
+        of two has its own count, so that small random values do not hide large texts."""
+        self.skips = [0] * _SIZE_CLASSES
 
 
 class Learning:
@@ -69,10 +71,11 @@ class Learning:
         if samples is None:
             if len(self._samples) >= _AT_ONCE:
                 oldest = next(iter(self._samples))
-                if self._written_bytes - self._samples[oldest].began_at < THRESHOLDS.training_pause_bytes:
+                if not self._samples[oldest].is_stuck(self._written_bytes):
                     return None
                 del self._samples[oldest]
             samples = self._samples[name] = Samples(self._written_bytes)
+        samples.added_at = self._written_bytes
         if not samples.add(key, value):
             return None
         family.bytes_until_samples = family.pause_bytes = min(4 * family.pause_bytes, THRESHOLDS.training_pause_bytes)
@@ -118,38 +121,40 @@ class Packing:
         """Return nothing if the value stays as it is."""
         name = family_of(key)
         family = learning.family(name)
-        if (samples := learning.sample(name, family, key, value)) is not None:
-            self._choose_dictionary(name, samples)
-            family.failures = family.skips = 0
-        if family.skips:
-            family.skips -= 1
+        samples = learning.sample(name, family, key, value) if name else None
+        if samples is not None and self._changes_dictionary(name, samples):
+            family.failures, family.skips = [0] * _SIZE_CLASSES, [0] * _SIZE_CLASSES
+        size_class = len(value).bit_length()
+        if family.skips[size_class]:
+            family.skips[size_class] -= 1
             return b""
         dictionary = self._current.get(name, NO_DICTIONARY)
         packed = frames.join(learning.compress(dictionary, value), dictionary, len(value))
         saved_bytes = len(value) - len(packed)
         if saved_bytes * _LEAST_GAIN < len(value):
-            family.failures += 1
-            family.skips = min(family.failures // _FAILURES_PER_SKIP, _MAX_SKIPS)
+            family.failures[size_class] += 1
+            family.skips[size_class] = min(family.failures[size_class] // _FAILURES_PER_SKIP, _MAX_SKIPS)
             return b""
         reached("a record is compressed")
-        family.failures = 0
+        family.failures[size_class] = 0
         self.saved_bytes += saved_bytes
         if dictionary is not NO_DICTIONARY:
             self._records[dictionary.number] += 1
         return packed
 
-    def _choose_dictionary(self, name: bytes, samples: Samples) -> None:
+    def _changes_dictionary(self, name: bytes, samples: Samples) -> bool:
         newest_first = [self._dictionaries[number] for number, of in self._families.items() if of == name][::-1]
         may_train = len(self._families) < THRESHOLDS.dictionaries
         best = samples.best_dictionary(newest_first[:_COMPARED_DICTIONARIES] or [NO_DICTIONARY], may_train)
         number = best.number
         is_taken = number in self._dictionaries and best not in newest_first
-        if number == NO_DICTIONARY.number or is_taken:
-            return
+        if number == NO_DICTIONARY.number or is_taken or best is self._current.get(name):
+            return False
         self._dictionaries[number] = self._current[name] = best
         self._records.setdefault(number, 0)
         self._families.pop(number, None)
         self._families[number] = name
+        return True
 
     def release(self, key: bytes, record: bytes) -> None:
         """This record is about to be overwritten or deleted."""

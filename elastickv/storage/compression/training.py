@@ -24,6 +24,7 @@ _PIECE_BYTES: Final = 8
 _SAMPLES_PER_DICTIONARY: Final = 16
 """A dictionary is 1/16 as large as its samples."""
 _LEAST_SAMPLES: Final = 8
+_LEAST_SHARE: Final = 1024
 _LEAST_DICTIONARY_BYTES: Final = 512
 _MAX_SAMPLE_BYTES: Final = 4096
 _TEST_SHARE: Final = 5
@@ -36,17 +37,23 @@ _END_OF_TABLES: Final = pack("<III", 1, 4, 8)
 
 class Samples:
     def __init__(self, began_at: int) -> None:
-        self.began_at = began_at
-        """How many bytes all families had written."""
+        self.began_at = self.added_at = began_at
+        """How many bytes all families had written at the first sample, and at the last."""
         self._by_key: dict[bytes, bytes] = {}
-        self._size_bytes = 0
+        self.size_bytes = 0
+
+    def is_stuck(self, written_bytes: int) -> bool:
+        """Whether the family is no longer written, or so seldom that others should not wait for it."""
+        patience_bytes = THRESHOLDS.training_pause_bytes
+        is_rare = written_bytes - self.began_at >= max(patience_bytes, _LEAST_SHARE * self.size_bytes)
+        return is_rare or written_bytes - self.added_at >= patience_bytes
 
     def add(self, key: bytes, value: bytes) -> bool:
         """Return whether there are enough samples. A key counts once, however often it is written."""
         sample = value[:_MAX_SAMPLE_BYTES]
-        self._size_bytes += len(sample) - len(self._by_key.get(key, b""))
+        self.size_bytes += len(sample) - len(self._by_key.get(key, b""))
         self._by_key[key] = sample
-        return self._size_bytes >= THRESHOLDS.sampled_bytes and len(self._by_key) >= _LEAST_SAMPLES
+        return self.size_bytes >= THRESHOLDS.sampled_bytes and len(self._by_key) >= _LEAST_SAMPLES
 
     def best_dictionary(self, old: Sequence[Dictionary], may_train: bool) -> Dictionary:
         """Return one of the `old` dictionaries, of which earlier ones win a tie, or a clearly better new one."""
