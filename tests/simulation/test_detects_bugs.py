@@ -480,7 +480,7 @@ def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(quorum, "joint_vote", lambda incoming, outgoing, votes: quorum.majority_vote(incoming, votes))
 
 
-@inject(0, "member", "snapshot", reads=0.3, snapshot_entries=1, log_retain=0, flush_seconds=0.3)
+@inject(1, "member", "snapshot", reads=0.3, snapshot_entries=1, log_retain=0, flush_seconds=0.3)
 def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
     original = follower._restore
 
