@@ -77,6 +77,11 @@ def test_seeds_with_faults_reach_the_paths_of_cold_records():
     assert marks_not_reached(MARKS_WITH_FAULTS, seeds, "server", "QUICK_WITH_FAULTS") == set()
 
 
+def test_the_keys_of_a_queue_are_guessed():
+    marks = {mark for seed in (48, 98, 148) for mark in passed(seed).marks}
+    assert "the keys of the next jobs of a queue are fetched" in marks
+
+
 def test_a_new_leader_continues_to_fill_tables():
     seeds = range(LOADS.index(DynamoItems), 1000, len(LOADS))
     assert any(passed(seed).counts.get("fillings that another leader has continued") for seed in seeds)

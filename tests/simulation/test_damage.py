@@ -17,4 +17,9 @@ def test_the_seeds_pass_and_repair_states():
         "a damaged state is repaired",
         "a comparison has several ranges",
         "a range of a comparison is repeated",
+        "a dictionary is trained",
+        "a dictionary leaves the file with its last record",
+        "a defragmentation rewrites records",
+        "the keys in a leaf prove that a key is missing",
+        "a file that fits into the memory is read at once",
     }

@@ -10,7 +10,10 @@ from dataclasses import replace
 from random import Random
 
 from elastickv.storage.checksums import with_checksum
-from elastickv.storage.state.lmdb_engine import DATA
+from elastickv.storage.compression.catalog import is_key_of_copy
+from elastickv.storage.state.lmdb_engine import DATA, MARK
+from tests.kit.sim import changing_values
+from tests.kit.sim.changing_values import ChangingValues
 from tests.kit.sim.cluster import RECOVERY_SECONDS
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.cluster import ServerCluster
@@ -27,6 +30,15 @@ class DamageCluster(ServerCluster):
         self._older = []
         self.tight_disks = False
         self._damage_at = self._damage_rng.randint(4, 16)
+        self._changing = ChangingValues(self) if seed % 4 == 3 else None
+        if self._changing:
+            self.thresholds |= changing_values.THRESHOLDS
+
+    async def _work(self) -> None:
+        changing = self._changing and self.spawn(self._changing.work())
+        await super()._work()
+        if changing:
+            await changing
 
     async def next_request(self, counted: bool = True) -> bool:
         if self._exchanges_left <= self._damage_at:
@@ -54,6 +66,8 @@ class DamageCluster(ServerCluster):
                 return
             with environment.begin(DATA) as transaction:
                 records = list(transaction.cursor())
+                beside_mark = transaction.cursor(environment.handle(MARK))
+                records += [(key, stored) for key, stored in beside_mark if is_key_of_copy(key)]
             content, share = file.readall(), rng.choice([0.05, 0.3, 1.0])
             for key, stored in [one for one in records if rng.random() < share]:
                 record = key + stored if key + stored in content else stored  # a large value has pages of its own
@@ -79,3 +93,5 @@ class DamageCluster(ServerCluster):
             return all(node.process.comparisons.results.agreed_ms > before for node in self.nodes.values())
 
         self._wait(agreed, self.world.now + RECOVERY_SECONDS, "the nodes do not agree on their data")
+        if self._changing:
+            self._changing.check()

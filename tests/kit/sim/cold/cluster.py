@@ -8,7 +8,7 @@ from random import Random
 
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows import catalog
-from tests.kit.sim.cold.loads import REDIS_LOADS, LargeRemoval
+from tests.kit.sim.cold.loads import REDIS_LOADS, LargeRemoval, Queue
 from tests.kit.sim.cold.other_apis import OTHER_LOADS
 from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.node import SimNode
@@ -63,7 +63,7 @@ class ColdCluster(ShortRun):
         self.entry_bytes = self.network.largest_entry_bytes = 1 << 20
         self.streams.splitting = 0.0
         self.connects_redis_servers = self.tight_disks = False
-        self.load = (LargeRemoval if seed % 50 == 49 else LOADS[seed % len(LOADS)])(self, rng)
+        self.load = {48: Queue, 49: LargeRemoval}.get(seed % 50, LOADS[seed % len(LOADS)])(self, rng)
         self._is_loaded = False
         self._terms = 0
 

@@ -136,6 +136,22 @@ class Scripts(Load):
             )
 
 
+class Queue(Load):
+    """Scripts pop IDs, and compute the keys of their jobs."""
+
+    JOBS = 80
+    POP = """local id = redis.call('LPOP', KEYS[1])
+        return {redis.call('GET', 'job:' .. id), redis.call('DEL', id .. ':lock')}"""
+
+    async def write(self):
+        jobs = [word for number in range(self.JOBS) for word in (f"job:{number}", value(number))]
+        await self.ask(["MSET", *jobs], ["RPUSH", "queue", *range(self.JOBS)])
+
+    async def run(self):
+        for number in range(self.JOBS):
+            await self.expect_reply([value(number), 0], ["EVAL", self.POP, 1, "queue"])
+
+
 class Scans(Load):
     async def run(self):
         if self.rng.random() < 0.5:

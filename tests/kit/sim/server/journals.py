@@ -177,6 +177,8 @@ class GrpcJournals(Journals):
         explained = getattr(error, "fault", None) in (Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN)
         if self._cluster.aimed_faults.lacks_memory and isinstance(error, KvError):
             explained |= error.fault is Fault.OVERLOAD or "response would be too large" in error.message
+        if (disk := self._cluster.slow_disk) and disk.kept_seconds < disk.latency_seconds:
+            explained |= "the disk did not deliver" in str(error)  # a page is gone before the next one has come
         if self._cluster.operations_fail and isinstance(error, InjectedMemoryError):
             raise KvError(Fault.INTERNAL)  # the status of the call
         if self._cluster.operations_fail and isinstance(error, KvError):
