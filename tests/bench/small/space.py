@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -23,6 +24,7 @@ FLUSHES = 16
 CHURN_ROUNDS = 4
 """Each round replaces half of the records."""
 _TABLE = "packages"
+_ERASING = re.compile(r"^elastickv_storage_deleted_ranges\S* [1-9]", re.MULTILINE)
 
 
 def _in_flushes(commands: Sequence[Command], send: Callable[[Sequence[Command]], object]) -> None:
@@ -69,7 +71,7 @@ def _used_bytes(cluster: LocalCluster, commands: Sequence[Command]) -> int:
     with cluster:
         cluster.wait_until_ready()
         _in_flushes(commands, lambda part: _write(node, part))
-        cluster.wait_until(lambda: not node.metric("elastickv_storage_deleted_ranges"), "the end of the deletions")
+        cluster.wait_until(lambda: not _ERASING.search(node.http("/metrics")[1]), "the end of the deletions")
         cluster.stop()
     with closing(LmdbEngine(node.data_dir / "state")) as engine:
         return engine.used_bytes()
