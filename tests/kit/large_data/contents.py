@@ -149,16 +149,21 @@ def _commands(counts: Counts) -> Iterator[list[bytes | str]]:
         yield ["ZADD", f"zset:{number}", *(word for rank, one in enumerate(elements) for word in (str(rank), one))]
         for position, element in enumerate(elements, 1):
             yield ["XADD", f"stream:{number}", f"{position}-0", "element", element]
-    long_value = noise("long", LONG_BYTES)
     for position in range(1, counts.long_entries + 1):
         for number in range(2):
-            yield ["XADD", f"long-stream:{number}", f"{position}-0", "v", long_value]
+            yield [
+                "XADD",
+                f"long-stream:{number}",
+                f"{position}-0",
+                "v",
+                noise(f"long:{number}:{position}", LONG_BYTES),
+            ]
     for first in range(0, counts.scored_members, 5000):
         scores = range(first, min(first + 5000, counts.scored_members))
         yield ["ZADD", "long-zset", *(word for score in scores for word in (b"%d" % score, b"member:%d" % score))]
     yield ["SELECT", "1"]
     for number in range(counts.other_keys):
-        yield ["SET", f"other:{number}", long_value]
+        yield ["SET", f"other:{number}", noise(f"other:{number}", LONG_BYTES)]
 
 
 def _write_redis(node: Node, counts: Counts) -> None:
