@@ -13,6 +13,7 @@ import pytest
 from tests.kit.clients.every_type import clients
 from tests.kit.clusters.damage import flush
 from tests.kit.forks import Running, elastickv
+from tests.kit.noise import incompressible
 from tests.kit.small_disk import mounted
 
 SHORT_LOG = ["--raftLogRetain=1", "--raftSnapshotEntries=100", "--storageFlushInterval=10ms"]
@@ -158,7 +159,7 @@ def test_a_stalled_backup_does_not_fill_the_disk(make_cluster, mebibytes, has_ro
 
         def overwrite(rounds):
             for number in range(rounds * 200):
-                client.set(number % 200, b"%d" % (number // 200 % 10) * 100_000)
+                client.set(number % 200, incompressible(100_000, number // 200 % 10))
                 if number % 40 == 0:  # while one flush is slow, the log alone could fill the reserve
                     flush(node)
 

@@ -1,12 +1,14 @@
 """The stream of a deleted table on a real node: the metric, `status --json` and `doctor` show its space."""
 
 import json
+from base64 import b64encode
 
 import pytest
 
 from elastickv import cli
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients import dynamo_client
+from tests.kit.noise import incompressible
 
 
 def test_stream_records_are_visible(make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]) -> None:
@@ -21,7 +23,8 @@ def test_stream_records_are_visible(make_cluster: ClusterFactory, capsys: pytest
         StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
     )
     for number in range(20):
-        dynamo.put_item(TableName="orders", Item={"pk": {"S": "key"}, "value": {"S": f"{number:02}" * 100_000}})
+        text = b64encode(incompressible(200_000, number)).decode()  # compression brings it back to 200 KB
+        dynamo.put_item(TableName="orders", Item={"pk": {"S": "key"}, "value": {"S": text}})
     dynamo.delete_table(TableName="orders")
     node.stop()  # a node measures when it starts, and then only every ten seconds
     node.start()
