@@ -98,7 +98,7 @@ async def test_data_that_occupies_less_than_its_size_does_not_reduce_the_free_sp
     """Holes look like compression: the file has fewer blocks than pages."""
     disk = disks.enter_context(mounted(single.root / "n1", 32))
     await single.start()
-    node = await write(single, 8, incompressible(MIB // 2, seed=1))
+    node = await write(single, 4, bytes(MIB + 1))  # the engine does not compress such large values
     dig = [program("fallocate"), "--dig-holes", str(disk.path / "state" / "data.mdb")]
     await asyncio.to_thread(subprocess.run, dig, check=True)
     assert node.group.replica.engine.size_bytes() < 2 * MIB
