@@ -365,6 +365,8 @@ def _trim(packages: Path) -> None:
     for path in [*packages.rglob("tests"), *packages.rglob("__pycache__"), *packages.glob("*.dist-info/sboms")]:
         if path.is_dir():
             shutil.rmtree(path)
+    for path in packages.glob("zstandard/*cffi*"):  # CPython uses the other backend
+        path.unlink()
     # botocore describes all services of AWS. An archive needs S3, and those that give it access keys.
     for path in packages.glob("botocore/data/*"):
         if path.is_dir() and path.name not in ("s3", "signin", "sso", "sso-oidc", "sts"):

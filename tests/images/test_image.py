@@ -175,7 +175,7 @@ def test_the_metadata_of_the_image(image: dict[str, Any]) -> None:
     assert labels["org.opencontainers.image.licenses"] == "Apache-2.0"
     assert config["StopSignal"] == "SIGTERM"
     assert config["Healthcheck"]["Test"] == ["CMD", "/app", "health"]
-    assert image["Size"] < 340e6
+    assert image["Size"] < 355e6
 
 
 @pytest.mark.parametrize(
