@@ -16,7 +16,7 @@ from elastickv.runtime.copies.sorted_records import SortedRecords
 from elastickv.storage import key_kinds
 from elastickv.storage.backup_file import encode_pairs
 from elastickv.storage.checksums import checked, is_compressed
-from elastickv.storage.codec import DamagedState
+from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.compression import frames
 from elastickv.storage.compression.packing import Learning
 from elastickv.storage.compression.training import Samples
@@ -278,7 +278,7 @@ def test_no_page_but_that_of_the_mark_costs_more_records_than_it_holds(engine, t
         write_copy(copy, tmp_path / "whole", STOP)
     with lmdb.open(str(tmp_path / "whole"), subdir=False, readonly=True, max_dbs=2) as file, file.begin() as reader:
         assert reader.stat(file.open_db(b"mark", reader))["leaf_pages"] > 2
-    losses = []
+    losses, refusals = [], set()
     for page in range(2, (tmp_path / "whole").stat().st_size // 4096):
         with open(shutil.copy(tmp_path / "whole", tmp_path / "data.mdb"), "r+b") as file:
             file.seek(4096 * page)
@@ -286,9 +286,10 @@ def test_no_page_but_that_of_the_mark_costs_more_records_than_it_holds(engine, t
         try:
             with closing(Rescue(tmp_path)) as rescue:
                 losses.append(360 - len(list(filter(None, rescue.records()))))
-        except Exception as error:
-            assert "header of the state" in str(error)  # noqa: PT017
+        except Corruption as error:
+            refusals.add(str(error))
             losses.append(360)
+    assert refusals == {"the header of the state cannot be read"}
     # The list of databases, the two roots, and the leaf of the mark.
     assert sorted(losses)[-5:][0] < 40
 

@@ -191,7 +191,7 @@ class _Defragmentation:
             start = pairs[-1][0] + b"\0"
 
     async def _check_state(self) -> None:
-        """Only their number shows that records have vanished, and a rewritten file would have a new number."""
+        """Only the stored count of records shows that some have vanished, and a rewritten file has a new count."""
         engine = self._replica.engine
         copy = engine.copy()
         try:

@@ -75,7 +75,7 @@ def length_of(packed: bytes) -> int:
 
 
 class Dictionaries:
-    """Those of one transaction."""
+    """The dictionaries that the records of one transaction need."""
 
     def __init__(self, dictionaries: Iterable[Dictionary] = ()) -> None:
         self.by_number = {dictionary.number: dictionary for dictionary in (NO_DICTIONARY, *dictionaries)}

@@ -83,7 +83,7 @@ class ColdPages:
         """True for the keys that are proven to be missing. False for those that were in the transaction before."""
         self._hash_seed = hash_seed
         self._paths: dict[bytes, _Path] = {}
-        """Those of the keys that wait for a page."""
+        """The paths of the keys that wait for a page."""
         tree = Database.of(database) if len(database) == DATABASE_BYTES else Database()
         self._file = file
         self._deleted = deleted

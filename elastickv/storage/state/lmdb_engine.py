@@ -90,7 +90,7 @@ class LmdbEngine:
         self._learning = Learning() if compresses else None
         self._known_dictionaries = NO_DICTIONARIES
         self._format_version = 1
-        """That of the last `write`."""
+        """The format version of the last `write`, which `append` uses too."""
         self.largest_written_bytes = 0
         """The size of the largest record of the last commit, as it is stored."""
         try:
@@ -326,8 +326,6 @@ class LmdbEngine:
             transaction = self._environment.begin(DATA)
             try:
                 yield transaction
-            except NewerFormat:
-                raise
             except (lmdb.Error, Corruption) as error:
                 raise self._environment.translated(error, "a read") from error
             finally:
