@@ -71,7 +71,7 @@ def test_defragmentation_of_the_chosen_node(controller):
         output = controller.run(controller.hosts_of(cluster), "playbooks/defrag.yml", "-e", json.dumps(PROCESSES))
         assert "the state of n1 has shrunk from " in output
         assert (node.data_dir / "state" / "data.mdb").stat().st_size < 1 << 20
-        variables = json.dumps(PROCESSES | {"elastickv_defrag_rewrite": "true"})
+        variables = json.dumps(PROCESSES | {"elastickv_node_defrag_rewrite": "true"})
         output = controller.run(controller.hosts_of(cluster), "playbooks/defrag.yml", "-e", variables)
         assert "the state of n1 was rewritten from " in output
 

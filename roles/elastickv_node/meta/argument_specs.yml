@@ -26,7 +26,7 @@ argument_specs:
     short_description: Return the space of deleted data to the file systems
     description: Runs C(elastickv defrag) for the nodes of the play, while clients use the cluster.
     options:
-      elastickv_defrag_rewrite:
+      elastickv_node_defrag_rewrite:
         type: bool
         default: false
         description: Write all records anew, compressed and in full pages. This takes longer, and skips no node.

@@ -17,7 +17,7 @@
     program: "{{ _elastickv_asked.program }}"
     nodes: "{{ _elastickv_addresses }}"
     only: "{{ _elastickv_chosen | map(attribute='id') | list }}"
-    rewrite: "{{ elastickv_defrag_rewrite | bool }}"
+    rewrite: "{{ elastickv_node_defrag_rewrite | bool }}"
   delegate_to: "{{ _elastickv_asked.host }}"
   register: __elastickv_node_defragmented
   run_once: true
