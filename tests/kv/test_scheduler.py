@@ -99,6 +99,36 @@ async def test_a_step_gets_its_turn_although_an_earlier_step_has_just_been_cance
     assert not jobs.writes_wait
 
 
+async def test_steps_that_use_up_all_room_of_a_slow_disk_do_not_starve_the_writers(store, jobs, scheduler):
+    def set_overloaded(is_overloaded):
+        store.view.overloaded = is_overloaded
+        for hook in store.hooks.on_overload:
+            hook()
+
+    def take_the_room(who):
+        log.append(who)
+        set_overloaded(True)
+
+    async def step():
+        await scheduler.execute(lambda _: take_the_room("step"))
+        return 0
+
+    def write_if_allowed():
+        if not jobs.writes_wait:
+            take_the_room("write")
+
+    log = []
+    THRESHOLDS.slice_ns = 10**10
+    started(scheduler, step)
+    await eventually(lambda: log)
+    scheduler.on_writes_wait = lambda: asyncio.get_running_loop().call_soon(write_if_allowed)
+    for _ in range(6):
+        await turns()
+        set_overloaded(False)
+    await turns()
+    assert log == ["step", *["step", "write"] * 3]
+
+
 async def test_a_client_gets_the_next_turn_although_an_earlier_client_has_just_been_cancelled(store):
     scheduled = []
     store.turns.schedule = scheduled.append

@@ -22,6 +22,7 @@ from tests.kit.sim.runner import build, first_violation
 
 MARKS = {
     "background work waits for its turn",
+    "writers go before background work after an overload",
     "writes wait for background work",
     "writers run up a debt with background work",
     "an index must give memory back",

@@ -5,6 +5,8 @@ Each kind of work, such as expiry or sealing, is a *chore* (`kv.background.chore
 
 - **Turns.** A step cannot run while a job writes (`kv.long_requests.jobs`). It then runs right after that job, before
   the writes that have waited for the same job. So a chore gets a step between any two long transactions.
+- **Overload.** While the log or the disks hold up all writes, one step can use up the room that they have just made.
+  So steps and writers go first in turns.
 - **Backpressure.** Writers wait while a chore reports that it is behind. Reads never wait.
 - **Debt.** A chore whose backlog may jump, as when a million keys expire in the same second, must not stop all writers.
   Once it has been busy for a while, writers may add one record of that backlog for every two that it removes.
@@ -88,6 +90,38 @@ class _Gate:
         self._on_change()
 
 
+class _WritersFirst:
+    """Gives the writers a head start of one slice at every other end of an overload."""
+
+    def __init__(self, on_end: Callable[[], None]) -> None:
+        self.is_next = False
+        self._on_end = on_end
+        self._was_overloaded = False
+        self._timer: asyncio.TimerHandle | None = None
+
+    @property
+    def is_given(self) -> bool:
+        return self._timer is not None
+
+    def note_load(self, is_overloaded: bool) -> None:
+        if self._was_overloaded and not is_overloaded:
+            self.cancel()
+            if self.is_next:
+                reached("writers go before background work after an overload")
+                self._timer = asyncio.get_running_loop().call_later(THRESHOLDS.slice_ns / 1e9, self._end)
+            self.is_next = not self.is_next
+        self._was_overloaded = is_overloaded
+
+    def cancel(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = None
+
+    def _end(self) -> None:
+        self._timer = None
+        self._on_end()
+
+
 class Scheduler:
     """The chores of one API. `Jobs.writes_wait` tells the API when its writers must wait."""
 
@@ -107,10 +141,11 @@ class Scheduler:
         self._backlogs = LastKnown(store.view, lambda: jobs.stopwatch_ns() / 1e9, lambda: jobs.writer is not None)
         self._gate = _Gate(self._update_writes_wait)
         self._precedence = ReadPriority(self._load_changed)
+        self._writers_first = _WritersFirst(self._load_changed)
         self.slice_divisor = 1
         """Pipelines and the steps that write segments get this fraction of `THRESHOLDS.slice_ns`."""
         self._slices_timer: asyncio.TimerHandle | None = None
-        jobs.on_writer_ended = self._give_turns
+        jobs.on_writer_ended = self._writer_ended
         store.hooks.on_overload.append(self._load_changed)
         store.hooks.has_long_write.append(lambda: jobs.writer is not None and not jobs.writer.is_asleep)
         store.view.room.on_shorter.append(self._hurry)
@@ -128,6 +163,7 @@ class Scheduler:
     async def stop(self) -> None:
         tasks, self._tasks = self._tasks, []
         self._restore_slices()
+        self._writers_first.cancel()
         await cancel(*tasks)
         for chore in self.chores:
             chore.cancel_timer()
@@ -186,7 +222,13 @@ class Scheduler:
             self._update_writes_wait()
 
     def _is_free(self) -> bool:
-        return self._jobs.writer is None and not self._store.view.overloaded and not self._precedence.is_given
+        others_go_first = self._precedence.is_given or self._writers_first.is_given
+        return self._jobs.writer is None and not self._store.view.overloaded and not others_go_first
+
+    def _writer_ended(self) -> None:
+        self._writers_first.cancel()
+        self._writers_first.is_next = False
+        self._give_turns()
 
     def _give_turns(self) -> None:
         if self._turns and self._is_free():
@@ -195,6 +237,7 @@ class Scheduler:
                     turn.set_result(None)
 
     def _load_changed(self) -> None:
+        self._writers_first.note_load(self._store.view.overloaded and bool(self._tasks))
         self._give_turns()
         self._update_writes_wait()
 
@@ -320,7 +363,8 @@ class Scheduler:
         is_behind = self._gate.holds(is_behind)
         if is_behind:
             reached("writes wait for background work")
-        must_wait = is_behind or bool(self._turns) or self._store.view.overloaded or self._precedence.is_given
+        step_is_next = bool(self._turns) and not self._writers_first.is_given
+        must_wait = is_behind or step_is_next or self._store.view.overloaded or self._precedence.is_given
         if must_wait != self._jobs.writes_wait:
             self._jobs.hold_writes(must_wait)
             self.on_writes_wait()
