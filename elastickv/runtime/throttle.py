@@ -24,6 +24,9 @@ _log = logging.getLogger(__name__)
 _DEBT_SHARE: Final = 1 / 16
 _SAVED_SECONDS: Final = 0.1
 """Unused credit is kept for this long."""
+_SAVED_SECONDS_IF_SLOW: Final = 0.5
+"""Credit up to the largest debt is kept longer. A slow disk takes that long for one entry, and the writers would
+otherwise wait for the entry and then again for their credit."""
 
 
 class Throttle:
@@ -45,8 +48,10 @@ class Throttle:
             self._had_credit_at = now
             return
         # The backlog itself soon shows a large write, so its debt would count twice.
-        credit = max(executor.credit_bytes, -_DEBT_SHARE * self._backlog.full_bytes)
-        executor.credit_bytes = inf if rate == inf else min(credit + rate * seconds, rate * _SAVED_SECONDS)
+        most_debt = _DEBT_SHARE * self._backlog.full_bytes
+        credit = max(executor.credit_bytes, -most_debt)
+        most_credit = max(rate * _SAVED_SECONDS, min(rate * _SAVED_SECONDS_IF_SLOW, most_debt))
+        executor.credit_bytes = inf if rate == inf else min(credit + rate * seconds, most_credit)
         if executor.credit_bytes > 0:
             self._had_credit_at = now
             self._accept()

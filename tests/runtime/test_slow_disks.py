@@ -151,6 +151,23 @@ async def test_commits_grow_again_if_each_takes_long_whatever_its_size(tmp_path)
         assert keys == 4096
 
 
+async def test_commits_stay_short_if_their_pages_take_the_time(tmp_path):
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start()
+        flushing, times = (await nodes.leader()).group.flushing, []
+        for number in range(100):
+            keys = int(min(flushing._most_keys, 4096)) if number % 10 else 10  # the rest of a block is small
+            times.append(0.02 + 0.005 * keys)
+            flushing._adapt_commits(keys, times[-1])
+        assert max(times[2:]) <= 0.5
+
+
+async def test_writers_gather_credit_while_a_slow_disk_writes_their_entry(tmp_path):
+    async with three(tmp_path) as (_, n1, *_):
+        n1.group._throttle._limit = lambda: (10_000.0, "n3")
+        await eventually(lambda: n1.group.executor.credit_bytes == 5000)
+
+
 async def test_entries_that_wait_leave_room_on_the_disk_for_the_flush(tmp_path):
     sizes = {"memtable_bytes": 1 << 20, "log_segment_bytes": 256 * KIB, "max_append_bytes": 128 * KIB}
     with mounted(tmp_path / "n3", 32) as disk:

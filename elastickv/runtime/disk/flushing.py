@@ -70,6 +70,7 @@ _REPLAYED_BUFFERS = 2
 """At the start, the write buffer takes the changes of the log up to this many times its limit."""
 _COMMIT_SECONDS = 0.25
 """On a slow disk, commits get fewer keys, because the log may wait for their pages, and writers for their room."""
+_RECENT_COMMITS = 32
 _MAX_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
@@ -103,6 +104,7 @@ class Flusher:
         self.writing_keys = 0
         self._commit_seconds = 0.0
         self._most_keys, self._aimed_seconds = inf, _COMMIT_SECONDS
+        self._recent_seconds: deque[float] = deque(maxlen=_RECENT_COMMITS)
         self._began_at = 0.0
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
@@ -289,8 +291,9 @@ class Flusher:
         await self.commit(batch, pause=pause)
 
     def _adapt_commits(self, keys: int, seconds: float) -> None:
-        if keys <= THRESHOLDS.least_commit_keys:  # its time is that of the syncs, which smaller commits do not save
-            self._aimed_seconds = max(_COMMIT_SECONDS, 2 * seconds)
+        self._recent_seconds.append(seconds)
+        if keys <= THRESHOLDS.least_commit_keys:  # the shortest time is that of the syncs, which no commit can save
+            self._aimed_seconds = max(_COMMIT_SECONDS, 2 * min(self._recent_seconds))
         if seconds > 2 * self._aimed_seconds:
             self._most_keys = max(keys * self._aimed_seconds / seconds, THRESHOLDS.least_commit_keys)
         elif seconds < self._aimed_seconds:

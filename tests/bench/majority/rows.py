@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import partial
 
 from tests.bench.large.scene import Setup
 from tests.bench.majority.scene import Observed, documented_limit, scene
@@ -78,22 +78,23 @@ class Measurements:
                 ]
                 print("  data in the files:", ", ".join(f"{size / 1e9:.2f} GB" for size in used))
 
-    @cached_property
-    def _healthy_rate(self) -> float:
-        with scene(self.setup, self.state, self.memory_bytes, [USUAL] * 3, entry=1) as running:
+    def _healthy_rate(self, third_disk: DiskSpeed) -> float:
+        with scene(self.setup, self.state, self.memory_bytes, [USUAL, USUAL, third_disk], entry=1) as running:
             time.sleep(_WARM_UP_SECONDS)
             observed = running.observe(self.seconds)
         print(f"  three healthy nodes: {self._summary(observed)}")
         return observed.writes_per_second
 
     def slow_writes(self) -> Rows:
-        return self._slow_follower("writes slowly", replace(USUAL, writes_per_second=500))
+        # A limit of writes needs a loop device, which costs the shared cores time. So the healthy node has one, too.
+        healthy = replace(USUAL, writes_per_second=1_000_000)
+        return self._slow_follower("writes slowly", replace(USUAL, writes_per_second=500), healthy)
 
     def slow_reads(self) -> Rows:
-        return self._slow_follower("reads slowly", replace(USUAL, reads_per_second=100))
+        return self._slow_follower("reads slowly", replace(USUAL, reads_per_second=100), USUAL)
 
-    def _slow_follower(self, what: str, disk: DiskSpeed) -> Rows:
-        healthy_rate = self._healthy_rate
+    def _slow_follower(self, what: str, disk: DiskSpeed, healthy_disk: DiskSpeed) -> Rows:
+        healthy_rate = self._healthy_rate(healthy_disk)
         with scene(self.setup, self.state, self.memory_bytes, [USUAL, USUAL, disk], entry=1) as running:
             leader, _, slow = running.cluster.nodes
             time.sleep(_WARM_UP_SECONDS)
