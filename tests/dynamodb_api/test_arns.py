@@ -192,3 +192,10 @@ def test_work_in_steps_on_a_deleted_table_leaves_its_successor_alone(
         store.view.run(step)
     for name in ("copy", "abc"):
         assert sorted(store.call("Scan", TableName=name)["Items"], key=str) == items
+
+
+@pytest.mark.parametrize("name", ["abc", ARN])
+def test_the_consumed_capacity_names_a_table_as_the_request_does(store, name):
+    for operation, request in requests(store, name)[:10]:
+        consumed = store.call(operation, **request, ReturnConsumedCapacity="TOTAL")["ConsumedCapacity"]
+        assert (consumed[0] if isinstance(consumed, list) else consumed)["TableName"] == name, operation

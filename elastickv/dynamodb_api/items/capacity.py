@@ -47,6 +47,7 @@ class ConsumedCapacity:
 
     def __init__(self, table_name: str, *, transaction: bool = False) -> None:
         self.name = table_name
+        """The name or the ARN, as the request has it."""
         self.transaction = transaction
         """A transaction consumes twice as much of the table, and its response has separate numbers for reads and
         writes."""

@@ -119,7 +119,7 @@ def add_metrics(call: Call, change: Change, response: dict[str, Any], key: Mappi
     request = call.request
     mode = capacity_mode(request)
     if mode:
-        consumed = ConsumedCapacity(change.table.name)
+        consumed = ConsumedCapacity(request.get("TableName", change.table.name))  # a statement has no TableName
         old = change.old if change.table.indexes else None
         consumed.write(change.table, old, change.old_size, change.new, change.new_size)
         response["ConsumedCapacity"] = consumed.describe(mode)

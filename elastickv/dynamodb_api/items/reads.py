@@ -327,7 +327,7 @@ class Page:
         return response
 
     def consumed(self, mode: str) -> dict[str, Any]:
-        consumed = ConsumedCapacity(self.source.table.name)
+        consumed = ConsumedCapacity(self.request.get("TableName", self.source.table.name))
         units = read_units(self.size, bool(self.request.get("ConsistentRead")))
         index = self.source.index
         if index is None:

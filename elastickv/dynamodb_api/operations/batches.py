@@ -86,7 +86,7 @@ def batch_get_item(call: Call) -> dict[str, Any]:
     for name, block in blocks.items():
         table = found[name]
         items = responses.setdefault(name, [])
-        cost = ConsumedCapacity(table.name)
+        cost = ConsumedCapacity(name)
         consistent = bool(block.get("ConsistentRead"))
         for number, key in enumerate(block["Keys"]):
             pacing.checkpoint(long=total > THRESHOLDS.long_answer_bytes)
@@ -206,7 +206,7 @@ def _write(call: Call, found: dict[str, Table], sizes: dict[str, list[int]]) -> 
     consumed = []
     for name, write_requests in requests.items():
         table = found[name]
-        cost = ConsumedCapacity(table.name)
+        cost = ConsumedCapacity(name)
         keys = {}
         for write_request, size in zip(write_requests, sizes[name], strict=True):
             pacing.checkpoint()

@@ -93,7 +93,7 @@ def get_item(call: Call) -> dict[str, Any]:
         response["Item"] = projection.of(record)
     mode = capacity_mode(request)
     if mode:
-        consumed = ConsumedCapacity(table.name)
+        consumed = ConsumedCapacity(request["TableName"])
         size = records.size(record) if record is not None else 0
         consumed.read(read_units(size, request.get("ConsistentRead", False)))
         response["ConsumedCapacity"] = consumed.describe(mode)

@@ -108,11 +108,12 @@ def transact_get_items(call: Call) -> dict[str, Any]:
         raise ValidationException(transactions.TOO_LARGE)
     responses: list[dict[str, Any]] = []
     consumed: dict[str, ConsumedCapacity] = {}
-    for record, size, table, projection in zip(stored, sizes, found, projections, strict=True):
+    for record, size, get, projection in zip(stored, sizes, gets, projections, strict=True):
         pacing.checkpoint()
         item = projection.of(record) if record is not None else None
         responses.append({"Item": item} if item else {})
-        consumed.setdefault(table.name, ConsumedCapacity(table.name, transaction=True)).read(2 * read_units(size, True))
+        name = get["TableName"]
+        consumed.setdefault(name, ConsumedCapacity(name, transaction=True)).read(2 * read_units(size, True))
     response: dict[str, Any] = {"Responses": responses}
     mode = capacity_mode(call.request)
     if mode:
@@ -181,7 +182,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
         action.change = None  # freeing all large items at once would block the event loop
         if is_counted:
             assert change is not None
-            cost = consumed.setdefault(table.name, ConsumedCapacity(table.name, transaction=True))
+            cost = consumed.setdefault(action.table_name, ConsumedCapacity(action.table_name, transaction=True))
             old = change.old if table.indexes else None
             cost.write(table, old, change.old_size, change.new, change.new_size)
     if token:
@@ -191,8 +192,8 @@ def transact_write_items(call: Call) -> dict[str, Any]:
         metrics: dict[str, list[Any]] = {}
         for action in actions:
             found = collection_metrics(call.view, action.table, action.key)
-            if found is not None and found not in metrics.setdefault(action.table.name, []):
-                metrics[action.table.name].append(found)
+            if found is not None and found not in metrics.setdefault(action.table_name, []):
+                metrics[action.table_name].append(found)
         if metrics:
             response["ItemCollectionMetrics"] = metrics
     return response
@@ -216,7 +217,7 @@ class Action:
     """An action of the transaction. The constructor checks everything that does not depend on the table; then call
     `find_table`, `check_table` and `run`."""
 
-    __slots__ = ("_parts", "_return_item", "_table_name", "change", "key", "kind", "size", "table")
+    __slots__ = ("_parts", "_return_item", "change", "key", "kind", "size", "table", "table_name")
 
     def __init__(self, transact_item: Mapping[str, Any]) -> None:
         """Raises ValidationException when the action is invalid."""
@@ -244,7 +245,8 @@ class Action:
         if self.kind == "Update":
             self.size += sum(map(value_size, self._parts.values.values()))
         self._return_item = returns_item(members)
-        self._table_name: str = members["TableName"]
+        self.table_name: str = members["TableName"]
+        """The name or the ARN, as the request has it."""
         self.table: Table
         self.change: Change | None = None
         """The result of `run`."""
@@ -258,7 +260,7 @@ class Action:
         return parts
 
     def find_table(self, view: View) -> None:
-        self.table = tables.table(view, self._table_name)
+        self.table = tables.table(view, self.table_name)
 
     def check_table(self) -> None:
         """Raise ValidationException if the action does not match the schema of the table."""
