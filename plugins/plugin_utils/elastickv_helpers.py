@@ -1,17 +1,41 @@
 # Copyright the Elastickv authors
 # SPDX-License-Identifier: Apache-2.0
-"""Processes on the controller that use the connection of a task while Ansible waits for it, or for later ones."""
+"""Processes on the controller that use the connection of a task while Ansible waits for it, or for later ones.
+
+A helper ends only between two commands. During one, Ansible has the SSH password in /dev/shm, and must remove it.
+"""
 
 from __future__ import annotations
 
 import os
 import signal
+import sys
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
+
+GRACE_SECONDS = 5
+"""A command that takes longer after the request to end is interrupted by an exception, which lets Ansible clean up."""
+_STOP = signal.SIGUSR1
+"""Ansible has a handler for SIGTERM, which a new helper still shares."""
+
+
+class _Ending:
+    """The state of a helper."""
+
+    in_command = False
+    is_requested = False
+
+
+def _request_end(*_: object) -> None:
+    if not _Ending.in_command:
+        sys.exit()
+    if not _Ending.is_requested:
+        _Ending.is_requested = True
+        signal.signal(signal.SIGALRM, lambda *_: sys.exit())
+        signal.alarm(GRACE_SECONDS)
 
 
 def interval(task_vars: Mapping[str, Any], seconds: float) -> float:
@@ -26,8 +50,9 @@ def start(work: Callable[[], None], keep: int) -> int:
     if pid := os.fork():
         return pid
     try:
-        for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, signal.SIG_DFL)
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, _STOP):
+            if signal.getsignal(number) is not signal.SIG_IGN:
+                signal.signal(number, _request_end)
         Display().verbosity = 0
         # Others wait for the end of Ansible's pipes. Objects of Ansible still have their numbers, so these stay in use.
         null = os.open(os.devnull, os.O_RDWR)
@@ -38,8 +63,19 @@ def start(work: Callable[[], None], keep: int) -> int:
         os._exit(0)
 
 
+def stop(helper: int) -> None:
+    os.kill(helper, _STOP)
+    os.waitpid(helper, 0)
+
+
 def output_of(action: Any, command: str) -> str:
     """Run a shell command on the host of the task, as the user of its module. The host may be rebooting."""
-    with suppress(AnsibleError):
+    _Ending.in_command = True
+    try:
         return str(action._low_level_execute_command(command)["stdout"])
-    return ""
+    except AnsibleError:
+        return ""
+    finally:
+        _Ending.in_command = False
+        if _Ending.is_requested:
+            sys.exit()

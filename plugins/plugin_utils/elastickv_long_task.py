@@ -4,13 +4,16 @@
 
 So the module appends its progress to a file on its host (module_utils/elastickv_progress_file.py), which a helper
 reads. A short task has ended before the helper first contacts the host.
+
+Ansible's `async` shows no progress either. It would also write the module's arguments to the host's disk, and let the
+module go on after its playbook has lost the lock.
 """
 
 from __future__ import annotations
 
 import os
+import re
 import secrets
-import signal
 import threading
 import time
 from collections.abc import Iterator
@@ -23,6 +26,17 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_progre
 from ansible_collections.elastickv.cluster.plugins.plugin_utils import elastickv_helpers as helpers
 
 READ_SECONDS = 10
+_MARK = "elastickv-progress-line-"
+
+
+def reading_command(path: str, shown: int) -> str:
+    """Return the shell command that prints the complete lines after the first `shown`, each with its number."""
+    return f"n=$(wc -l <{path}) && head -n $n {path} | grep -an '' | tail -n +{shown + 1} | sed 's/^/{_MARK}/'"
+
+
+def lines_in(output: str) -> list[tuple[int, str]]:
+    """The output also has all else that the terminal shows, such as the prompt of sudo, errors, or a greeting."""
+    return [(int(number), line) for number, line in re.findall(rf"{_MARK}(\d+):(.*)\n", output)]
 
 
 class LongTask(Normal):  # type: ignore[misc]  # Ansible has no types
@@ -46,12 +60,12 @@ class LongTask(Normal):  # type: ignore[misc]  # Ansible has no types
         (reading, writing), task = os.pipe(), os.getpid()
 
         def read_file() -> None:
-            lines = 0
+            shown = 0
             while os.getppid() == task:
                 time.sleep(seconds)
-                text = helpers.output_of(self, f"tail -n +{lines + 1} {path}")
-                lines += text.count("\n")
-                os.write(writing, text[: text.rfind("\n") + 1].encode(errors="replace"))
+                for number, line in lines_in(helpers.output_of(self, reading_command(path, shown))):
+                    shown = number
+                    os.write(writing, f"{line}\n".encode(errors="replace"))
 
         def show() -> None:
             with open(reading, encoding="utf-8", errors="replace") as pipe:
@@ -66,6 +80,5 @@ class LongTask(Normal):  # type: ignore[misc]  # Ansible has no types
         try:
             yield
         finally:
-            os.kill(helper, signal.SIGKILL)
-            os.waitpid(helper, 0)
+            helpers.stop(helper)
             shower.join()

@@ -53,6 +53,10 @@ def module_utils(name: str) -> ModuleType:
     return _plugin(f"module_utils.{name}")
 
 
+def plugin_utils(name: str) -> ModuleType:
+    return _plugin(f"plugin_utils.{name}")
+
+
 def run_module(name: str, /, check_mode: bool = False, **parameters: Any) -> dict[str, Any]:
     """Run a module in this process, with Ansible's own check of the parameters, and return its result."""
     from ansible.module_utils.testing import patch_module_args
