@@ -7,11 +7,13 @@ from __future__ import annotations
 import ast
 import json
 import re
+import shlex
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any
 
 import yaml
+from ansible.errors import AnsibleFilterError
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import mapping
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import flaw
 from jinja2 import pass_context
@@ -43,6 +45,13 @@ def _readings(value: Any) -> Iterator[tuple[str, str]]:
                 yield str(number), _AS_NUMBER
 
 
+def _options(value: Any) -> list[str]:
+    try:
+        return [word for item in ([value] if isinstance(value, str) else value) for word in shlex.split(str(item))]
+    except (ValueError, TypeError) as error:
+        raise AnsibleFilterError(f"elastickv_backup_restic_options must be a list of options: {error}") from None
+
+
 @pass_context
 def restic_settings(variables: Any, _host: str) -> dict[str, Any]:
     """Return the option `settings` of the module elastickv_restic for the present host."""
@@ -55,6 +64,8 @@ def restic_settings(variables: Any, _host: str) -> dict[str, Any]:
     further = mapping(variables, "elastickv_backup_environment")
     environment = {str(name): str(value).rstrip("\r\n") for name, value in further.items()}
     repository = environment.pop("RESTIC_REPOSITORY", variables.get("elastickv_backup_repository", ""))
+    if options := _options(variables.get("elastickv_backup_restic_options") or []):
+        environment["ELASTICKV_RESTIC_OPTIONS"] = shlex.join(options)
     return {
         # Another reading would be another repository.
         "repository": as_once_read(str(repository)),

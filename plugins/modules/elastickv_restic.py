@@ -71,6 +71,7 @@ notice: {description: What the owner of the repository should know., type: str, 
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from contextlib import suppress
@@ -119,9 +120,10 @@ class Repository:
     def restic(self, password: dict[str, Any], *words: str, text: str = "") -> str:
         # Like a service of systemd, it gets nothing from the session of Ansible, such as an SSH agent or a proxy.
         environment = {"PATH": search_path(), **self.environment(password)}
+        options = shlex.split(environment.get("ELASTICKV_RESTIC_OPTIONS", ""))
         try:
             done = subprocess.run(
-                ["restic", "--no-cache", *words],
+                ["restic", "--no-cache", *options, *words],
                 env={name.encode(): value.encode() for name, value in environment.items()},
                 input=text.encode(),
                 cwd="/",

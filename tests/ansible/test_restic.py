@@ -58,6 +58,19 @@ def test_a_repository_with_a_misread_password_opens_and_its_owner_is_told(machin
         assert (like in notice, "s3cr3t" in notice, machine.written()["RESTIC_PASSWORD"]) == (True, False, real)
 
 
+@pytest.mark.parametrize("options", [["--limit-download 500", "-v"], "--limit-download=500 -v"])
+def test_options_reach_restic_and_the_file(machine, options):
+    create_repository(machine.repository, "s3cr3t")
+    machine.variables |= {"password": "s3cr3t", "restic_options": options}
+    machine.step("write")
+    assert machine.written()["ELASTICKV_RESTIC_OPTIONS"].replace("=", " ") == "--limit-download 500 -v"
+    machine.variables["restic_options"] = ["--limit-dawnload=1"]
+    assert "unknown flag: --limit-dawnload" in machine.step("try")["msg"]
+    machine.variables["restic_options"] = ["-o 'open"]
+    with pytest.raises(Exception, match="elastickv_backup_restic_options must be a list of options"):
+        machine.step("try")
+
+
 def test_a_corrected_inventory_repairs_the_repository(machine):
     create_repository(machine.repository, "s3cr3t\\n")
     machine.variables["password"] = "s3cr3t\n"

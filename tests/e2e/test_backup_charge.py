@@ -173,6 +173,36 @@ def test_old_backups_are_removed_for_as_long_as_restic_moves_data(size, is_ended
     assert ("restic forget has made no progress" in machines.task("A", "create")) == is_ended
 
 
+def test_the_progress_of_restic_counts_behind_a_script(machines):
+    real = machines.root / "real-restic"
+    real.write_text(PRUNING.format(python=sys.executable, restic=shutil.which("restic"), size=1 << 20))
+    real.chmod(0o755)
+    (machines.root / "restic").write_text(f'#!/bin/sh\n{real} "$@"\nexit $?\n')
+    machines.environment["ELASTICKV_BACKUP_STALL_SECONDS"] = "1.5"
+    assert "not removed" not in machines.task("A", "create")
+
+
+def test_restic_behind_a_script_does_not_keep_half_a_backup(machines):
+    docker = shutil.copy(machines.root / "docker", machines.root / "quick-docker")
+    (machines.root / "docker").write_text(
+        f'#!/bin/sh\n[ "$5" = - ] || exec {docker} "$@"\necho half; sleep 1; exit 1\n'
+    )
+    ended = machines.root / "ended"
+    (machines.root / "restic").write_text(f'#!/bin/sh\n[ "$1" != backup ] || sh -c "cat; touch {ended}"\n')
+    with (machines.root / "restic").open("a") as script:
+        script.write(f'{shutil.which("restic")} "$@"\nexit $?\n')
+    machines.task("A", "create", code=1)
+    assert not ended.exists()
+
+
+def test_every_call_of_restic_gets_the_options(machines):
+    calls = machines.root / "calls"
+    (machines.root / "restic").write_text(f'#!/bin/sh\necho "$1|$2" >>{calls}\nexec {shutil.which("restic")} "$@"\n')
+    machines.environment["ELASTICKV_RESTIC_OPTIONS"] = "--option 'sftp.command=ssh -p 1'"
+    machines.task("A", "create")
+    assert set(calls.read_text().splitlines()) == {"--option|sftp.command=ssh -p 1"}
+
+
 def test_a_backup_is_fetched_with_its_progress(machines, monkeypatch, capsys):
     machines.task("A", "create")
     machines.task("", "fetch", "--scratch=fetched")

@@ -15,8 +15,8 @@ unless ELASTICKV_BACKUP_REPLACES is "any" or has the ID of the cluster in charge
 
 Nothing that makes progress is ended. The progress is written to standard error.
 
-The settings of restic, such as RESTIC_REPOSITORY, are in the environment. The cluster learns whether a backup or a
-verification has failed, and shows it in its status.
+The settings of restic, such as RESTIC_REPOSITORY, are in the environment, and its options in
+ELASTICKV_RESTIC_OPTIONS. The cluster learns whether a backup or a verification has failed, and shows it in its status.
 """
 
 from __future__ import annotations
@@ -29,12 +29,13 @@ import re
 import select
 import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime
 from functools import partial
 from glob import escape, glob
@@ -46,8 +47,8 @@ RECORD = "elastickv-in-charge"
 SHARED_LOCK_SECONDS = 6 * 3600
 """How long a machine waits for another one that may be doing the task, unless a node is making a backup.
 It could also be `restic mount`."""
-STALL_SECONDS = float(os.environ.get("ELASTICKV_BACKUP_STALL_SECONDS", "300"))
-"""A task fails when it makes no progress for this time."""
+STALL_SECONDS = float(os.environ.get("ELASTICKV_BACKUP_STALL_SECONDS", "420"))
+"""A task fails when it makes no progress for this time. restic repeats a stuck request after five minutes."""
 LONG_SECONDS = 6 * 3600
 """The limit for the end of a verification by a release up to 0.5.0, which shows no progress."""
 SHOW_SECONDS = 30
@@ -121,16 +122,44 @@ class Meter:
         )
 
 
-def transferred(process: subprocess.Popen[bytes], *counters: str) -> int:
-    """Return how many bytes a process has read (rchar) or written (wchar), with files, pipes and sockets."""
-    with contextlib.suppress(OSError), open(f"/proc/{process.pid}/io", encoding="ascii") as file:
-        return sum(int(value) for name, value in (line.split(": ") for line in file) if name in counters)
-    return 0
+def start_restic(words: Sequence[str], **streams: Any) -> subprocess.Popen[bytes]:
+    settings = environment()
+    options = shlex.split(settings.get("ELASTICKV_RESTIC_OPTIONS", ""))
+    return subprocess.Popen(["restic", *options, *words], env=settings, **streams)
+
+
+def family(process: subprocess.Popen[bytes]) -> list[int]:
+    """Return the IDs of a running process and its descendants. `restic` may be a script that starts the real one."""
+    children: dict[int, list[int]] = {}
+    for path in glob("/proc/[0-9]*/stat"):
+        with contextlib.suppress(OSError, IndexError), open(path, "rb") as file:
+            children.setdefault(int(file.read().rpartition(b")")[2].split()[1]), []).append(int(path.split("/")[2]))
+    found = [process.pid] if process.returncode is None else []
+    for pid in found:
+        found += children.pop(pid, ())
+    return found
+
+
+def kill(process: subprocess.Popen[bytes]) -> None:
+    """The descendants end, too. Otherwise restic would take the end of its input for that of a complete backup."""
+    for pid in family(process) if process.returncode is None else ():
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+    process.wait()
+
+
+def transferred(process: subprocess.Popen[bytes], *counters: str) -> list[int]:
+    """Return how many bytes each process of a family has read (rchar) or written (wchar), also with sockets."""
+    sizes = [0]
+    for pid in family(process):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/io", encoding="ascii") as file:
+            sizes.append(sum(int(value) for name, value in (line.split(": ") for line in file) if name in counters))
+    return sizes
 
 
 def traffic(process: subprocess.Popen[bytes]) -> int:
     """Return a number that changes while restic works. It hardly does when restic only refreshes its lock."""
-    return transferred(process, "rchar", "wchar") >> 16
+    return sum(transferred(process, "rchar", "wchar")) >> 16
 
 
 def wait_until(is_done: Callable[[], object], progress: Callable[[], object], seconds: Callable[[], float]) -> None:
@@ -152,11 +181,11 @@ def has_ended(process: subprocess.Popen[bytes]) -> bool:
 def restic(*words: str, text: str = "", meter: Meter | None = None) -> str:
     with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as said:
         os.pwrite(given.fileno(), text.encode(), 0)
-        process = subprocess.Popen(["restic", *words], stdin=given, stdout=output, stderr=said, env=environment())
+        process = start_restic(words, stdin=given, stdout=output, stderr=said)
 
         def progress() -> int:
             if meter:
-                meter.show(transferred(process, "wchar"))
+                meter.show(max(transferred(process, "wchar")))
             return traffic(process)
 
         try:
@@ -165,8 +194,7 @@ def restic(*words: str, text: str = "", meter: Meter | None = None) -> str:
             cause = logged(content(said)) or "; check that the storage answers"
             raise Failed(f"restic {words[0]} has made {stall}{cause}") from None
         finally:
-            process.kill()
-            process.wait()
+            kill(process)
         cause = logged(content(said))
         if process.returncode:
             raise Failed(f"restic {words[0]} failed with exit code {process.returncode}{cause}")
@@ -285,8 +313,8 @@ class Side:
     def __init__(self, command: list[str], said: IO[bytes], **streams: Any) -> None:
         self._command, self._said, self._is_restic = command, said, command[0] == "restic"
         self._passed_on, self._last_line, self._advances = 0, "", 0
-        settings = environment() if self._is_restic else None
-        self.process = subprocess.Popen(command, bufsize=0, stderr=said, env=settings, **streams)
+        streams |= {"bufsize": 0, "stderr": said}
+        self.process = start_restic(command[1:], **streams) if self._is_restic else subprocess.Popen(command, **streams)
 
     def pass_on(self) -> None:
         """Show the lines that elastickv has written meanwhile."""
@@ -320,8 +348,7 @@ class Side:
 
     def end(self) -> str:
         """End the command, and return the cause of its failure."""
-        self.process.kill()
-        self.process.wait()
+        kill(self.process)
         self.pass_on()
         if not self._is_restic:
             return self._last_line and f": {self._last_line}"

@@ -28,6 +28,11 @@ argument_specs:
         type: dict
         default: {}
         description: Further variables for restic, such as C(AWS_ACCESS_KEY_ID) and C(AWS_SECRET_ACCESS_KEY).
+      elastickv_backup_restic_options:
+        type: list
+        elements: str
+        default: []
+        description: Options for every call of restic, such as C(--limit-download=50000). Each item is split into words as a shell would do.
       elastickv_backup_calendar:
         type: str
         default: "*-*-* 04:00:00"
@@ -76,8 +81,10 @@ argument_specs:
         description: How many days the archive goes back.
       elastickv_backup_stall_seconds:
         type: int
-        default: 300
-        description: A backup or a verification fails, and is reported, when it makes no progress for this time. Use at least 60.
+        default: 420
+        description: >-
+          A backup or a verification fails, and is reported, when it makes no progress for this time. Use at least 60, and more than 300 if restic
+          is to repeat a stuck request first.
       elastickv_backup_take_over:
         type: bool
         default: false

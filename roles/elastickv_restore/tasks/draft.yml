@@ -79,7 +79,7 @@
     - name: Get the backup from the repository
       elastickv.cluster.elastickv_command:
         argv: >-
-          {{ _elastickv_with_restic + ['--setenv=ELASTICKV_BACKUP_STALL_SECONDS=' ~ elastickv_backup_stall_seconds | default(300) | int,
+          {{ _elastickv_with_restic + ['--setenv=ELASTICKV_BACKUP_STALL_SECONDS=' ~ elastickv_backup_stall_seconds | default(420) | int,
           _elastickv_backup_program, 'fetch', '--backup=' ~ __elastickv_restore_id, '--scratch=' ~ _elastickv_restore_path] }}
       changed_when: true
 
