@@ -30,6 +30,10 @@ class NoAnswer(AdminError):
 LATE = "no answer in time"
 _CONNECT_SECONDS = 120.0
 """Linux gives up an attempt to connect after about this time."""
+_UNACKNOWLEDGED_SECONDS = 60
+"""gRPC uses its keepalive timeout only for TCP_USER_TIMEOUT. On a busy link, acknowledgements wait behind the data."""
+_WINDOW_BYTES = 8 << 20
+"""Enough for 80 MB/s at a round-trip time of 100 ms."""
 
 
 class Member(TypedDict):
@@ -115,7 +119,7 @@ class AdminClient:
         """Each call may take `timeout` seconds; with None, the node decides. On a machine without a member, changes
         need the cluster secret.
 
-        Calls end when the node has been silent for twice `keepalive` seconds, for example after a power failure.
+        Calls end when no byte has come from the node for twice `keepalive` seconds, as after a power failure.
         Without `tls`, the settings of `use_tls` apply.
         """
         self._address = address
@@ -129,8 +133,12 @@ class AdminClient:
             ("grpc.max_reconnect_backoff_ms", 1000),
             ("grpc.max_receive_message_length", -1),  # log entries can be large
             ("grpc.keepalive_time_ms", int(keepalive * 1000)),
-            ("grpc.keepalive_timeout_ms", int(keepalive * 1000)),
-            ("grpc.http2.ping_timeout_ms", int(keepalive * 1000)),  # otherwise, gRPC waits a minute for the answer
+            ("grpc.http2.ping_timeout_ms", int(keepalive * 1000)),
+            ("grpc.keepalive_timeout_ms", _UNACKNOWLEDGED_SECONDS * 1000),
+            # The timeout also applies to the pings with which gRPC sizes its window. Their answers wait behind the data
+            # of a stream, which takes long on a slow link. So the window is fixed, and only silence causes a ping.
+            ("grpc.http2.bdp_probe", 0),
+            ("grpc.http2.lookahead_bytes", _WINDOW_BYTES),
             ("grpc.http2.max_pings_without_data", 0),  # the client of a stream sends no data
         )
         tls = tls or _default_tls

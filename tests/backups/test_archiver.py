@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import Mock
 
 import grpc
 import orjson
@@ -15,6 +16,7 @@ from elastickv.admin.client import AdminError
 from elastickv.admin.notices import notices
 from elastickv.metadata.archives import Archives, Report
 from elastickv.tools.archives.directory_store import DirectoryStore
+from elastickv.tools.archiving import archiver
 from elastickv.tools.archiving.archiver import Archiver
 from elastickv.tools.archiving.follower import Follower, Schedule
 from tests.kit.fakes.reports import report, three
@@ -60,3 +62,14 @@ def test_the_secret_of_another_cluster(secret: str, reason: str, tmp_path: Path)
             archiver.follow(Follower(writer, Schedule(1, 1)), f"127.0.0.1:{port}")
     finally:
         server.stop(None)
+
+
+@pytest.mark.parametrize("thread", ["_report_for_ever", "_protect_for_ever"])
+def test_a_bug_ends_no_thread(thread, monkeypatch, caplog):
+    work = Mock(side_effect=[KeyError("a bug"), SystemExit])
+    program = archiver.Archiver(Mock(protect=work), [], Schedule(1, 1), lambda: ("c", ""))
+    program._cluster, program._follower, program._reporter = Mock(), Mock(), Mock(report=work, unprotected="")
+    monkeypatch.setattr(archiver, "time", Mock())
+    with pytest.raises(SystemExit):
+        getattr(program, thread)()
+    assert "KeyError: 'a bug'" in caplog.text

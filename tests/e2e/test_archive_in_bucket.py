@@ -10,6 +10,7 @@ import time
 from contextlib import closing
 from itertools import count
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -30,12 +31,13 @@ from elastickv.tools.archives.store import Displaced
 from elastickv.tools.archiving.follower import Diverged, Follower, Schedule
 from elastickv.tools.object_storage import bucket_store, bucket_writer
 from elastickv.tools.object_storage.bucket_timeline import read_head
-from elastickv.tools.object_storage.s3 import Objects
+from elastickv.tools.object_storage.s3 import Location, Objects
 from elastickv.tools.recovery import restoring
 from elastickv.tools.restore import restore
 from elastickv.tools.verify import verify
 from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, empty_archive, entry
 from tests.kit.certificates import Authority
+from tests.kit.faulty_link import link_to
 from tests.kit.object_storage import BUCKET, READ_ONLY_KEYS, seaweedfs
 
 
@@ -149,6 +151,47 @@ def test_errors_name_their_cause(place, authority, monkeypatch, capsys):
     assert "NoSuchBucket" in error(secure.replace(BUCKET, "typo"))
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "wrong")
     assert "SignatureDoesNotMatch" in error(secure)
+
+
+@pytest.mark.parametrize("fault", ["a changed bit", "a cut"])
+def test_a_download_continues_where_it_has_broken(place, authority, monkeypatch, fault):
+    data, sizes = os.urandom(3 << 20), []
+    place.server.write(f"{place.prefix}/large", data)
+
+    def deliver(piece):
+        sizes.append(len(piece))
+        if len(sizes) % 50 or len(piece) < 1000:
+            return piece
+        return b"" if fault == "a cut" else piece[:500] + bytes([piece[500] ^ 1]) + piece[501:]
+
+    monkeypatch.setenv("AWS_CA_BUNDLE", str(authority.certificate))
+    with link_to("127.0.0.1", place.server.tls_port, deliver) as port:
+        text = f"s3:https://127.0.0.1:{port}/{BUCKET}/{place.prefix}"
+        with closing(Objects(Location.parse(text), text, os.environ)) as objects:
+            assert objects.get("large")[0] == data
+    assert len(sizes) > 150
+
+
+def test_an_object_that_is_damaged_on_its_way_without_tls_is_fetched_again(place):
+    place.begun(value=os.urandom(100_000))
+    right, damaged = place.restored(), []
+
+    def deliver(piece):
+        if damaged or len(piece) < 10_000:
+            return piece
+        damaged.append(piece)
+        return piece[:-1] + bytes([piece[-1] ^ 1])
+
+    with link_to("127.0.0.1", place.server.port, deliver) as port:
+        assert place.restored(f"s3:http://127.0.0.1:{port}/{BUCKET}/{place.prefix}") == right
+    assert damaged
+
+
+def test_a_bug_ends_no_thread_of_the_writer(place, caplog, monkeypatch):
+    writer, task = place.begun(), Mock(side_effect=[KeyError("a bug"), None])
+    monkeypatch.setattr(writer._closed, "wait", lambda _: task.call_count == 2)
+    writer._repeat(task)
+    assert (task.call_count, "Traceback" in caplog.text) == (2, True)
 
 
 def test_a_server_that_is_away_is_not_taken_for_damage(place):

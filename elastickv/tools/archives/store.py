@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from typing import Any, BinaryIO, Protocol
 
+from elastickv.problems import CodedError
 from elastickv.tools.archives.archive import Status, Timeline
 
 
@@ -116,3 +117,8 @@ class Store(Protocol):
         """Let only the first of the passwords open the archive. Return whether the password has changed."""
 
     def close(self) -> None: ...
+
+
+def is_unexpected(error: Exception) -> bool:
+    """Whether an error is a bug. The threads of the archiver go on after it, too, but log its traceback."""
+    return not isinstance(error, OSError | CodedError)

@@ -17,7 +17,7 @@ from elastickv.admin.cluster import ask_members
 from elastickv.errors import KvError
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.tools.archives.compression import compressing
-from elastickv.tools.archives.store import Displaced, Store, Writer
+from elastickv.tools.archives.store import Displaced, Store, Writer, is_unexpected
 from elastickv.tools.archiving.follower import Diverged, Follower, NewBackup, Schedule, Truncated
 from elastickv.tools.archiving.reporting import Cluster, Reporter
 from elastickv.tools.backups.client import STATUS_SECONDS, candidates, receive
@@ -172,8 +172,8 @@ class Archiver:
             with backup.draft.writing() as file, compressing(file) as target:
                 _, reader = receive(self._addresses, target, timeout=None, secret=self._secret, cluster_id=cluster_id)
             backup.header = reader.header
-        except (AdminError, KvError, OSError) as error:
-            _log.warning("there is no new backup: %s", error)
+        except Exception as error:
+            _log.warning("there is no new backup: %s", error, exc_info=is_unexpected(error))
         finally:
             backup.ended = True
 
@@ -185,8 +185,9 @@ class Archiver:
                 continue
             try:
                 reason, pause = self._store.protect(), _PROTECT_SECONDS
-            except (KvError, OSError) as error:  # if this lasts, the archive is behind, which has its own warning
-                _log.warning("the locks of the archive's objects were not checked: %s", error)
+            except Exception as error:  # if this lasts, the archive is behind, which has its own warning
+                text = "the locks of the archive's objects were not checked: %s"
+                _log.warning(text, error, exc_info=is_unexpected(error))
                 reason, pause = self._reporter.unprotected, _PROTECT_RETRY_SECONDS
             if reason and reason != self._reporter.unprotected:
                 _log.warning("Object Lock does not protect the archive: %s", reason)
@@ -196,5 +197,10 @@ class Archiver:
     def _report_for_ever(self) -> None:
         while True:
             time.sleep(0.2)
-            if (cluster := self._cluster) is not None:
-                self._reporter.report(self._addresses, self._secret, cluster, self._follower, self._problem)
+            try:
+                if (cluster := self._cluster) is not None:
+                    self._reporter.report(self._addresses, self._secret, cluster, self._follower, self._problem)
+            except Exception as error:
+                text = "the cluster does not learn how far the archive is: %s"
+                _log.warning(text, error, exc_info=is_unexpected(error))
+                time.sleep(_WAIT_SECONDS)

@@ -27,7 +27,7 @@ from elastickv.formats import Since
 from elastickv.storage.codec import Corruption
 from elastickv.tools.archives.archive import Status
 from elastickv.tools.archives.compression import is_block, stored_records
-from elastickv.tools.archives.store import Displaced, Writer
+from elastickv.tools.archives.store import Displaced, Writer, is_unexpected
 from elastickv.tools.object_storage.bucket_timeline import (
     CLUSTERS,
     PART_BYTES,
@@ -169,10 +169,10 @@ class BucketWriter(Writer):
         while not self._closed.wait(1):
             try:
                 task()
-            except (OSError, KvError) as error:
+            except Exception as error:
                 if str(error) != problem and not self._closed.is_set():
                     problem = str(error)
-                    _log.warning("the archive is not maintained: %s", error)
+                    _log.warning("the archive is not maintained: %s", error, exc_info=is_unexpected(error))
 
     def _check_key(self) -> None:
         if time.monotonic() > self._key_seen_at + _KEY_SECONDS:

@@ -155,12 +155,12 @@ class EncryptedObjects:
 
     def get(self, name: str) -> tuple[bytes | None, str]:
         """Return the content, or None if it is damaged, and the version."""
-        data, version = self.objects.get(name)
-        try:
-            own_name, _, content = pyrage.decrypt(data, [self._identity]).partition(b"\n")
-        except pyrage.DecryptError:
-            return None, version
-        return content if own_name == name.encode() else None, version
+        for _ in range(2):  # without TLS, nothing else notices damage on the way
+            data, version = self.objects.get(name)
+            with suppress(pyrage.DecryptError):
+                own_name, _line_feed, content = pyrage.decrypt(data, [self._identity]).partition(b"\n")
+                return content if own_name == name.encode() else None, version
+        return None, version
 
     def read(self, name: str) -> bytes:
         """Return the content of an object. Raises Corruption if it cannot be decrypted."""

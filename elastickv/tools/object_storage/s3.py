@@ -9,7 +9,7 @@ import threading
 import time
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from operator import methodcaller
@@ -18,6 +18,7 @@ from typing import Any, Final, TypeVar
 from botocore import exceptions, xform_name
 from botocore.config import Config
 from botocore.parsers import ResponseParserError
+from urllib3.exceptions import HTTPError
 
 from elastickv.config import UsageError
 from elastickv.tools.archives.archive import InColdStorage
@@ -39,10 +40,13 @@ _RENEW_SECONDS: Final = 5.0
 """The least time between two readings of the access keys."""
 _THROTTLED_SECONDS: Final = 1.1
 """Cloudflare R2 accepts one write to a name in a second."""
+_ATTEMPTS: Final = 3
+_READ_BYTES: Final = 64 << 10
+"""A broken download loses at most so much."""
 _CONFIG: Final = Config(
     connect_timeout=5,
     read_timeout=10,
-    retries={"mode": "standard", "total_max_attempts": 3},
+    retries={"mode": "standard", "total_max_attempts": _ATTEMPTS},
     max_pool_connections=2 * CONNECTIONS,
     # Not all providers know the newer checksums of AWS, and the encryption detects damage.
     request_checksum_calculation="when_required",
@@ -156,10 +160,35 @@ class Objects:
         self.endpoint = str(self._client.meta.endpoint_url)
 
     def get(self, name: str, version_id: str = "") -> tuple[bytes, str]:
-        """Return the content and its ETag. Raises FileNotFoundError and InColdStorage."""
-        answer = self.request("GetObject", name, **({"VersionId": version_id} if version_id else {}))
-        with self._errors("read", name):
-            return answer["Body"].read(), answer["ETag"]
+        """Return the content and its ETag. A broken download continues as long as it gets further.
+
+        Raises FileNotFoundError and InColdStorage."""
+        version = {"VersionId": version_id} if version_id else {}
+        answer = self.request("GetObject", name, **version)
+        parts: list[bytes] = []
+        failures = most_bytes = 0
+        while True:
+            try:
+                with self._errors("read", name), closing(answer["Body"]) as body:
+                    while part := body.read(_READ_BYTES):
+                        parts.append(part)
+                return b"".join(parts), answer["ETag"]
+            except ConnectionError:
+                size = sum(map(len, parts))
+                failures, most_bytes = 0 if size > most_bytes else failures + 1, max(size, most_bytes)
+                if failures == _ATTEMPTS:
+                    raise
+            answer = self._rest_of(name, version, size, answer["ETag"])
+            if not answer.get("ContentRange"):
+                parts.clear()
+
+    def _rest_of(self, name: str, version: Mapping[str, str], offset: int, etag: str) -> Mapping[str, Any]:
+        """Continue a broken download. If the object has been replaced, request all of it."""
+        if offset:
+            with suppress(Conflict, Refused):
+                tag = etag if self.quoted_etags else etag.strip('"')
+                return self.request("GetObject", name, **version, Range=f"bytes={offset}-", IfMatch=tag)
+        return self.request("GetObject", name, **version)
 
     def put(self, name: str, data: bytes, replaces: str | None = None) -> str:
         """Write an object, and return its new ETag.
@@ -263,10 +292,10 @@ class Objects:
             raise Refused(f"{what}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", _NO_KEYS) from None
         except exceptions.SSLError as error:
             cause = error.kwargs["error"]
-            if "EOF" in str(cause):
+            if "EOF" in str(cause) or "BAD_RECORD_MAC" in str(cause):
                 raise ConnectionError(f"{what}: {cause}") from None
             raise PermissionError(f"{what}: {cause}; AWS_CA_BUNDLE can name the file of a private CA") from None
-        except (exceptions.BotoCoreError, ResponseParserError) as error:
+        except (exceptions.BotoCoreError, ResponseParserError, HTTPError) as error:  # the last while a body is read
             without_url = str(error).partition(': "')[0]
             raise ConnectionError(f"{what}: {without_url}") from None
 
