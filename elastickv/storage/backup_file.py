@@ -85,6 +85,15 @@ def encode_pairs(pairs: list[tuple[bytes, bytes]]) -> bytes:
     return b"".join([part for key, value in pairs for part in (pack(len(key), len(value)), key, value)])
 
 
+def last_key_in(encoded_pairs: bytes) -> bytes:
+    at = key_at = key_bytes = 0
+    while at < len(encoded_pairs):
+        key_bytes, value_bytes = _LENGTHS.unpack_from(encoded_pairs, at)
+        key_at = at + LENGTHS_BYTES
+        at = key_at + key_bytes + value_bytes
+    return encoded_pairs[key_at : key_at + key_bytes]
+
+
 def encode_header(header: Header) -> bytes:
     text = orjson.dumps({"version": header.format_version, **_fields(header)})
     return MAGIC + _LENGTH.pack(len(text)) + text

@@ -2,12 +2,16 @@
 
 import asyncio
 import os
+import re
 import signal
 import subprocess
 import threading
+import time
 from contextlib import closing, contextmanager
+from pathlib import Path
 from random import Random
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import lmdb
 import pytest
@@ -18,6 +22,7 @@ from elastickv.kv.views.write_buffer import WriteBuffer
 from elastickv.long_work import Kind, Work
 from elastickv.observability.durations import Durations
 from elastickv.runtime.copies import past_state, sorting_process
+from elastickv.runtime.copies.encoded import Encoded
 from elastickv.runtime.copies.guard import _Guard
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.whole_state import WholeState
@@ -133,11 +138,60 @@ async def test_a_reader_rests_while_requests_wait_long_but_not_all_the_time():
     assert (rests_in_a_minute(100), 35 < rests_in_a_minute(200) <= 40, rests_in_a_minute(0)) == (0, True, 0)
 
 
-def test_a_child_that_is_killed_fails_the_backup(engine, whole_state):
+def test_a_backup_goes_on_when_its_child_is_killed_while_it_reads(engine, whole_state, monkeypatch, caplog):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, right):
+        monkeypatch.setattr(state._work, "advance", lambda _: state._sorting._child.process.kill())
+        assert data_of(state.steps()) == right
+        assert not state.scratch_bytes
+    assert "the records are scanned instead" in caplog.text
+
+
+def test_a_backup_goes_on_when_its_children_are_killed_while_they_merge(engine, whole_state, caplog):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, right):
+        received, killed = [], set()
+        for step in state.steps():
+            received.append(step)
+            if len(killed) < 2:
+                killed.add(process := state._sorting._child.process)
+                process.kill()
+        assert data_of(received) == right
+    assert caplog.text.count("another process continues") == 2
+
+
+def test_the_node_merges_if_it_cannot_start_a_second_child(engine, whole_state, monkeypatch):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, right):
+        state.sort_the_rest()
+        monkeypatch.setattr(subprocess, "Popen", Mock(side_effect=BlockingIOError))
+        assert data_of(state.steps()) == right
+
+
+def test_large_values_do_not_enlarge_the_children(tmp_path, whole_state, monkeypatch):
+    peaks, receive = {}, sorting_process._Child.receive
+
+    def note_peak(child):
+        message = receive(child)
+        if found := re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{child.process.pid}/status").read_text()):
+            peaks[child.process.pid] = int(found[1]) << 10
+        return message
+
+    monkeypatch.setattr(sorting_process._Child, "receive", note_peak)
+    with closing(LmdbEngine(tmp_path)) as engine, thresholds(cold_state_percent=0):
+        change(engine, Random(1), 1000)
+        engine.write(WriteBatch(Applied(1, 1), {b"\xf0%d" % n: os.urandom(15_000_000) for n in range(10)}))
+        engine.refresh()
+        with whole_state(engine) as (state, _):
+            for step in state.steps():
+                time.sleep(0.1 if len(step.data) > 10**7 else 0)  # a slow receiver lets the child work ahead
+    assert len(peaks) == 2
+    assert max(peaks.values()) < 120e6
+
+
+def test_a_backup_fails_if_no_child_gets_any_further(engine, whole_state, monkeypatch):
     with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
         steps = state.steps()
         next(steps)
-        state._sorting._child.send_signal(signal.SIGKILL)
+        monkeypatch.setattr(sorting_process._Child, "send", lambda child, _: child.process.kill())
+        state._sorting._child.process.kill()
         with pytest.raises(KvError, match="sorts the records has ended with the signal 'Killed'") as failure:
             list(steps)
     assert failure.value.fault is Fault.OVERLOAD
@@ -145,18 +199,18 @@ def test_a_child_that_is_killed_fails_the_backup(engine, whole_state):
 
 def test_a_child_does_not_leave_out_a_last_block_that_it_cannot_send():
     def send(block):
-        if block == "last":
+        if block.data == b"last":
             raise MemoryError
 
     with pytest.raises(MemoryError):
-        sorting_process._send_all(SimpleNamespace(send=send), iter(["first", "last"]))
+        sorting_process._send_all(SimpleNamespace(send=send), iter([Encoded(b"first", 1, 0), Encoded(b"last", 1, 0)]))
 
 
 def test_a_backup_can_be_ended_while_its_child_hangs(engine, whole_state):
     with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
         steps = state.steps()
         next(steps)
-        child = state._sorting._child
+        child = state._sorting._child.process
         child.send_signal(signal.SIGSTOP)
         threading.Timer(0.3, state.close).start()
         with pytest.raises(KvError, match="was stopped"):
@@ -167,8 +221,8 @@ def test_a_backup_can_be_ended_while_its_child_hangs(engine, whole_state):
 def test_a_child_ends_with_its_node(engine, whole_state):
     with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
         next(state.steps())
-        state._sorting._channel.close()  # as the kernel does when the node is killed
-        assert state._sorting._child.wait(30) == 0
+        state._sorting._child.channel.close()  # as the kernel does when the node is killed
+        assert state._sorting._child.process.wait(30) == 0
 
 
 def test_damage_that_a_child_finds_is_that_of_the_state(engine, whole_state):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
 from elastickv.kv.views.merging import Pair
-from elastickv.storage.backup_file import LENGTHS_BYTES, encode_pairs
+from elastickv.storage.backup_file import LENGTHS_BYTES, encode_pairs, last_key_in
 from elastickv.thresholds import THRESHOLDS
 
 
@@ -21,6 +21,10 @@ class Encoded(NamedTuple):
     def record_bytes(self) -> int:
         """The size of the keys and values alone."""
         return len(self.data) - LENGTHS_BYTES * self.keys
+
+    def last_key(self) -> bytes:
+        """This passes all records, of which there must be one."""
+        return last_key_in(self.data)
 
 
 def encode(pairs: list[Pair]) -> Encoded:

@@ -1,16 +1,20 @@
-"""Runs `SortedRecords` in a child process, so that the node's interpreter stays free for the clients.
+"""Runs `SortedRecords` in child processes, so that the node's interpreter stays free for the clients.
 
-    node   THRESHOLDS, tree, start               None …              changes …  None
-    child                           _Progress …          their size                   Encoded …  None
+One child reads the records into a scratch file, and a second one merges them. The node keeps that file open and adds
+the later changes to it. So if the second child is killed, as when memory runs out, a third continues where it was.
+
+    node   THRESHOLDS, _Reading               None …                  THRESHOLDS, _Merging
+    child                        _Progress …          Saved, size                           Encoded …  None
 
 Each message is a pickle after its length. The node answers each `_Progress`, and does so late to make the child rest.
-The child may send an error instead of any message. It ends when the node closes the socket, so it never outlives the
+A child may send an error instead of any message. It ends when the node closes the socket, so it never outlives the
 node.
 """
 
 from __future__ import annotations
 
 import gc
+import logging
 import os
 import pickle
 import signal
@@ -32,11 +36,13 @@ from elastickv.errors import Fault, KvError
 from elastickv.long_work import Kind, Work
 from elastickv.process import allocator
 from elastickv.runtime.copies.encoded import Encoded, joined
-from elastickv.runtime.copies.sorted_records import Changes, SortedRecords
+from elastickv.runtime.copies.sorted_records import Changes, Saved, SortedRecords
 from elastickv.storage.codec import Corruption
-from elastickv.storage.io.bulk import BulkThrottle, Stopped
+from elastickv.storage.io.bulk import BulkThrottle, Place, Scratch, Stopped
 from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
+
+_log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
@@ -46,6 +52,22 @@ _PROGRESS_SECONDS: Final = 0.05
 _BLOCKS_AHEAD: Final = 6
 _SWITCH_SECONDS: Final = 0.0005
 """How long the child's threads for the disk and the socket wait for the interpreter lock."""
+
+
+class _ScratchFile(NamedTuple):
+    directory: Path
+    descriptor: int
+
+
+class _Reading(NamedTuple):
+    tree: TreeInFile
+    start: bytes
+
+
+class _Merging(NamedTuple):
+    saved: Saved
+    changes: list[Place]
+    start: bytes
 
 
 class _Progress(NamedTuple):
@@ -72,7 +94,10 @@ class _Channel:
 
     def send(self, message: object) -> None:
         data = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
-        rest = memoryview(_LENGTH.pack(len(data)) + data)
+        self._write(memoryview(_LENGTH.pack(len(data))))
+        self._write(memoryview(data))
+
+    def _write(self, rest: memoryview) -> None:
         while rest:
             rest = rest[self._until_ready(self._socket.send, rest) :]
 
@@ -102,54 +127,42 @@ class _Channel:
         self._socket.close()
 
 
-class SortingProcess:
-    """Implements `Sorting`."""
+class ChildEnded(KvError):
+    def __init__(self, cause: str) -> None:
+        super().__init__(Fault.OVERLOAD, f"the process that sorts the records has ended with {cause}")
 
-    def __init__(self, throttle: BulkThrottle) -> None:
+
+class _Child:
+    def __init__(self, scratch: _ScratchFile, stop: threading.Event) -> None:
         """Raises OSError."""
-        self.scratch_bytes = 0
-        self._throttle = throttle
         own_end, other_end = socket.socketpair()
         with other_end:
             try:
-                self._child = subprocess.Popen(
+                self.process = subprocess.Popen(
                     [sys.executable, "-P", "-c", f"from {__name__} import serve; serve()"],
                     env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
                     stdin=other_end.fileno(),
+                    pass_fds=[scratch.descriptor],
                     start_new_session=True,  # Ctrl-C is for the node
                 )
             except OSError:
                 own_end.close()
                 raise
-        self._channel = _Channel(own_end, throttle.stop)
+        self.channel = _Channel(own_end, stop)
 
-    def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
-        self._send((asdict(THRESHOLDS), tree, start))
-        while isinstance(message := self._receive(), _Progress):
-            work.advance(message.further_bytes)
-            self.scratch_bytes = message.scratch_bytes
-            self._throttle.pause()
-            self._send(None)
-        return int(message)
+    def send(self, message: object) -> None:
+        with suppress(EOFError):  # `receive` finds out why
+            self.channel.send(message)
 
-    def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
-        for message in changes:
-            self._send(message)
-        self._send(None)
-        return iter(self._receive, None)
-
-    def _send(self, message: object) -> None:
-        with suppress(EOFError):  # `_receive` finds out why
-            self._channel.send(message)
-
-    def _receive(self) -> Any:
+    def receive(self) -> Any:
         try:
-            message = self._channel.receive()
+            message = self.channel.receive()
         except EOFError:
-            code = self._child.wait()
+            code = self.process.wait()
             cause = f"exit code {code}" if code >= 0 else f"the signal {signal.strsignal(-code)!r}"
-            hint = "; does the node lack memory?" if code == -signal.SIGKILL else ""
-            raise KvError(Fault.OVERLOAD, f"the process that sorts the records has ended with {cause}{hint}") from None
+            raise ChildEnded(cause + ("; does the node lack memory?" if code == -signal.SIGKILL else "")) from None
+        if isinstance(message, MemoryError):
+            raise ChildEnded("a lack of memory")
         if isinstance(message, _Refusal):
             raise KvError(*message)
         if isinstance(message, Exception):
@@ -157,9 +170,74 @@ class SortingProcess:
         return message
 
     def close(self) -> None:
-        self._channel.close()
-        self._child.kill()
-        self._child.wait()
+        self.channel.close()
+        self.process.kill()
+        self.process.wait()
+
+
+class SortingProcess:
+    """Implements `Sorting`. The methods also raise ChildEnded."""
+
+    def __init__(self, directory: Path, throttle: BulkThrottle) -> None:
+        """Raises OSError."""
+        self.scratch_bytes = 0
+        self._throttle = throttle
+        self._scratch = Scratch(directory, throttle)
+        try:
+            self._file = _ScratchFile(directory, self._scratch.descriptor())
+            self._child = _Child(self._file, throttle.stop)
+        except OSError:
+            self._scratch.close()
+            raise
+        self._saved: Saved | None = None
+        self._start = b""
+
+    def read(self, tree: TreeInFile, start: bytes, work: Work) -> int:
+        child = self._child
+        child.send((asdict(THRESHOLDS), self._file, _Reading(tree, start)))
+        while isinstance(message := child.receive(), _Progress):
+            work.advance(message.further_bytes)
+            self.scratch_bytes = message.scratch_bytes
+            self._throttle.pause()
+            child.send(None)
+        child.close()
+        self._scratch.notice_other_writer()
+        (self._saved, size_bytes), self._start, self.scratch_bytes = message, start, self._scratch.size_bytes
+        return int(size_bytes)
+
+    def steps(self, changes: Iterable[Changes]) -> Iterator[Encoded]:
+        assert self._saved is not None
+        places = [self._scratch.append(pickle.dumps(some, pickle.HIGHEST_PROTOCOL)) for some in changes]
+        self.scratch_bytes = self._scratch.size_bytes
+        return self._merged(_Merging(self._saved, places, self._start))
+
+    def _merged(self, task: _Merging) -> Iterator[Encoded]:
+        """Replace a child that has ended, unless its predecessor has made no progress either."""
+        has_failed = False
+        while True:
+            last: Encoded | None = None
+            try:
+                self._child = _Child(self._file, self._throttle.stop)
+            except OSError as error:
+                _log.warning("the node merges the sorted records itself, because it cannot start a process: %s", error)
+                yield from _merge(task, self._scratch, self._throttle)
+                return
+            try:
+                self._child.send((asdict(THRESHOLDS), self._file, task))
+                for last in iter(self._child.receive, None):
+                    yield last
+                return
+            except ChildEnded as error:
+                if has_failed and last is None:
+                    raise
+                _log.warning("another process continues, because %s", error.message)
+                self._child.close()
+                has_failed = last is None
+                task = task if last is None else task._replace(start=last.last_key() + b"\0")
+
+    def close(self) -> None:
+        self._child.close()
+        self._scratch.close()
         self.scratch_bytes = 0
 
 
@@ -207,26 +285,38 @@ def serve() -> None:
 
 
 def _sort(channel: _Channel) -> None:
-    thresholds, tree, start = channel.receive()
+    thresholds, file, task = channel.receive()
     for name, value in thresholds.items():
         setattr(THRESHOLDS, name, value)
-    with closing(SortedRecords(BulkThrottle(threading.Event(), core_share=1.0))) as records:
+    throttle = BulkThrottle(threading.Event(), core_share=1.0)
+    with closing(Scratch(file.directory, throttle, file.descriptor)) as scratch:
+        scratch.notice_other_writer()
+        if isinstance(task, _Merging):
+            _send_all(channel, joined(_merge(task, scratch, throttle), THRESHOLDS.backup_block_bytes))
+            channel.send(None)
+            return
+        records = SortedRecords(throttle, scratch)
         work = _ReportedWork(channel, records)
-        size_bytes = records.read(tree, start, work)
+        result = records.read_and_save(task.tree, task.start, work)
         work.report()
         work.await_answer()
-        channel.send(size_bytes)
-        _send_all(channel, joined(records.steps(iter(channel.receive, None)), THRESHOLDS.backup_block_bytes))
-    channel.send(None)
+        channel.send(result)
+
+
+def _merge(task: _Merging, scratch: Scratch, throttle: BulkThrottle) -> Iterator[Encoded]:
+    records = SortedRecords(throttle, scratch)
+    records.reopen(task.saved, task.start)
+    return records.steps(pickle.loads(scratch.read(place)) for place in task.changes)
 
 
 def _send_all(channel: _Channel, blocks: Iterator[Encoded]) -> None:
     """Prepare further blocks while the node sends a part of the backup, and takes none."""
     with ThreadPoolExecutor(1) as sender:
-        unsent: deque[Future[None]] = deque()
+        unsent: deque[tuple[Future[None], int]] = deque()
         for block in blocks:
-            unsent.append(sender.submit(channel.send, block))
-            if len(unsent) > _BLOCKS_AHEAD:
-                unsent.popleft().result()
-        for last in unsent:  # otherwise a block that could not be sent would just be missing
+            unsent.append((sender.submit(channel.send, block), len(block.data)))
+            # A block with one large value exceeds the usual size.
+            while sum(size for _, size in unsent) > _BLOCKS_AHEAD * THRESHOLDS.backup_block_bytes:
+                unsent.popleft()[0].result()
+        for last, _ in unsent:  # otherwise a block that could not be sent would just be missing
             last.result()

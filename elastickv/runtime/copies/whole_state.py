@@ -17,8 +17,9 @@ from elastickv.marks import reached
 from elastickv.runtime.copies.encoded import Encoded, encode
 from elastickv.runtime.copies.past_state import PastState
 from elastickv.runtime.copies.sorted_records import SortedRecords, Sorting
-from elastickv.runtime.copies.sorting_process import SortingProcess
+from elastickv.runtime.copies.sorting_process import ChildEnded, SortingProcess
 from elastickv.storage.io.durable import disk_faults
+from elastickv.storage.pages.tree_in_file import TreeInFile
 from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
@@ -100,18 +101,24 @@ class WholeState:
                 reached("the rest of a backup or digest is sorted")
             with state.tree_in_file() as tree:
                 self._work.begin_step("reading", tree.used_bytes)
-                self._sorting = self._begin_sorting(tree.used_bytes)
-                size_bytes = self._sorting.read(tree, self._next_key, self._work)
+                self._sorting = self._begin_sorting(tree)
+                try:
+                    size_bytes = self._sorting.read(tree, self._next_key, self._work)
+                except ChildEnded as error:
+                    _log.warning("the records are scanned instead, which is slower, because %s", error.message)
+                    self._sorting.close()
+                    self._work.begin_step(self._step, tree.used_bytes, self._returned_bytes)
+                    return
             with state.in_use:
                 self._scan, self._has_read_all = None, True
                 state.close()
             self._work.begin_step(self._step, self._returned_bytes + size_bytes, self._returned_bytes)
 
-    def _begin_sorting(self, used_bytes: int) -> Sorting:
-        if used_bytes >= THRESHOLDS.sorting_process_bytes:
+    def _begin_sorting(self, tree: TreeInFile) -> Sorting:
+        if tree.used_bytes >= THRESHOLDS.sorting_process_bytes:
             reached("a child process sorts the records")
             try:
-                return SortingProcess(self._throttle)
+                return SortingProcess(tree.file.parent, self._throttle)
             except OSError as error:
                 _log.warning("the node sorts the records itself, because it cannot start a process: %s", error)
         return SortedRecords(self._throttle)

@@ -156,16 +156,19 @@ class BulkReader:
         """Yield the content of these parts, which are in ascending order. Neighbours share a request."""
         first = 0
         while first < len(extents):
-            start, size = extents[first]
-            end, after = start + size, first + 1
+            start, size_of_first = extents[first]
+            end, after = start + size_of_first, first + 1
             while after < len(extents):
                 offset, size = extents[after]
                 if offset - end > THRESHOLDS.bulk_gap_bytes or offset + size - start > THRESHOLDS.bulk_request_bytes:
                     break
                 end, after = max(end, offset + size), after + 1
-            data = self.read(start, end - start)
-            for offset, size in extents[first:after]:
-                yield data[offset - start : offset - start + size]
+            if after == first + 1:
+                yield self.read(start, size_of_first)  # without a reference here, because the part may be large
+            else:
+                data = self.read(start, end - start)
+                for offset, size in extents[first:after]:
+                    yield data[offset - start : offset - start + size]
             first = after
 
     def _close_direct(self) -> None:
@@ -192,21 +195,30 @@ class Scratch:
     """Blocks that do not fit in memory. The file is created with the first block, and has no name, so a crash leaves
     nothing behind. The methods raise OSError and Stopped."""
 
-    def __init__(self, directory: Path, throttle: BulkThrottle) -> None:
+    def __init__(self, directory: Path, throttle: BulkThrottle, descriptor: int = -1) -> None:
+        """`descriptor` is that of another process's scratch file, which this object takes over."""
         self.size_bytes = 0
         self._directory = directory
         self._throttle = throttle
-        self._descriptor = -1
+        self._descriptor = descriptor
         self._synced_bytes = self._reads = 0
         self._reading_thread = ThreadPoolExecutor(1, "scratch")
         self._ahead: dict[Place, Future[bytes]] = {}
 
-    def append(self, block: bytes) -> Place:
-        self._throttle.pause()
+    def descriptor(self) -> int:
         if self._descriptor < 0:
             with tempfile.TemporaryFile(dir=self._directory, suffix=".draft") as file:
                 self._descriptor = os.dup(file.fileno())
             system_calls.advise(self._descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+        return self._descriptor
+
+    def notice_other_writer(self) -> None:
+        """Another process has appended blocks. Both share the position in the file."""
+        self.size_bytes = self._synced_bytes = os.fstat(self.descriptor()).st_size
+
+    def append(self, block: bytes) -> Place:
+        self._throttle.pause()
+        self.descriptor()
         place = Place(self.size_bytes, len(block), xxh3_64_intdigest(block))
         rest = memoryview(block)
         while rest:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import heapq
 import marshal
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import deque
 from collections.abc import Iterable, Iterator
-from itertools import chain
+from itertools import chain, dropwhile
 from math import isqrt
 from operator import itemgetter
 from typing import Final, TypeVar
@@ -24,6 +24,8 @@ _R = TypeVar("_R", bound=_Record)
 _PAIR_OVERHEAD_BYTES: Final = 130
 _PIECE_PAIRS: Final = 4096
 """Sorting more at once would keep the interpreter from the event loop for too long."""
+_COPIES_WHILE_READ: Final = 2
+"""The next records may be as large as the last ones, and their reader needs memory, too."""
 _LEAST_SHARE_PAIRS: Final = 8
 _MOST_BLOCKS_IN_RUN: Final = 512
 _LEAST_BLOCKS_IN_RUN: Final = 32
@@ -49,13 +51,13 @@ class Sorter:
         self._runs: list[list[Place]] = []
 
     def add(self, pairs: list[Pair]) -> None:
-        """No key may be added twice."""
+        """Pairs with the same key come out in any order."""
         size = sum(map(len, chain.from_iterable(pairs)))
         self.size_bytes += size
         self._held_bytes += size + _PAIR_OVERHEAD_BYTES * len(pairs)
         piece = self._pieces[-1]
         piece += pairs
-        if self._held_bytes > self._run_bytes:
+        if self._held_bytes + _COPIES_WHILE_READ * size > self._run_bytes:
             self._write_run()
         elif len(piece) >= _PIECE_PAIRS:
             piece.sort(key=_KEY)
@@ -92,6 +94,28 @@ class Sorter:
             return self._take_held()
         self._write_run()
         runs, self._runs = self._runs, []
+        return self._merge(runs)
+
+    def save(self) -> Place:
+        """Write all pairs to the scratch file. Any sorter with that file can then read them with `reopen`."""
+        self._write_run()
+        runs, self._runs = self._runs, []
+        return self._scratch.append(marshal.dumps([list(map(tuple, run)) for run in runs]))
+
+    def reopen(self, saved: Place, start: bytes) -> Iterator[Pair]:
+        """Return the saved pairs from the key `start` on, in order."""
+
+        def last_key(place: Place) -> bytes:
+            block: list[_Record] = marshal.loads(self._scratch.read(place))
+            return block[-1][0]
+
+        runs = [[Place(*place) for place in run] for run in marshal.loads(self._scratch.read(saved))]
+        if not start:
+            return self._merge(runs)
+        pairs = self._merge([run[bisect_left(run, start, key=last_key) :] for run in runs])
+        return dropwhile(lambda pair: pair[0] < start, pairs)
+
+    def _merge(self, runs: list[list[Place]]) -> Iterator[Pair]:
         upcoming: list[tuple[bytes, Place]] = []
         return self._with_values(
             chain.from_iterable(_merged([self._blocks(deque(run), upcoming) for run in runs if run]))

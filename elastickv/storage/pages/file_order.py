@@ -163,9 +163,7 @@ class FileOrder:
         self._require_page(entries[-1][0])
         runs = self._reader.extents([(entry[0] * self._page_bytes, self._run_bytes(entry[2])) for entry in entries])
         for number, key, size in entries:
-            run = next(runs)
-            self._unreported_bytes += len(run)
-            yield [(key, self._large_value(run, number, key, size))]
+            yield [(key, self._large_value(next(runs), number, key, size))]
 
     def _in_batches(self, pages: Iterator[list[Pair]]) -> Iterator[list[Pair]]:
         """Join the records of several pages, and report the progress. Each batch costs the caller microseconds."""
@@ -230,8 +228,10 @@ class FileOrder:
 
     def _large_value(self, run: bytes, number: int, key: bytes, size: int) -> bytes:
         pages = overflow_pages(run, number)
+        self._unreported_bytes += len(run)
         stored = run[PAGE_HEADER_BYTES : PAGE_HEADER_BYTES + size]
         if len(stored) != size or pages * self._page_bytes < len(run):
             raise Corruption(f"the value in page {number} is incomplete")
         self._overflow_pages += pages
+        del run  # a value may have 32 MB, and `checked` copies it again
         return checked(key, stored, self._unpack) if key < self._bound else stored
