@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
+from itertools import chain
 from pathlib import Path
 from typing import Final
 
@@ -48,6 +49,7 @@ from elastickv.storage.state.long_scans import long_scans
 from elastickv.storage.state.rescue import Rescue
 from elastickv.thresholds import THRESHOLDS
 from elastickv.tools.archives.archive import timestamp_of
+from elastickv.tools.recovery.log_changes import LogChanges
 
 CLOCK_TOLERANCE_MS: Final = 500
 """The default of --maxClockOffset."""
@@ -114,34 +116,45 @@ def restore(
     """
     with draft_directory(path, node_id) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
         header, work = reader.header, work or Work(Kind.RESTORE)
-        _write_backup(reader, engine, work)
-        mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
-        work.begin_step("applying the log")
-        for entries in _collected(later):
-            mark = apply(engine, mark, entries)
-            engine.refresh()  # so that the next commit can reuse the old pages
-            work.advance(sum(len(entry.data) for entry in entries))
-        engine.refresh()
+        with closing(LogChanges(directory.state_dir)) as changes:
+            mark = _read_log(reader, later, changes, work)
+            _write_records(reader, changes, engine, mark.conf_state.format_version, work)
         engine.write(WriteBatch(mark, _clock_records(engine, mark, newest_timestamp, corrections)))
         begin_cluster(directory, engine, mark, address, header.cluster_id)
     return inspect(path)
 
 
-def _write_backup(reader: BackupReader, engine: LmdbEngine, work: Work) -> None:
+def _read_log(reader: BackupReader, later: Iterable[Sequence[Entry]], changes: LogChanges, work: Work) -> Applied:
+    """Add the entries after the backup to `changes`, and return the mark of the last one."""
+    header = reader.header
+    mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
+    work.begin_step("reading the log")
+    try:
+        for entries in _collected(later):
+            mark, layer = _changes_of(mark, entries)
+            changes.add(layer)
+            work.advance(sum(len(entry.data) for entry in entries))
+    except Corruption:
+        reader.check()  # the entries may only seem to be missing, because the header of the backup is damaged
+        raise
+    return mark
+
+
+def _write_records(reader: BackupReader, changes: LogChanges, engine: LmdbEngine, version: int, work: Work) -> None:
     """Read the next records while the disk writes the last ones. The commits are small, because the Raft log of a node
     on the same disk may have to wait for one of them."""
-    work.begin_step("restoring", reader.size_bytes)
+    work.begin_step("restoring", reader.size_bytes and reader.size_bytes + changes.size_bytes)
     with ThreadPoolExecutor(1, "restore") as writer:
-        first = WriteBatch(Applied(), format_version=reader.header.format_version)
+        first = WriteBatch(Applied(), format_version=version)
         written: Future[object] = writer.submit(engine.write, first)
         pairs: list[tuple[bytes, bytes]] = []
         done_bytes = 0
-        for block in reader.blocks():
+        for block in changes.merged_into(reader.blocks()) if changes.size_bytes else reader.blocks():
             pairs += block
-            size = reader.read_bytes - done_bytes
+            size = reader.read_bytes + changes.merged_bytes - done_bytes
             if size + len(pairs) * _PAIR_OVERHEAD_BYTES >= THRESHOLDS.restore_commit_bytes:
                 written.result()
-                written, pairs, done_bytes = writer.submit(engine.append, pairs), [], reader.read_bytes
+                written, pairs, done_bytes = writer.submit(engine.append, pairs), [], done_bytes + size
                 work.advance(size)
         written.result()
     engine.append(pairs)
@@ -423,22 +436,49 @@ def _configuration(state: ConfState, entries: Iterable[Entry]) -> ConfState:
     return state
 
 
-def apply(engine: LmdbEngine, mark: Applied, entries: Sequence[Entry]) -> Applied:
-    """Write the changes of log entries to the state."""
+def _changes_of(mark: Applied, entries: Sequence[Entry]) -> tuple[Applied, Layer]:
+    """Return the mark after these entries, and their changes."""
     changes = Layer()
     merge_entries(changes, entries)
     last = entries[-1]
-    mark = replace(mark, index=last.index, term=last.term, conf_state=_configuration(mark.conf_state, entries))
+    return replace(mark, index=last.index, term=last.term, conf_state=_configuration(mark.conf_state, entries)), changes
+
+
+def apply(engine: LmdbEngine, mark: Applied, entries: Sequence[Entry]) -> Applied:
+    """Write the changes of log entries to the state. As in a flush, only the last commit advances its mark."""
+    mark, changes = _changes_of(mark, entries)
     ranges, step = changes.ranges, ErasingStep(THRESHOLDS.erased_records)
     while ranges or engine.must_erase:
         ranges = engine.write(WriteBatch(engine.applied(), ranges=ranges, erasing=step))
         engine.refresh()
-    engine.write(WriteBatch(mark, changes.puts))
+    keys = sorted(changes.puts)
+    for start in range(0, len(keys) or 1, THRESHOLDS.fetched_ahead_keys):
+        part = keys[start : start + THRESHOLDS.fetched_ahead_keys]
+        _fetch_pages(engine, part)
+        is_last = start + len(part) == len(keys)
+        engine.write(WriteBatch(mark if is_last else engine.applied(), {key: changes.puts[key] for key in part}))
+        engine.refresh()
     return mark
 
 
+def _fetch_pages(engine: LmdbEngine, keys: list[bytes]) -> None:
+    """Load the pages of these keys level by level, with many reads at a time. A commit would read them one by one."""
+    for _ in range(THRESHOLDS.disk_waits):
+        pages = engine.cold_pages()
+        missing = {} if pages is None else {key: extents for key in keys if (extents := pages.of_key(key))}
+        if not missing:
+            return
+        keys, extents = list(missing), list(dict.fromkeys(chain.from_iterable(missing.values())))
+        for start in range(0, len(extents), THRESHOLDS.page_loaders):
+            batch = extents[start : start + THRESHOLDS.page_loaders]
+            for file, offset, size in batch:
+                file.announce(offset, size)
+            for file, offset, size in batch:
+                file.load(offset, size)
+
+
 def _collected(parts: Iterable[Sequence[Entry]]) -> Iterator[Sequence[Entry]]:
-    """Join short lists of entries, because each list costs an LMDB commit."""
+    """Join short lists of entries, so that a key that changes often is sorted only once for each."""
     together: list[Entry] = []
     size = 0
     for entries in parts:
