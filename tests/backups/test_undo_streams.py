@@ -44,12 +44,16 @@ class World:
         self.say("XADD plain 1-1 f v")
         self.store.clock.advance(5)
 
-    def undo(self):
-        """Flush all keys and bring them back."""
-        engine, lines = DictEngine(), []
+    def keep_past(self):
+        engine = DictEngine()
         engine.data.update(self.store.view.scan(b"", b""))
         then = past.Past(FakeStore(ManualClock(wall_ms=self.store.clock.wall_ms()), engine).view, "c", self.path)
         self.patch.setattr(past, "opened", lambda *_: nullcontext(then))
+
+    def undo(self):
+        """Flush all keys and bring them back."""
+        lines = []
+        self.keep_past()
         self.say("FLUSHALL")
         code = undo(["backup", "--match", "*", "--redisAddress", f"127.0.0.1:{self.port}"], {}, lines.append)
         assert sorted(self.say("KEYS *")) == [b"plain", b"s", b"settings"]
@@ -114,6 +118,17 @@ def test_an_older_format_lacks_nothing_once_the_idempotent_ids_are_forgotten(wor
     world.store.view.format_version = 3
     assert world.undo()[0] == 0
     assert world.seen() == before
+
+
+@pytest.mark.parametrize("pattern", ["plain", "pl\\ain"])
+def test_an_exact_name_is_undone_without_a_scan(world, monkeypatch, pattern):
+    world.keep_past()
+    world.say("MSET plain 1 new 1")
+    monkeypatch.setattr(past, "key_scans", None)
+    world.say("ACL SETUSER default -scan")
+    words = ["backup", "--match", pattern, "--replace", "--redisAddress", f"127.0.0.1:{world.port}"]
+    assert undo(words, {}, print) == 0
+    assert (world.say("TYPE plain"), world.say("GET new")) == (b"stream", b"1")
 
 
 def test_xrestore_names_what_is_wrong(world):

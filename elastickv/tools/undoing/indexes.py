@@ -8,27 +8,27 @@ from functools import partial
 import redis
 
 from elastickv.kv.views.view import View
-from elastickv.redis_api.codecs.glob import Matcher
 from elastickv.redis_api.search.rows.catalog import open_index, read_catalog
 from elastickv.redis_api.search.rows.synonyms import all_synonyms
-from elastickv.redis_api.values import key_scans, rdb_saving
+from elastickv.redis_api.values import rdb_saving
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.index_definitions import SearchIndex, index_of
 from elastickv.tools.migration.indexes import add_synonyms, create, read_indexes, wait_until_filled
+from elastickv.tools.undoing.past import matching_records
 from elastickv.tools.undoing.report import Outcome, Report
 from elastickv.tools.undoing.retry import retry_request
 
 
-def selected_indexes(view: View, database: int | None, matches: Matcher | None) -> list[SearchIndex]:
-    """Return the indexes that have not expired; with `matches`, only those whose prefixes cover a matching key."""
+def selected_indexes(view: View, database: int | None, pattern: bytes | None) -> list[SearchIndex]:
+    """Return the indexes that have not expired; with a `pattern`, only those whose prefixes cover a matching key."""
     catalog, found = read_catalog(view), []
     for db in rdb_saving.databases_of(view, {listing.generation for listing in catalog.listings}):
         if database not in (None, db.number):
             continue
         indexes = [open_index(view, listing) for listing in catalog.of_generation(db.generation) if listing.name]
-        unmatched = [] if matches is None else list(indexes)
-        for name, _ in key_scans.records(db, matches=matches) if matches else ():
+        unmatched = [] if pattern is None else list(indexes)
+        for name, _ in matching_records(db, pattern) if pattern is not None and unmatched else ():
             unmatched = [index for index in unmatched if not name.startswith(index.definition.prefixes)]
             if not unmatched:
                 break

@@ -18,7 +18,7 @@ import redis
 
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.search.rows.writing import DRAFT_MARK
-from elastickv.redis_api.values import key_scans, rdb_saving
+from elastickv.redis_api.values import rdb_saving
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType, has_expired
@@ -30,7 +30,7 @@ from elastickv.tools.migration.turned_off import DisabledTypes
 from elastickv.tools.migration.writing import KeyWriter, not_written
 from elastickv.tools.undoing.dictionaries import selected_dictionaries, undo_dictionary
 from elastickv.tools.undoing.indexes import selected_indexes, undo_indexes
-from elastickv.tools.undoing.past import Past
+from elastickv.tools.undoing.past import Past, matching_records
 from elastickv.tools.undoing.report import Outcome, Report
 from elastickv.tools.undoing.retry import retry_request
 
@@ -58,11 +58,11 @@ class Selection:
 
 def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Report, *, replace: bool) -> None:
     """Restore the selected keys, indexes and dictionaries. Raises TransferError and redis.RedisError."""
-    matches = glob.matcher(selection.pattern)
+    pattern = selection.pattern
     then = {db.number: db for db in rdb_saving.databases_with_keys(past.view)}
     numbers = sorted(then) if selection.database is None else [selection.database]
-    chosen = [number for number in numbers if number in then and any(key_scans.records(then[number], matches=matches))]
-    indexes = selected_indexes(past.view, selection.database, None if selection.pattern == b"*" else matches)
+    chosen = [number for number in numbers if number in then and any(matching_records(then[number], pattern))]
+    indexes = selected_indexes(past.view, selection.database, None if pattern == b"*" else pattern)
     dictionaries = selected_dictionaries(past.view, selection.database)
     if dictionaries and (selection.pattern != b"*" or selection.prefix):
         report.show("spelling dictionaries are restored only with all keys of their database, and without --prefix")
@@ -73,9 +73,7 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
         others = ", ".join(map(str, then)) or "none"
         raise TransferError(f"{past} had no key{where}{what}; the databases with keys were: {others}")
     retry_request(partial(DisabledTypes, cluster)).check_keys(
-        (number, name, record.type)
-        for number in chosen
-        for name, record in key_scans.records(then[number], matches=matches)
+        (number, name, record.type) for number in chosen for name, record in matching_records(then[number], pattern)
     )
     if replace and selection.database is None:
         info: Any = retry_request(partial(cluster.info, "keyspace"))
@@ -83,7 +81,7 @@ def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Re
     targets = {number: _Target(cluster, past, number, selection, report, replace=replace) for number in chosen}
     for number, target in targets.items():
         if number in then:
-            target.write(then[number], key_scans.records(then[number], matches=matches))
+            target.write(then[number], matching_records(then[number], pattern))
         if replace:
             target.delete_others(then.get(number), selection.pattern)
     if indexes and selection.prefix:
@@ -208,15 +206,21 @@ class _Target:
             raw = None if db is None else db.view.get(db.physical(name.removeprefix(self._prefix)))
             return raw is not None and not has_expired(raw, now_ms)
 
-        def step(cursor: int) -> int:
+        def present(cursor: int) -> tuple[int, list[bytes]]:
+            if (name := glob.literal(prefixed)) is not None:
+                return 0, [name] if self._ask([("EXISTS", name)]) == [1] else []
             ((following, names),) = self._ask([("SCAN", cursor, "MATCH", prefixed, "COUNT", KEYS_AT_ONCE)])
+            return int(following), names
+
+        def step(cursor: int) -> int:
+            following, names = present(cursor)
             now_ms = self._now_ms() if names else 0
             others = [name for name in names if not belongs(name, now_ms)]
             if others and not self._report.dry_run:
                 self._ask([("UNLINK", *others)])
             for name in others:
                 self._note(name, Outcome.DELETED)
-            return int(following)
+            return following
 
         cursor = 0
         while cursor := retry_request(partial(step, cursor)):

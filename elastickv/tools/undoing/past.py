@@ -12,6 +12,10 @@ from typing import NamedTuple
 from elastickv.config import UsageError
 from elastickv.kv.views.view import View
 from elastickv.long_work import Kind, Work
+from elastickv.redis_api.codecs import glob
+from elastickv.redis_api.values import key_scans
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.records import Record
 from elastickv.tools.archives.restore_points import Source, time_text
 from elastickv.tools.progress_bar import showing
 from elastickv.tools.recovery import directories
@@ -27,6 +31,15 @@ class Past(NamedTuple):
 
     def __str__(self) -> str:
         return f"cluster {self.cluster_id} at {time_text(self.view.now_ms)}"
+
+
+def matching_records(db: Database, pattern: bytes) -> Iterator[tuple[bytes, Record]]:
+    """Yield the keys that match a pattern, with their records. An exact name needs no scan."""
+    name = glob.literal(pattern)
+    if name is None:
+        yield from key_scans.records(db, matches=glob.matcher(pattern))
+    elif (record := db.lookup(name)) is not None:
+        yield name, record
 
 
 @contextmanager
