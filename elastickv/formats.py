@@ -81,6 +81,7 @@ FORMATS: Final = {
         "Its records may be compressed, with dictionaries that are in the same file. "
         "It has the positions of DynamoDB indexes and restored tables that are being filled. "
         "The backups and log entries in an archive may be compressed. "
+        "The expiry of Redis keys can be suspended for an import. "
         "Followers tell the leader how far their disks are behind, and whether they are full.",
     ),
 }
@@ -170,6 +171,8 @@ class Since:
     """An earlier release would take a compressed record (`storage.compression`) for damage."""
     COMPRESSED_ARCHIVES: Final = 7
     """An earlier release would take compressed entries (`tools.archives.compression`) for the end of their file."""
+    SUSPENDED_EXPIRY: Final = 7
+    """A leader of an earlier release would ignore the record, and let keys expire."""
     LARGE_REMOVALS: Final = 7
     """Ranges of collections that wait for the purge (`redis_api.values.removals`), and the tallies of streams."""
 

@@ -116,6 +116,7 @@ class Code(StrEnum):
     DISK_BEHIND = auto()
     PAGE_CACHE_UNSEEN = auto()
     SYSTEM_CALL_FORBIDDEN = auto()
+    EXPIRY_SUSPENDED = auto()
 
     # warnings of `doctor`
     RESTORE_UNFINISHED = auto()

@@ -785,6 +785,16 @@ _WARNINGS: Final = {
             Way("Otherwise give the node what it lacks: IOPS, CPU time, or memory, so that it reads fewer pages."),
         ),
     ),
+    Code.EXPIRY_SUSPENDED: Entry(
+        "`no Redis key expires until the import from … has ended`",
+        "`elastickv import` suspends expiry while it follows a running server. If the import fails or is killed, "
+        "expiry stays suspended, also for the keys of other applications.",
+        (
+            Way("While the import runs, do nothing, and start no other application with TTLs on this cluster."),
+            Way("After a failure, repeat the import, or run `elastickv import --finish`."),
+        ),
+        more="See [expiry times](migration.md#expiry-times).",
+    ),
     Code.WORK_LACKS_ROOM: Entry(
         "`the background work … waits: … must have … MiB more free, so that clients keep their room`",
         "The leader cannot fill, rewrite or merge an index, or restore a table, without taking the space that writes "

@@ -41,13 +41,17 @@ class Housekeeping:
     # expiry
 
     def _overdue_seconds(self) -> float:
-        return self._state.databases.clearing.overdue_ms(self._state.clock.wall_ms()) / 1000
+        return self._state.databases.clearing.overdue_ms(self._due_ms()) / 1000
+
+    def _due_ms(self) -> int:
+        """Like `View.due_ms`, but between requests."""
+        return 0 if self._state.view.expiry_suspended_for else self._state.clock.wall_ms()
 
     async def _expire(self) -> float:
         state = self._state
         clearing = state.databases.clearing
         clearing.retry_skipped_fields(state.clock.wall_ms())
-        if state.pause.active or not (state.store.accepts_writes and clearing.may_be_due(state.clock.wall_ms())):
+        if state.pause.active or not (state.store.accepts_writes and clearing.may_be_due(self._due_ms())):
             return self.idle_seconds
         expired = await self.expire(THRESHOLDS.cleared_records)
         self.expiry.report_removed(expired)

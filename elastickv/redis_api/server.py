@@ -16,7 +16,7 @@ from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
 from elastickv.network.nodes import Network
 from elastickv.network.tls import Port
-from elastickv.problems import Problem
+from elastickv.problems import Code, Problem
 from elastickv.process.budget import Holder
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
@@ -116,7 +116,12 @@ class RedisServer:
         return self._peers.obstacles()
 
     def warnings(self) -> list[Problem]:
-        return self._peers.older.warnings() + self.index_upkeep.warnings() + self.state.scheduler.warnings()
+        state = self.state
+        warnings = self._peers.older.warnings() + self.index_upkeep.warnings() + state.scheduler.warnings()
+        if state.store.serving and (source := state.view.expiry_suspended_for.decode()):
+            text = f"no Redis key expires until the import from {source} has ended"
+            warnings.append(Problem(Code.EXPIRY_SUSPENDED, text))
+        return warnings
 
     def use_passwords(self, require_pass: str) -> None:
         """Apply the passwords that --redisRequirePass has now, as after a start with them."""

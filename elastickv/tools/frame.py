@@ -121,7 +121,7 @@ class Tool:
     default: str = ""
     """The action if none is named."""
     has_drafts: bool = False
-    """Whether SIGTERM interrupts the subcommand like Ctrl-C, so that it deletes its incomplete files."""
+    """Whether SIGTERM and SIGHUP interrupt the subcommand like Ctrl-C, so that it deletes its incomplete files."""
 
     def __call__(self, arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
         """Run the subcommand, and return its exit code. Raises UsageError."""
@@ -148,6 +148,7 @@ class Tool:
             call.warn_unused("without --tlsCaFile", "tlsCertFile", "tlsKeyFile", "tlsNodeName")
         if self.has_drafts:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
+            interrupt_on_hangup()
         try:
             return action.execute(call) or OK
         except (UsageError, BrokenPipeError):
@@ -157,6 +158,17 @@ class Tool:
         except (Failure, CodedError, OSError) as error:  # all other errors are bugs
             call.fail(error_text(error), error.code if isinstance(error, CodedError) else Code.FAILED)
         return FAILED
+
+
+def interrupt_on_hangup() -> None:
+    """Raise KeyboardInterrupt when the terminal is lost, unless the command runs under `nohup`."""
+
+    def interrupt(*_: object) -> None:
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)  # the shell and the kernel each send one, and the cleanup must end
+        raise KeyboardInterrupt
+
+    if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, interrupt)
 
 
 def require_linux() -> None:

@@ -18,7 +18,7 @@ class ImportSettings(RedisClientSettings):
     replace: bool = flag("replace", BOOLEAN, "false", "replace keys, functions and indexes that exist in the cluster")
     indexes: bool = flag("indexes", BOOLEAN, "true", "create the search indexes that the running server has")
     finish: bool = flag(
-        "finish", BOOLEAN, "false", "copy nothing, and give the keys of an interrupted import their real expiry times"
+        "finish", BOOLEAN, "false", "copy nothing, and let the keys of an interrupted import expire at their times"
     )
     source_password_file: Path | None = flag(
         "sourcePassFile",
@@ -60,9 +60,9 @@ URL names any node of a Redis Cluster, all shards are copied. Search indexes are
 
 From a running server, the command first copies all data, and then every change, until you stop it. To move an
 application, wait until the command says that it is up to date, and stop the application. Then press Ctrl-C once: the
-command catches up with the server, compares the cluster with it, and gives the keys their real expiry times. Until
-then, keys expire only when the server deletes them. When the command has ended with exit code 0, start the application
-with the address of the cluster.
+command catches up with the server, compares the cluster with it, and lets the cluster expire keys. Until then, keys
+expire only when the server deletes them. When the command has ended with exit code 0, start the application with the
+address of the cluster.
 
 """
 

@@ -28,6 +28,7 @@ def new(shared_node):
     with shared_node.redis() as client:
         client.flushall()
         client.function_flush()
+        client.execute_command("EXPIRYMODE", "RESUME")
         yield client
 
 
@@ -149,6 +150,57 @@ def test_an_import_that_is_stopped_before_it_has_all_keys_fails(stack, new):
     importing = Import(stack, old, new)
     wait_until(lambda: old.info()["connected_slaves"])
     assert "interrupted before it was complete" in importing.stop(1)
+    assert new.execute_command("EXPIRYMODE", "RESUME", "nobody") is None
+
+
+@pytest.mark.parametrize("has_keys", [False, True])
+def test_no_key_expires_early_and_the_switch_of_an_empty_cluster_touches_none(stack, new, has_keys):
+    old = start_redis(stack)
+    old.execute_command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+    old.pipeline().set("overdue", 1, px=1).set("session", 1, ex=1000).execute()
+    if has_keys:
+        new.set("own", 1)
+    importing = Import(stack, old, new).until()
+    new.set("lock", 1, px=1)
+    time.sleep(0.3)
+    assert (new.exists("overdue"), new.exists("lock")) == (1, not has_keys)
+    new.delete("lock")
+    assert ("setting the real expiry times" in importing.stop()) == has_keys
+    assert (new.exists("overdue"), new.pexpiretime("session")) == (0, old.pexpiretime("session"))
+
+
+@pytest.mark.parametrize("way", ["--finish", "--replace"])
+def test_the_suspension_of_a_killed_import_lasts_until_the_operator_acts(stack, new, shared_node, way):
+    old = start_redis(stack)
+    old.set("session", 1, ex=1000)
+    Import(stack, old, new).until().kill()
+    assert "expiry_suspended" in shared_node.status()["warning_codes"]
+    if way == "--finish":
+        elastickv("import", way, "--redisAddress", shared_node.redis_address, check=True)
+    else:
+        assert "cannot suspend" not in Import(stack, old, new, way).until().stop()
+    assert "expiry_suspended" not in shared_node.status()["warning_codes"]
+
+
+def test_an_import_fails_if_its_suspension_was_ended_and_leaves_that_of_another(stack, new):
+    first, second = start_redis(stack), start_redis(stack)
+    first.set("a", 1)
+    importing = Import(stack, first, new).until()
+    assert f"no key expires until the import from 127.0.0.1:{port(first)}" in Import(stack, second, new).until().stop()
+    new.execute_command("EXPIRYMODE", "RESUME")
+    assert "keys may have expired too early" in importing.stop(1)
+
+
+def test_a_lost_terminal_leaves_no_copy_of_the_data(new, shared_node, tmp_path):
+    new.eval("for i = 1, 30000 do redis.call('SET', i, i) end", 0)
+    (tmp_path / "scratch").mkdir()
+    flags = ["--redisAddress", shared_node.redis_address, "--backupFrom", shared_node.address]
+    flags += ["--raftDataDir", shared_node.data_dir]
+    with Running("export", tmp_path / "dump.rdb", *flags, "--scratch", tmp_path / "scratch") as exporting:
+        wait_until(lambda: any((tmp_path / "scratch").glob("elastickv*")) or exporting.poll() is not None)
+        exporting.send_signal(signal.SIGHUP)
+        assert "interrupted before it was complete" in exporting.ends(1)
+    assert list(tmp_path.rglob("*")) == [tmp_path / "scratch"]
 
 
 def test_writes_and_expiry_in_the_source_are_no_difference(stack, new):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import re
 import signal
 from dataclasses import replace
 from pathlib import Path
@@ -52,7 +53,7 @@ async def follow(node: RedisNode, keys: list[Key], changes: list[str]) -> str:
     def work() -> str:
         with redis.Redis(port=node.port, protocol=2) as client:
             list(writing.KeyWriter(client, replace=False, postpone_expiry=True).write(keys))
-            forwarding = CommandReplayer(client, 0, one_of_several=False)
+            forwarding = CommandReplayer(client, 0, one_of_several=False, postpone_expiry=True)
             forwarding.run((change.encode().split(), end) for end, change in enumerate(["SELECT 0", *changes]))
             return forwarding.failure
 
@@ -213,9 +214,10 @@ async def test_an_imported_file_is_compared(
     await ask(node, "SET own 1", 3)
     file = rdb_file(tmp_path, string("a"), string("expired", 0, PAST), string("b", 3, FUTURE))
     assert await run(node, import_, file) == 0
-    assert capsys.readouterr().out.splitlines() == [
-        "2 keys copied",
-        "3 keys copied",
+    first, second, *lines = capsys.readouterr().out.splitlines()
+    assert re.fullmatch(r"2 keys copied, \d+ B of \d+ B \(\d+ %\), 0 s left", first)
+    assert re.fullmatch(r"3 keys copied, (\d+ B) of \1 \(100 %\), 0 s left", second)
+    assert lines == [
         "database 0: 2 keys in the file, 1 in the cluster (1 have expired)",
         "database 3: 1 keys in the file, 2 in the cluster (it also has other keys)",
         "2 of 2 compared values are equal",
@@ -319,6 +321,17 @@ async def test_all_databases_are_exported_through_any_node(behind: RedisNode, tm
     file = tmp_path / "dump.rdb"
     assert await run(behind, export_, str(file)) == 0
     assert [key[:2] for key in RdbReader(io.BytesIO(file.read_bytes()))] == [(0, b"a"), (15, b"b")]
+
+
+@pytest.mark.parametrize(("format_version", "scans"), [(7, False), (6, True)])
+async def test_finishing_reads_only_the_keys_with_a_ttl(node: RedisNode, format_version: int, scans: bool) -> None:
+    node.store.view.format_version = format_version
+    await ask(node, f"SET a 1 PXAT {FUTURE + POSTPONED_MS}")
+    await ask(node, f"HSETEX h PXAT {FUTURE + POSTPONED_MS} FIELDS 1 a 1")
+    await ask(node, f"HSETEX h PXAT {FUTURE} FIELDS 1 done 1")
+    assert await run(node, import_, "--finish") == 0
+    assert [await ask(node, line) for line in ("PEXPIRETIME a", "HPEXPIRETIME h FIELDS 1 a")] == [FUTURE, [FUTURE]]
+    assert ("cmdstat_scan" in str(await ask(node, "INFO commandstats"))) == scans
 
 
 async def test_all_databases_are_finished_through_any_node(behind: RedisNode) -> None:

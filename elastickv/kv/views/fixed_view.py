@@ -43,6 +43,7 @@ class FixedView(View):
         self.frozen = view.frozen
         self.buffer = view.buffer.copy(flushed, self._scan_engine)
         self.now_ms = view.now_ms
+        self.expiry_suspended_for = view.expiry_suspended_for
         self.corrections = view.corrections
         self.hash_seed = view.hash_seed
         self.format_version = view.format_version

@@ -129,6 +129,7 @@ class View:
         "counts_growth",
         "dependency",
         "depth",
+        "expiry_suspended_for",
         "flushed",
         "format_version",
         "forming",
@@ -199,6 +200,8 @@ class View:
         """When the slice of an attempt is over; 0 before its first look at the clock."""
         self.cold = ColdReads(hybrid_clock.stopwatch_ns) if cold is None else cold
         self.now_ms = 0
+        self.expiry_suspended_for = b""
+        """The source of the import for which no Redis key expires (`Databases.suspend_expiry`); usually empty."""
         self.corrections = Corrections()
         self.hash_seed = 0
         """A secret of the cluster. Keys that are stored in the order of their hashes are hashed with it, so that
@@ -716,6 +719,11 @@ class View:
         self.forming.timestamp = stamp
         self.dependency = self.forming
         return stamp
+
+    @property
+    def due_ms(self) -> int:
+        """The deadlines of Redis keys and fields up to this time have passed."""
+        return 0 if self.expiry_suspended_for else self.now_ms
 
     @property
     def steady_ms(self) -> int:

@@ -34,7 +34,7 @@ def deadline_of(option: bytes, text: bytes, now_ms: int, command: bytes, least_m
 def time_of(option: bytes, deadline: int, now_ms: int) -> int:
     """The opposite of `deadline_of`, rounded to the unit."""
     unit, relative = _TIMES[option]
-    return ((deadline - now_ms if relative else deadline) + unit // 2) // unit
+    return ((max(deadline - now_ms, 0) if relative else deadline) + unit // 2) // unit  # expiry may be suspended
 
 
 class _Option:

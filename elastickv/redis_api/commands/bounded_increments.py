@@ -162,7 +162,7 @@ def increx(call: Call) -> Reply:
 def _write(call: Call, record: Record | None, number: bytes, deadline: int | None, event: bytes) -> None:
     """Store the new number. A `deadline` of 0 removes the key's deadline, and None keeps it."""
     db, name = call.db, call.argv[1]
-    if deadline and deadline <= call.view.now_ms:
+    if deadline and deadline <= call.view.due_ms:
         if record is not None:
             db.remove(record)
             db.notify(events.GENERIC, b"del", name)

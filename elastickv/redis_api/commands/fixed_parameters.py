@@ -139,7 +139,7 @@ _TABLE: Final = {
         lazyfree-lazy-user-del yes
         lazyfree-lazy-user-flush yes
     """,
-    "keys always expire on time; `elastickv import` postpones their deadlines while it copies": """
+    "`elastickv import` suspends expiry with EXPIRYMODE instead": """
         import-mode no
     """,
     "HELLO and INFO always report the names of both Redis and Valkey": """

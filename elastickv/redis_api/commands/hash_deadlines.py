@@ -78,7 +78,7 @@ def _notify_expired(call: Call, fields: int, remains: bool) -> None:
 def _set_deadlines(
     call: Call, found: ExpiringHash, fields: Sequence[bytes], deadline: int, conditions: set[bytes]
 ) -> list[int]:
-    past = deadline <= call.view.now_ms
+    past = deadline <= call.view.due_ms
     results = []
     differs = False
     for name in fields:
@@ -250,7 +250,7 @@ def hgetex(call: Call) -> Reply:
     deadline = _deadline(call, options.expiry, options.given[options.expiry]) if options.expiry else 0
     if found is None:
         return [None] * len(fields)
-    values = _values(found, fields, deleting=0 < deadline <= call.view.now_ms)
+    values = _values(found, fields, deleting=0 < deadline <= call.view.due_ms)
     if deadline:
         _set_deadlines(call, found, fields, deadline, set())
     elif options.given:
@@ -302,7 +302,7 @@ def hsetex(call: Call) -> Reply:
         return 0
     if b"FNX" in given and found is not None and any(found.get(name) is not None for name in fields):
         return 0
-    if 0 < deadline <= call.view.now_ms:
+    if 0 < deadline <= call.view.due_ms:
         _set_and_expire(call, found, fields)
         return 1
     if found is None and deadline:

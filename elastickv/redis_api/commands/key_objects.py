@@ -197,7 +197,7 @@ def restore(call: Call) -> Reply:
         raise RedisError(b"ERR the payload has the type %b, but %b" % (KINDS[type].type_name(type), HOW_TO_TURN_ON))
     deadline = ttl if b"ABSTTL" in options.given or not ttl else ttl + call.view.now_ms
     # In Redis, a sum beyond 63 bits wraps around to the distant past.
-    if deadline and (deadline <= call.view.now_ms or deadline >= 1 << 63):
+    if deadline and (deadline <= call.view.due_ms or deadline >= 1 << 63):
         if call.db.delete(name):
             call.db.notify(events.GENERIC, b"del", name)
     else:

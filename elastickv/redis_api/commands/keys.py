@@ -324,7 +324,7 @@ def _expire(option: bytes, call: Call) -> Reply:
     record = call.db.lookup(argv[1])
     if record is None or not conditions_hold(conditions, record.deadline, deadline):
         return 0
-    if deadline <= call.view.now_ms:
+    if deadline <= call.view.due_ms:
         call.db.remove(record)
         call.db.notify(events.GENERIC, b"del", argv[1])
     else:

@@ -44,7 +44,7 @@ _BAD_NUMKEYS: Final = RedisError(b"ERR invalid numkeys value or out of range")
 def _put(call: Call, key: bytes, value: bytes, deadline: int, kept: bool = False) -> None:
     """Set the key, or delete it when the deadline has already passed. `kept`: the key had this deadline before."""
     db = call.db
-    if deadline and deadline <= call.view.now_ms:
+    if deadline and deadline <= call.view.due_ms:
         db.delete(key)
     else:
         db.set_string(key, value, deadline)
@@ -52,7 +52,7 @@ def _put(call: Call, key: bytes, value: bytes, deadline: int, kept: bool = False
         db.notify(events.STRING, b"set", key)
         if deadline and not kept:
             db.notify(events.GENERIC, b"expire", key)
-            if deadline <= call.view.now_ms:
+            if deadline <= call.view.due_ms:
                 db.notify(events.EXPIRED, b"expired", key)
 
 
@@ -131,7 +131,7 @@ def set_(call: Call) -> Reply:
             return previous
         elif b"KEEPTTL" in given:
             deadline = record.deadline
-    if not deadline or deadline > call.view.now_ms:
+    if not deadline or deadline > call.view.due_ms:
         _put(call, name, value, deadline, b"KEEPTTL" in given)
     elif call.db.delete(name):
         call.db.notify(events.EXPIRED, b"expired", name)
@@ -232,7 +232,7 @@ def getex(call: Call) -> Reply:
     if record is None:
         return None
     value = whole_reply(call, record) if record.chunked else record.payload
-    if deadline and deadline <= call.view.now_ms:
+    if deadline and deadline <= call.view.due_ms:
         call.db.remove(record)
         call.db.notify(events.EXPIRED, b"expired", name)
     elif deadline or (b"PERSIST" in given and record.deadline):

@@ -36,8 +36,8 @@ class Watches:
         raw = database.view.get(physical)
         if name in self.since_ms or self.ended:  # the client may have gone while its job was suspended
             return
-        now_ms = database.view.now_ms
-        self.since_ms[name] = _EXPIRED if raw is not None and has_expired(raw, now_ms) else now_ms
+        due_ms = database.view.due_ms
+        self.since_ms[name] = _EXPIRED if raw is not None and has_expired(raw, due_ms) else due_ms
         self.held_bytes += WATCH_BYTES + 2 * len(key)
         if self._key_set is not None:
             return
@@ -57,7 +57,7 @@ class Watches:
         if self.since_ms.get(name) != _EXPIRED or self._record(name) is not None:
             self.changed = True
             return
-        self.since_ms[name] = self._databases.view.now_ms
+        self.since_ms[name] = self._databases.view.due_ms
         if self._key_set is None:
             self._databases.watch_by_name(name, self)
         else:
@@ -73,7 +73,7 @@ class Watches:
             database, physical = self._databases.named(name)
             raw = None if since_ms == _EXPIRED else view.get(physical)
             if raw is not None and (
-                has_expired(raw, view.now_ms)
+                has_expired(raw, view.due_ms)
                 or (raw[0] & FIELD_DEADLINES and expired_since(database, key_of(physical, raw), since_ms))
             ):
                 return True

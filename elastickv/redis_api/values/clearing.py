@@ -151,7 +151,7 @@ class Clearing:
     @property
     def overdue(self) -> bool:
         """Whether the last step of expiry may have left keys or fields whose deadline has passed."""
-        return self.may_be_due(self._view.now_ms)
+        return self.may_be_due(self._view.due_ms)
 
     def may_be_due(self, now_ms: int) -> bool:
         after = u64(now_ms + 1)

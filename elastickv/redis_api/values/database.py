@@ -5,7 +5,7 @@ a number a new generation and leaves the old one to the purge (`clearing`); SWAP
 in the catalog refers to the generation of the same number, so nodes with different --redisDatabases agree on where
 keys are. Key counts are kept in memory, written with each batch that changes them, and read by a new leader.
 
-A deadline is an absolute time in Unix milliseconds. A record whose deadline has passed is treated as absent at once and
+A deadline is an absolute time in Unix milliseconds. A record whose deadline is not after `View.due_ms` is absent, and
 removed later in the background (`clearing`); only the leader decides this (`View.confirm_expiry`). Each record with a
 deadline has exactly one entry in the expiry index (`keyspace.expiry_key`); every method here maintains it. The same
 holds for a hash whose fields have deadlines (`field_expiry`), which is absent when they have all passed.
@@ -88,6 +88,7 @@ FIRST_FREE_GENERATION: Final = 1 << 16
 """Lower generations belong to the numbers that were never flushed or swapped; --redisDatabases is always smaller."""
 _CATALOG_KEY: Final = META + b"redis"
 _SEED_KEY: Final = META + b"hash-seed"
+_SUSPENSION_KEY: Final = META + b"redis-suspended-expiry"
 SIZE: Final = Struct(">QQ")
 """The numbers of keys in a generation and of keys with a deadline. The number of keys with FIELD_DEADLINES follows,
 unless it is 0."""
@@ -249,8 +250,8 @@ class Database:
             return None
         record = parse(physical, raw)
         deadline = record.deadline
-        if (deadline and deadline <= self.view.now_ms) or (
-            raw[0] & FIELD_DEADLINES and has_expired(raw, self.view.now_ms)
+        if (deadline and deadline <= self.view.due_ms) or (
+            raw[0] & FIELD_DEADLINES and has_expired(raw, self.view.due_ms)
         ):
             self.view.confirm_expiry()
             return None
@@ -306,8 +307,8 @@ class Database:
             return raw[1:]
         record = parse(b"", raw)
         deadline = record.deadline
-        if (deadline and deadline <= self.view.now_ms) or (
-            raw[0] & FIELD_DEADLINES and has_expired(raw, self.view.now_ms)
+        if (deadline and deadline <= self.view.due_ms) or (
+            raw[0] & FIELD_DEADLINES and has_expired(raw, self.view.due_ms)
         ):
             self.view.confirm_expiry()
             self._missed(key)
@@ -430,7 +431,7 @@ class Database:
             self._index(expiry_key(deadline, physical))
         self.changed(physical)
         if has_field_deadlines or self.databases.listener is not None:
-            if old is not None and has_expired(old, self.view.now_ms):
+            if old is not None and has_expired(old, self.view.due_ms):
                 self._report_expired(key, old)
                 old = None
             if old is None:
@@ -495,7 +496,7 @@ class Database:
             if key != self._last_lookup_key:
                 self._last_lookup_key, self._last_lookup_physical = key, self.physical(key)
             found = unwritten.get(self._last_lookup_physical)
-            if type(found) is kind and not (found.deadline and found.deadline <= view.now_ms):
+            if type(found) is kind and not (found.deadline and found.deadline <= view.due_ms):
                 view.dependency = view.forming
                 if reads:
                     self.databases.hits += 1
@@ -533,7 +534,7 @@ class Database:
             return False
         self._release(old)
         self._remove(physical, old)
-        if old[0] & (HAS_DEADLINE | FIELD_DEADLINES) and has_expired(old, self.view.now_ms):
+        if old[0] & (HAS_DEADLINE | FIELD_DEADLINES) and has_expired(old, self.view.due_ms):
             self.databases.expired += self._report_expired(key, old)
             return False
         return True
@@ -626,7 +627,7 @@ class Database:
 
     def _report_expired(self, key: bytes, raw: bytes) -> bool:
         """Announce the removal of an expired record. Returns whether the key has expired, and not its fields."""
-        if raw[0] & HAS_DEADLINE and read_u64(raw, 1) <= self.view.now_ms:
+        if raw[0] & HAS_DEADLINE and read_u64(raw, 1) <= self.view.due_ms:
             self.notify(events.EXPIRED, b"expired", key)
             return True
         self.databases.expired_fields += summary_of(raw)[0]
@@ -692,8 +693,8 @@ class Databases:
         self.next_generation = FIRST_FREE_GENERATION
         self._beyond: list[int] = []
         """Generations of numbers beyond this node's --redisDatabases, which a node with a larger value has used."""
-        self._followed: tuple[bytes | None, bytes | None] | None = None
-        """The records of the hash seed and the catalog that `follow` read last; None after `load`."""
+        self._followed: tuple[bytes | None, bytes | None, bytes | None] | None = None
+        """The records that `follow` read last; None after `load`."""
         self.watched: dict[bytes, set[Watcher]] = {}
         """Callbacks for WATCH, called when the key changes, by `Database.watch_name`."""
         self.key_sets: dict[KeySet, None] = {}
@@ -748,7 +749,7 @@ class Databases:
         if seed is None and self.view.writable:
             seed = u64(self.rng.getrandbits(64))
             self.view.put(_SEED_KEY, seed)
-        self._use(seed or u64(0), self.view.get(_CATALOG_KEY))
+        self._use(seed or u64(0), self.view.get(_CATALOG_KEY), self.view.get(_SUSPENSION_KEY))
 
     def reload_sizes(self) -> None:
         """Read the counts again that have changed since `save_sizes`, because their writes were undone."""
@@ -797,14 +798,15 @@ class Databases:
     def follow(self) -> None:
         """Read the catalog again on a follower, if it has changed. Call this before commands read."""
         view = self.view
-        found = (view.get_often(_SEED_KEY), view.get_often(_CATALOG_KEY))
+        found = (view.get_often(_SEED_KEY), view.get_often(_CATALOG_KEY), view.get_often(_SUSPENSION_KEY))
         if found != self._followed:
             self.dirty.clear()
-            self._use(found[0] or u64(0), found[1])
+            self._use(found[0] or u64(0), found[1], found[2])
             self._followed = found
 
-    def _use(self, seed: bytes, catalog: bytes | None) -> None:
+    def _use(self, seed: bytes, catalog: bytes | None, suspension: bytes | None) -> None:
         self.view.hash_seed = read_u64(seed)
+        self.view.expiry_suspended_for = suspension or b""
         catalog = catalog or u32(FIRST_FREE_GENERATION)
         self.next_generation, *generations = [read_u32(catalog, at) for at in range(0, len(catalog), 4)]
         generations.extend(range(len(generations), len(self.numbered)))
@@ -830,7 +832,7 @@ class Databases:
     def expire_due(self, limit: int) -> int:
         """Remove at most `limit` keys whose deadline has passed. Returns how many were removed."""
         view, clearing = self.view, self.clearing
-        end = EXPIRY + u64(view.now_ms + 1)
+        end = EXPIRY + u64(view.due_ms + 1)
         if clearing.due_from >= end:
             return 0
         # No scan is needed before the next deadline. Scans are expensive while there are many writes.
@@ -874,6 +876,28 @@ class Databases:
             self.indexing.update_removed()
         clearing.due_from = due.following
         return removed
+
+    def suspend_expiry(self, source: bytes) -> None:
+        """Let no key expire until `resume_expiry`, for an import from this source.
+
+        Only a cluster without keys begins a suspension. So no application depends on expiry yet, and no key that has
+        expired comes back."""
+        view = self.view
+        view.get(_SUSPENSION_KEY)  # the reply depends on it
+        if not view.expiry_suspended_for and not self._has_keys():
+            view.put(_SUSPENSION_KEY, source)
+            view.expiry_suspended_for = source
+
+    def _has_keys(self) -> bool:
+        beyond = [read_sizes(self.view.get(SIZE_PREFIX + u32(generation)))[0] for generation in self._beyond]
+        return sum([database.sizes()[0] for database in self.numbered]) + sum(beyond) > 0
+
+    def resume_expiry(self, source: bytes | None) -> None:
+        """End the suspension for this source, or for any."""
+        view = self.view
+        if view.get(_SUSPENSION_KEY) is not None and source in (None, view.expiry_suspended_for):
+            view.delete(_SUSPENSION_KEY)
+            view.expiry_suspended_for = b""
 
     def purge(self, limit: int) -> int:
         return self.clearing.purge(limit)

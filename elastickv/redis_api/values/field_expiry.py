@@ -30,7 +30,7 @@ def expired_since(db: Database, key: bytes, time_ms: int) -> bool:
     if raw is None or not raw[0] & FIELD_DEADLINES:
         return False
     record = parse(physical, raw)
-    return KINDS[record.type].due(db, key, record, db.view.now_ms) > KINDS[record.type].due(db, key, record, time_ms)
+    return KINDS[record.type].due(db, key, record, db.view.due_ms) > KINDS[record.type].due(db, key, record, time_ms)
 
 
 def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
@@ -40,7 +40,7 @@ def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
     is written again, which counts as further removals if it is large.
     """
     view, clearing = databases.view, databases.clearing
-    end = FIELD_EXPIRY + u64(view.now_ms + 1)
+    end = FIELD_EXPIRY + u64(view.due_ms + 1)
     if clearing.fields_due_from >= end:
         return 0
     due = DueEntries(view, FIELD_EXPIRY, clearing.fields_due_from, end)
@@ -74,7 +74,7 @@ def _expire_each(databases: Databases, due: Iterable[bytes], most_fields: int) -
 def _rehearse(db: Database, physical: bytes, limit: int) -> bool:
     """Read the further records that `_expire` and the search indexes need for a split hash. Raises Cold."""
     view, raw = db.view, db.view.get(physical)
-    if raw is None or incarnation_of(raw) is None or has_expired(raw, view.now_ms):
+    if raw is None or incarnation_of(raw) is None or has_expired(raw, view.due_ms):
         return True
     key, record = key_of(physical, raw), parse(physical, raw)
     view.begin()
@@ -93,7 +93,7 @@ def _expire(db: Database, index_key: bytes, limit: int) -> int:
     assert raw is not None, "every entry of the index has a record"
     key = key_of(physical, raw)
     with db.unrecorded():
-        if has_expired(raw, db.view.now_ms):
+        if has_expired(raw, db.view.due_ms):
             db.delete(key)
             return 1
         if not db.view.room.can_lend and db.indexed_prefixes and db.may_be_indexed(key, 0):  # it would get a new row

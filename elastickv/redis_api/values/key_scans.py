@@ -23,7 +23,7 @@ _TTL_SAMPLE: Final = 64
 
 def records(db: Database, start_hash: bytes = b"", matches: Matcher | None = None) -> Iterator[tuple[bytes, Record]]:
     """(key, record) of all keys that match and have not expired, in hash order, beginning at `start_hash`."""
-    now = db.view.now_ms
+    now = db.view.due_ms
     for physical, raw in db.view.scan(db.prefix + start_hash, prefix_end(db.prefix)):
         if has_expired(raw, now):
             db.view.depend_on_all()  # not `confirm_expiry`: followers take samples for INFO
@@ -42,7 +42,7 @@ def scan_step(
     iteration is therefore always returned. Keys of the same bucket are returned by the same step (`cursors`).
     """
     found: list[tuple[bytes, Record]] = []
-    now = db.view.now_ms
+    now = db.view.due_ms
     last_bucket = -1
     stored = db.view.scan(db.prefix + cursors.first_hash(cursor), prefix_end(db.prefix))
     for visited, (physical, raw) in enumerate(stored):
@@ -87,7 +87,7 @@ def random_key(db: Database) -> bytes | None:
             look = partial(db.view.will_read, THRESHOLDS.many_elements + 1)
     db.view.before_draw()
     for physical, raw in _from_anywhere(db, look):
-        if has_expired(raw, db.view.now_ms):
+        if has_expired(raw, db.view.due_ms):
             # Many keys may have had the same deadline.
             expired += 1
             db.view.will_read(_EXPIRED_COST * expired)

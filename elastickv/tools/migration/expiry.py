@@ -1,14 +1,19 @@
 """Keeps keys and fields of hashes from expiring in the cluster while it follows a running server.
 
 The cluster is behind that server, which may already have renewed a key that seems to have expired. So only the server
-may decide this, and it sends DEL then, as it does to every replica. The import adds a constant to all expiry times, and
-subtracts it at the end. The real time thus stays with its key, also after RENAME and when the import is killed.
+may decide this, and it sends DEL then, as it does to every replica. There are two ways:
+
+- An empty cluster *suspends* its expiry (EXPIRYMODE). The keys get their real times, and the end is a single write.
+- A cluster with keys may serve applications that need expiry, and one of an earlier release cannot suspend it. The
+  import then *postpones* each expiry time by a constant, and subtracts it at the end. The real time thus stays with its
+  key, also after RENAME and when the import is killed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Final
+from itertools import accumulate, chain
+from typing import Any, Final
 
 import redis
 
@@ -16,7 +21,8 @@ from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.tools.frame import Show
-from elastickv.tools.migration.databases import ask, census, scan
+from elastickv.tools.migration.databases import Count, ask, census, scan
+from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.progress import Progress
 
 POSTPONED_MS: Final = 4_321 * 10**12
@@ -30,6 +36,12 @@ _MS_PER_UNIT: Final = {
 }
 """The commands that have a time (`ReplicationRules.times`). Redis 7 sends only the absolute ones to its replicas."""
 _MS_PER_UNIT_OF_SET: Final = {b"EX": 1000, b"EXAT": 1000, b"PX": 1, b"PXAT": 1}
+
+_MAX_SOURCE_BYTES: Final = 300
+_TOO_NEW: Final = ("unknown command", "needs format version")
+_FORBIDDEN: Final = "no permissions"
+_UNAVAILABLE: Final = object()
+_FINISHED: Final = "all keys have their real expiry times"
 
 _RESUME: Final = """
 local postponed = tonumber(ARGV[1])
@@ -49,17 +61,21 @@ def postponed(time: int, ms_per_unit: int = 1) -> int:
     return time + delay if 0 < time < delay else time
 
 
+def with_one_time(words: Sequence[bytes]) -> list[bytes]:
+    """Remove all but the last of repeated options for the time. Valkey has only made that one absolute."""
+    result = list(words)
+    for at, _ in reversed(list(_times(words[0].upper(), words))[:-1]):
+        del result[at - 1 : at + 1]
+    return result
+
+
 def with_postponed_expiry(words: Sequence[bytes]) -> list[bytes]:
     """Return a command of the replication stream with its time postponed, if it has one."""
-    name = words[0].upper()
-    result = list(words)
-    for number, (at, unit) in enumerate(reversed(list(_times(name, words)))):
-        if number:  # of a repeated option, the last one counts, and Valkey has only made that one absolute
-            del result[at - 1 : at + 1]
-        else:
-            result[at] = b"%d" % postponed(int(words[at]), unit)
+    name, result = words[0].upper(), with_one_time(words)
+    for at, unit in _times(name, result):
+        result[at] = b"%d" % postponed(int(result[at]), unit)
     if name == b"RESTORE":
-        result[3] = with_postponed_fields(words[3])
+        result[3] = with_postponed_fields(result[3])
     return result
 
 
@@ -85,25 +101,103 @@ def with_postponed_fields(payload: bytes) -> bytes:
     return rdb_values.dump(rdb_values.type_of(payload[0], reader.valkey), b"", fields)
 
 
+def _unless_unavailable(cluster: redis.Redis, database: int, *words: object) -> Any:
+    """Return the reply to a command of format 7, or `_UNAVAILABLE` if the cluster or the user cannot use it."""
+    (answer,) = ask(cluster, database, [words], strict=False)
+    if not isinstance(answer, Exception):
+        return answer
+    if any(text in str(answer).lower() for text in (*_TOO_NEW, _FORBIDDEN)):
+        return _UNAVAILABLE
+    raise answer
+
+
+class Expiry:
+    """How one import keeps its keys from expiring. The methods raise TransferError and redis.RedisError."""
+
+    def __init__(self, cluster: redis.Redis, source: str, show: Show) -> None:
+        """Suspend expiry if that is possible. An import from the same source continues an earlier suspension."""
+        self._cluster, self._show = cluster, show
+        self._source = source.encode("ascii", "backslashreplace")[:_MAX_SOURCE_BYTES]
+        holder = _unless_unavailable(cluster, 0, "EXPIRYMODE", "SUSPEND", self._source)
+        self.is_postponed = holder != self._source
+        if self.is_postponed:
+            reason = (
+                "the cluster is not finalized, or the user may not run EXPIRYMODE"
+                if holder is _UNAVAILABLE
+                else f"it is suspended for the import from {holder.decode()}"
+                if holder
+                else "the cluster has keys already"
+            )
+            show(
+                f"the switch takes longer for each key with a TTL; this import cannot suspend expiry, because {reason}"
+            )
+
+    def cancel(self) -> None:
+        """End the suspension of an import that has written nothing."""
+        if not self.is_postponed:
+            ask(self._cluster, 0, [("EXPIRYMODE", "RESUME", self._source)])
+
+    def finish(self) -> None:
+        cluster = self._cluster
+        if self.is_postponed:
+            _set_real_times(cluster, self._show)
+        elif ask(cluster, 0, [("EXPIRYMODE", "SUSPEND", self._source)]) != [self._source]:
+            raise TransferError("expiry was resumed during the import, so keys may have expired too early")
+        if (other := _unless_unavailable(cluster, 0, "EXPIRYMODE", "RESUME", self._source)) not in (None, _UNAVAILABLE):
+            self._show(
+                f"warning: no key expires until the import from {other.decode()} has ended; if it has failed, run "
+                "`elastickv import --finish`"
+            )
+        else:
+            self._show(_FINISHED)
+
+
 def resume_expiry(cluster: redis.Redis, show: Show) -> None:
-    """Give all keys their real expiry times. This can be repeated. Raises TransferError and redis.RedisError."""
-    progress, done = Progress(show), 0
+    """Let all keys expire at their real times, after an import of any release. This can be repeated.
+
+    Raises TransferError and redis.RedisError."""
+    (answer,) = ask(cluster, 0, [("EXPIRYMODE", "RESUME")], strict=False)
+    if isinstance(answer, Exception) and not any(text in str(answer).lower() for text in _TOO_NEW):
+        if _FORBIDDEN not in str(answer).lower():
+            raise answer
+        show("warning: the user may not run EXPIRYMODE, so expiry stays suspended if another user has suspended it")
+    _set_real_times(cluster, show)
+    show(_FINISHED)
+
+
+def _set_real_times(cluster: redis.Redis, show: Show) -> None:
     counts = census(cluster).counts
-    counts = {database: count for database, count in counts.items() if count.expiring or count.with_expiring_fields}
-    total = sum(count.keys for count in counts.values())
+    progress = Progress(show, total=sum(count.expiring + count.with_expiring_fields for count in counts.values()))
     show("setting the real expiry times")
-    for database, count in counts.items():
-        for names in scan(cluster, database):
-            if count.expiring:
-                ask(cluster, database, [("EVAL", _RESUME, len(names), *names, POSTPONED_MS)])
-            done += len(names)
-            for kind in KINDS.values():
-                script = kind.following.resume
-                left, cursor = names if script and count.with_expiring_fields else [], b"0"
-                while left:
-                    progress(f"setting the real expiry times: {done - len(left)} keys examined, of about {total}")
-                    command = ("EVAL", script, len(left), *left, POSTPONED_MS, cursor)
-                    ((finished, cursor),) = ask(cluster, database, [command])
-                    left = left[finished:]
-            progress(f"setting the real expiry times: {done} keys examined, of about {total}")
-    show("all keys have their real expiry times")
+    for done in accumulate(chain.from_iterable(_resume_database(cluster, *counted) for counted in counts.items())):
+        progress.of_keys(f"setting the real expiry times: {done} keys examined", done)
+
+
+def _resume_database(cluster: redis.Redis, database: int, count: Count) -> Iterator[int]:
+    """Yield after each request how many further keys are done."""
+    for names in _expiring(cluster, database, "KEYS", POSTPONED_MS) if count.expiring else ():
+        ask(cluster, database, [("EVAL", _RESUME, len(names), *names, POSTPONED_MS)])
+        yield len(names)
+    # An interrupted run may have left a hash whose first deadline is real, and whose others are not.
+    for names in _expiring(cluster, database, "FIELDS", 0) if count.with_expiring_fields else ():
+        for script in filter(None, (kind.following.resume for kind in KINDS.values())):
+            left, cursor = names, b"0"
+            while left:
+                command = ("EVAL", script, len(left), *left, POSTPONED_MS, cursor)
+                ((finished, cursor),) = ask(cluster, database, [command])
+                left = left[finished:]
+                yield finished
+
+
+def _expiring(cluster: redis.Redis, database: int, kind: str, first_ms: int) -> Iterator[list[bytes]]:
+    """Yield the keys of EXPIRYSCAN in batches, or all keys if the cluster cannot tell which expire."""
+    answer = _unless_unavailable(cluster, database, "EXPIRYSCAN", 0, kind, first_ms)
+    if answer is _UNAVAILABLE:
+        yield from scan(cluster, database)
+        return
+    while True:
+        cursor, names = answer
+        yield names
+        if cursor == b"0":
+            return
+        (answer,) = ask(cluster, database, [("EXPIRYSCAN", cursor, kind, first_ms)])

@@ -16,7 +16,7 @@ import redis
 
 from elastickv.tools.frame import Show
 from elastickv.tools.migration import rdb_file
-from elastickv.tools.migration.databases import ask
+from elastickv.tools.migration.databases import ask, counts_in
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.migration.forwarding import CommandReplayer
 from elastickv.tools.migration.progress import Progress
@@ -26,6 +26,7 @@ from elastickv.tools.migration.source_indexes import SourceIndexes
 from elastickv.tools.migration.writing import KeyWriter
 
 _KEYS_PER_BATCH: Final = 50
+_WAITING: Final = "waiting for the data of the source"
 
 
 class Follower:
@@ -34,7 +35,9 @@ class Follower:
     def __init__(self, server: Server, cluster: redis.Redis, writer: KeyWriter, *, one_of_several: bool) -> None:
         self.server = server
         self.primary = server.primary()
-        self.forwarding = CommandReplayer(cluster, 0, one_of_several=one_of_several)
+        self.forwarding = CommandReplayer(
+            cluster, 0, one_of_several=one_of_several, postpone_expiry=writer.postpones_expiry
+        )
         self.keys = 0
         self.warnings: Callable[[bool], list[str]] = lambda _: []
         """Returns the warnings about the RDB file (`RdbReader.warnings`)."""
@@ -103,14 +106,22 @@ class ShardFollowers:
     """The followers of all shards. Methods raise TransferError as soon as one of them has failed."""
 
     def __init__(
-        self, shards: Shards, cluster: redis.Redis, indexes: SourceIndexes, show: Show, *, replace: bool
+        self,
+        shards: Shards,
+        cluster: redis.Redis,
+        indexes: SourceIndexes,
+        show: Show,
+        *,
+        replace: bool,
+        postpone_expiry: bool,
     ) -> None:
         self.shards = shards
         self._indexes = indexes
         self._show = show
         self._cluster = cluster
-        writer = KeyWriter(cluster, replace=replace, postpone_expiry=True)
-        self._replacing = KeyWriter(cluster, replace=True, postpone_expiry=True)
+        writer = KeyWriter(cluster, replace=replace, postpone_expiry=postpone_expiry)
+        self._replacing = KeyWriter(cluster, replace=True, postpone_expiry=postpone_expiry)
+        self.postpones_expiry = postpone_expiry
         self.rounding = self._replacing.rounding = writer.rounding
         self.copied_again = 0
         several = len(shards.servers) > 1
@@ -118,14 +129,17 @@ class ShardFollowers:
 
     def copy(self) -> int:
         """Copy all keys, and return their number. The changes are followed from then on."""
+        total = sum(count.keys for shard in self.followers for count in counts_in(shard.server.info()).values())
+        progress = None
         for follower in self.followers:
             follower.start()
         for due in self._waiting(lambda: all(shard.copied for shard in self.followers)):
+            if progress is None and any(shard.begun for shard in self.followers):
+                progress = Progress(self._show, total)
             if due:
                 self.shards.check()
                 done = sum(shard.keys for shard in self.followers)
-                begun = any(shard.begun for shard in self.followers)
-                self._show(f"{done} keys copied" if begun else "waiting for the data of the source")
+                self._show(progress.keys_text(f"{done} keys copied", done) if progress else _WAITING)
         # After the keys, because each piece of a large value would be indexed.
         self.update_indexes()
         for warning in sorted({line for shard in self.followers for line in shard.warnings(self._indexes.are_copied)}):

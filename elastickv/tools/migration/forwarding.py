@@ -16,7 +16,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.tools.migration.databases import ask
 from elastickv.tools.migration.errors import TransferError, key_text
-from elastickv.tools.migration.expiry import with_postponed_expiry
+from elastickv.tools.migration.expiry import with_one_time, with_postponed_expiry
 from elastickv.tools.migration.stale_keys import StaleKeys
 from elastickv.tools.migration.translation import for_clients, is_harmless
 
@@ -45,10 +45,11 @@ class IndexChange(NamedTuple):
 
 
 class CommandReplayer:
-    """Sends commands to the cluster, with postponed expiry times. Other threads may watch it and set its limit."""
+    """Sends commands to the cluster. Other threads may watch it and set its limit."""
 
-    def __init__(self, cluster: redis.Redis, offset: int, *, one_of_several: bool) -> None:
+    def __init__(self, cluster: redis.Redis, offset: int, *, one_of_several: bool, postpone_expiry: bool) -> None:
         self._cluster = cluster
+        self._with_time = with_postponed_expiry if postpone_expiry else with_one_time
         self._one_of_several = one_of_several
         self._databases: set[bytes] = set()
         """The databases that the cluster is known to have."""
@@ -93,7 +94,7 @@ class CommandReplayer:
                     return
                 replayed = self.stale.replayed(self._database, self._translated(words)) or [[b"PING"]]
                 translated = [argv for command in replayed for argv in for_clients(command, from_valkey=from_valkey)]
-                connection.send_packed_command([encode_command(with_postponed_expiry(argv)) for argv in translated])
+                connection.send_packed_command([encode_command(self._with_time(argv)) for argv in translated])
                 for _ in translated[1:]:
                     self._sent.put((words[:2], start))
                 self._sent.put((words[:2], end))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import sys
 from array import array
@@ -13,6 +14,7 @@ from typing import BinaryIO
 
 import redis
 
+from elastickv.observability.texts import size_text
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
 from elastickv.tools.frame import Show
@@ -26,12 +28,14 @@ from elastickv.tools.migration.writing import KeyWriter
 
 def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) -> None:
     """Import an RDB file and check the copy. Raises TransferError, redis.RedisError, OSError and ValueError."""
-    progress, contents, writer = Progress(show), _Contents(), KeyWriter(cluster, replace=replace)
+    contents, writer = _Contents(), KeyWriter(cluster, replace=replace)
     with _opened(path) as file:
         DisabledTypes(cluster).check_file(file)
-        reader = RdbReader(file)
+        reader, size = RdbReader(file), os.fstat(file.fileno()).st_size if file.seekable() else 0
+        progress = Progress(show, size)
         for done in writer.write(contents.noting(reader.items())):
-            progress(f"{done} keys copied")
+            share = f", {size_text(file.tell())} of {size_text(size)}{progress.estimate(file.tell())}" if size else ""
+            progress(f"{done} keys copied{share}")
         _check_end(file)
     for warning in reader.warnings() + writer.rounding.warnings():
         show(warning)

@@ -14,7 +14,7 @@ from elastickv.tools.frame import Show
 from elastickv.tools.migration.comparison import Comparison, libraries
 from elastickv.tools.migration.databases import Census, census, counts_in, read, sample
 from elastickv.tools.migration.errors import TransferError
-from elastickv.tools.migration.expiry import postponed, resume_expiry, with_postponed_fields
+from elastickv.tools.migration.expiry import Expiry, postponed, with_postponed_fields
 from elastickv.tools.migration.following import Follower, ShardFollowers
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Key
@@ -32,6 +32,7 @@ _NOT_EXPIRING: Final = (
 _INCOMPLETE: Final = (
     "elastickv: keys are missing, and the copied ones do not expire; repeat the import with --replace\n"
 )
+_SUSPENDED: Final = "elastickv: until then, no other key of the cluster expires either\n"
 
 
 def import_server(
@@ -51,15 +52,22 @@ def import_server(
         if len(shards.servers) > 1:
             show(f"copying {len(shards.servers)} shards of a Redis Cluster: {', '.join(map(str, shards.servers))}")
         before = census(cluster)
-        following = ShardFollowers(shards, cluster, indexes, show, replace=replace)
+        expiry = Expiry(cluster, str(given), show)
+        followers: list[Follower] = []
         try:
+            postpones = expiry.is_postponed
+            following = ShardFollowers(shards, cluster, indexes, show, replace=replace, postpone_expiry=postpones)
+            followers = following.followers
             with closing(following):
                 _run(cluster, following, before, show, requests)
-            resume_expiry(cluster, show)
+            expiry.finish()
         except BaseException:
-            if any(follower.begun for follower in following.followers):
-                copied = all(follower.copied for follower in following.followers)
-                sys.stderr.write(_NOT_EXPIRING if copied else _INCOMPLETE)
+            if any(follower.begun for follower in followers):
+                sys.stderr.write(_NOT_EXPIRING if all(follower.copied for follower in followers) else _INCOMPLETE)
+                sys.stderr.write("" if expiry.is_postponed else _SUSPENDED)
+            elif not before.counts:
+                with suppress(redis.RedisError):  # `status` shows the suspension then
+                    expiry.cancel()
             raise
 
 
@@ -124,10 +132,12 @@ def _compare_values(
         following.advance({follower: offset})
         keys = [key for key in observed_keys if (database, key.name) not in follower.forwarding.stale.keys]
         for key, copy in zip(keys, read(cluster, database, [key.name for key in keys]), strict=True):
-            expires_ms = postponed(key.expires_ms)
-            if not exact_expiry and expires_ms and copy and copy.expires_ms:
-                expires_ms = copy.expires_ms
-            comparison.keys(key._replace(payload=with_postponed_fields(key.payload), expires_ms=expires_ms), copy)
+            wanted = key
+            if following.postpones_expiry:
+                wanted = key._replace(payload=with_postponed_fields(key.payload), expires_ms=postponed(key.expires_ms))
+            if not exact_expiry and key.expires_ms and copy and copy.expires_ms:
+                wanted = wanted._replace(expires_ms=copy.expires_ms)
+            comparison.keys(wanted, copy)
 
 
 def _compare_counts(cluster: redis.Redis, following: ShardFollowers, before: Census, comparison: Comparison) -> None:

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import redis
 
-from elastickv.tools.frame import Call, Failure
+from elastickv.tools.frame import Call, Failure, interrupt_on_hangup
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.settings import RedisClientSettings, passwords_in
 
@@ -97,13 +97,14 @@ def accepted(passwords: Sequence[str], connect: Callable[[str], redis.Redis]) ->
 
 
 class Signals:
-    """SIGINT and SIGTERM raise KeyboardInterrupt, except the first one after `expect_request`."""
+    """SIGINT and SIGTERM raise KeyboardInterrupt, except the first after `expect_request`. SIGHUP always does."""
 
     def __init__(self) -> None:
         self._expected = False
         self._requested_at: float | None = None
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, self._handle)
+        interrupt_on_hangup()
 
     def _handle(self, *_: Any) -> None:
         if self._requested_at is None and self._expected:

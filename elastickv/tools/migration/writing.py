@@ -39,7 +39,7 @@ class KeyWriter:
     ) -> None:
         self._cluster = cluster
         self._options = ["REPLACE"] if replace else []
-        self._postpone_expiry = postpone_expiry
+        self.postpones_expiry = postpone_expiry
         self._lifetime_ms = lifetime_ms
         self._lock = threading.Lock()
         self.rounding = Rounding()
@@ -90,13 +90,13 @@ class KeyWriter:
                 self.libraries.add(code)
 
     def _time(self, key: Key | LargeKey) -> int:
-        return postponed(key.expires_ms) if self._postpone_expiry else key.expires_ms
+        return postponed(key.expires_ms) if self.postpones_expiry else key.expires_ms
 
     def _restore(self, database: int, keys: list[Key]) -> None:
         commands: list[tuple[Any, ...]] = []
         for key in keys:
             time = self._time(key)
-            payload = with_postponed_fields(key.payload) if self._postpone_expiry else key.payload
+            payload = with_postponed_fields(key.payload) if self.postpones_expiry else key.payload
             options = [*(["ABSTTL"] if time else []), *self._options]
             commands.append(("RESTORE", key.name, time or self._lifetime_ms, payload, *options))
         for key, answer in zip(keys, ask(self._cluster, database, commands, strict=False), strict=True):
@@ -126,7 +126,7 @@ class KeyWriter:
             self._execute(key, [[b"UNLINK", key.name]])
         elif self._execute(key, [[b"EXISTS", key.name]]) == [1]:
             raise not_written(key, "BUSYKEY Target key name already exists.")
-        pieces = Pieces(key, self._most_bytes, postpone_expiry=self._postpone_expiry)
+        pieces = Pieces(key, self._most_bytes, postpone_expiry=self.postpones_expiry)
         renewal = [[b"PEXPIRE", key.name, b"%d" % self._lifetime_ms]] if self._lifetime_ms else []
         try:
             for batch in _batches(pieces):

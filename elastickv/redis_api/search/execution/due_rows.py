@@ -48,7 +48,7 @@ def due_rows(context: SearchContext) -> Due:
     settled = read_settled(view, context.index.prefix)
     if settled is None:
         return Due()
-    end = _key_after(context, view.now_ms)
+    end = _key_after(context, view.due_ms)
     first_keys = _run_of_keys(context, context.index.prefix + DEADLINE, end)
     if len(first_keys) < THRESHOLDS.remembered_deadlines:
         return _due_of(context, first_keys)
@@ -56,7 +56,7 @@ def due_rows(context: SearchContext) -> Due:
     if isinstance(view, FixedView):
         view.without_uncommitted(partial(_remember_runs, context, position))
     next_number = read_head(view, context.index.prefix).next_number
-    settled_end = _key_after(context, min(settled.until_ms, view.now_ms))
+    settled_end = _key_after(context, min(settled.until_ms, view.due_ms))
     parts: list[Due] = []
     for run in view.counted(_known_runs(context, settled)):
         if position < run.end <= settled_end and run.next_number <= next_number:

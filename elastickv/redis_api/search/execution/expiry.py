@@ -26,7 +26,7 @@ def hide_expired(context: SearchContext) -> Matches:
     changed: list[Row] = []
     expired_numbers, changed_numbers = due_rows(context)
     for segment in context.segments:
-        if not (len(expired_numbers) or len(changed_numbers) or 0 < segment.first_deadline <= context.view.now_ms):
+        if not (len(expired_numbers) or len(changed_numbers) or 0 < segment.first_deadline <= context.view.due_ms):
             continue
         if len(doc_ids := _delete_due(context, segment, expired_numbers, Component.EXPIRES)):
             reached("a search hides a key that has expired")
@@ -44,9 +44,9 @@ def hide_expired(context: SearchContext) -> Matches:
 def _delete_due(context: SearchContext, segment: Segment, numbers: Array, component: Component) -> Array:
     """Delete the rows with these numbers, and those whose deadline in this column has passed."""
     doc_ids = segment.doc_ids_of(numbers)
-    if 0 < segment.first_deadline <= context.view.now_ms:
+    if 0 < segment.first_deadline <= context.view.due_ms:
         deadlines = segment.column(component)
-        doc_ids = np.sort(np.concatenate([doc_ids, deadlines.doc_ids[deadlines.values <= context.view.now_ms]]))
+        doc_ids = np.sort(np.concatenate([doc_ids, deadlines.doc_ids[deadlines.values <= context.view.due_ms]]))
         context.work(steps_for(deadlines.values))
     doc_ids = segment.live(doc_ids)
     segment.delete(doc_ids)

@@ -125,7 +125,7 @@ def open_content(db: Database, definition: Definition, physical: bytes) -> Conte
     record = parse(physical, raw)
     if record.type is not (RecordType.JSON if definition.on_json else RecordType.HASH):
         return None
-    if has_expired(raw, db.view.now_ms):
+    if has_expired(raw, db.view.due_ms):
         db.view.confirm_expiry()
         return None
     return _OfJson(db, definition, record) if definition.on_json else _OfHash(db, definition, record)

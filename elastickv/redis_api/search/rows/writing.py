@@ -124,7 +124,7 @@ def remove_keys(db: Database, index: Index, physical_keys: list[bytes]) -> bool:
             view.delete(record_key)
             for deadline_key in deadline_keys(index, known):
                 view.delete(deadline_key)
-                if removed_ms > view.now_ms:  # all earlier times have the same effect
+                if removed_ms > view.due_ms:  # all earlier times have the same effect
                     removed_ms = min(removed_ms, _first_deadline(known))
     if removed_ms != NEVER:
         _settle(view, index, removed_ms, NEVER, False)
@@ -136,7 +136,7 @@ def _has_expired(view: View, known: bytes) -> bool:
     because a cache that is being filled again would otherwise end the era of `Settled` all the time."""
     if len(known) == KEY_FORMAT.size or view.reserve_is_low or view.format_version < Since.SETTLED_DEADLINES:
         return False
-    return 0 < read_u64(known, KEY_FORMAT.size) <= view.now_ms
+    return 0 < read_u64(known, KEY_FORMAT.size) <= view.due_ms
 
 
 def _stays_in_dropped_index(view: View, index: Index, physical: bytes) -> bool:
@@ -222,8 +222,8 @@ def _settle(view: View, index: Index, removed_ms: int, added_ms: int, keeps_row:
     era, until_ms = settled
     if added_ms <= until_ms or (keeps_row and removed_ms <= until_ms):
         view.put(key, SETTLED_FORMAT.pack(era + 1, 0))
-    elif until_ms < view.now_ms and removed_ms <= view.now_ms and view.format_version >= Since.SETTLED_DEADLINES:
-        view.put(key, SETTLED_FORMAT.pack(era, view.now_ms))
+    elif until_ms < view.due_ms and removed_ms <= view.due_ms and view.format_version >= Since.SETTLED_DEADLINES:
+        view.put(key, SETTLED_FORMAT.pack(era, view.due_ms))
 
 
 def deadline_keys(index: Index, known: bytes | None) -> list[bytes]:

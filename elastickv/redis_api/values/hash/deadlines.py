@@ -75,7 +75,7 @@ class InlineDeadlines:
     def remove_expired(self, limit: int) -> None:
         """Remove about `limit` expired fields at most."""
         for field, deadline in list(self._by_field.items()):
-            if deadline <= self._db.view.now_ms:
+            if deadline <= self._db.view.due_ms:
                 self._db.view.confirm_expiry()
                 self.move(field, deadline, 0)
                 self.plain.put(field, None, -1)
@@ -196,7 +196,7 @@ class SplitDeadlines:
             self._ordered()
 
     def remove_expired(self, limit: int) -> None:
-        count = min(limit, self.due(self._view.now_ms))
+        count = min(limit, self.due(self._view.due_ms))
         tree = self._ordered()
         self._db.databases.trees.forget(self._second)
         for entry in tree.cut(0, count):

@@ -46,14 +46,14 @@ class ExpiringHash:
         """The stored fields, whether they have expired or not."""
         self.key_deadline = record.deadline
         self._encoding = encoding_of(record)
-        self._has_expired_fields = record.field_deadlines and summary_of(record.raw)[1] <= db.view.now_ms
+        self._has_expired_fields = record.field_deadlines and summary_of(record.raw)[1] <= db.view.due_ms
         self.removed = 0
         """The number of expired fields that were removed or overwritten."""
 
     # reading
 
     def _passed(self, deadline: int) -> bool:
-        if not deadline or deadline > self._view.now_ms:
+        if not deadline or deadline > self._view.due_ms:
             return False
         self._view.confirm_expiry()
         return True
@@ -65,7 +65,7 @@ class ExpiringHash:
         if not self._has_expired_fields:
             return len(self._plain)
         self._view.confirm_expiry()
-        return len(self._plain) - self.due(self._view.now_ms)
+        return len(self._plain) - self.due(self._view.due_ms)
 
     def get(self, field: bytes) -> bytes | None:
         return None if self._is_expired(field) else self._plain.get(field)

@@ -68,7 +68,7 @@ class HashKind(Kind):
         restored = new(db, key)
         restored.key_deadline = deadline
         for field, text, expires in db.view.counted(value):
-            if not expires or expires > db.view.now_ms:
+            if not expires or expires > db.view.due_ms:
                 restored.set(field, text, expires)
         restored.save()
 

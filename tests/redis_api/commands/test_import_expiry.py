@@ -1,0 +1,110 @@
+"""While expiry is suspended for an import, no key or field expires, and afterwards all do at their times."""
+
+import pytest
+
+from elastickv.problems import Code
+from elastickv.redis_api.values import field_expiry
+from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.examples import TURN_ON_MODULES
+from tests.kit.clusters.redis_node import RedisNode
+
+PAST = 1000
+
+
+@pytest.fixture
+def client():
+    return DirectClient.alone()
+
+
+def say(client, *lines):
+    return [client.run(*line.split()) for line in lines]
+
+
+def sweep(client):
+    databases = client.databases
+    return client.store.run(lambda _: databases.expire_due(100) + field_expiry.expire_due(databases, 100, 100))
+
+
+@pytest.mark.parametrize("inline_bytes", [8192, 0])
+def test_nothing_expires_until_the_end_also_after_a_change_of_the_leader(client, inline_bytes):
+    THRESHOLDS.inline_bytes = inline_bytes
+    assert client.run("EXPIRYMODE", "SUSPEND", "old:6379") == b"old:6379"
+    say(
+        client,
+        f"SET set 1 PXAT {PAST}",
+        "MSET expire 1 getex 1",
+        f"PEXPIREAT expire {PAST}",
+        f"GETEX getex PXAT {PAST}",
+    )
+    say(client, "HSET hash a 1 b 2", f"HPEXPIREAT hash {PAST} FIELDS 1 a", f"HSETEX fields PXAT {PAST} FIELDS 1 a 1")
+    client.run("RESTORE", "restored", PAST, client.run("DUMP", "hash"), "ABSTTL")
+    client.store.view.expiry_suspended_for = b""
+    client.state.reload()
+    assert sweep(client) == 0
+    assert say(client, "INCR set", "PTTL set", "PEXPIRETIME set", "HLEN restored", "HGET fields a") == [
+        2,
+        0,
+        PAST,
+        2,
+        b"1",
+    ]
+    assert len(client.run("KEYS", "*")) == len(client.run("SCAN", 0, "COUNT", 100)[1]) == 6
+    assert say(client, "PEXPIRE set 100000", "EXPIRYMODE RESUME old:6379") == [1, None]
+    assert (sorted(client.run("KEYS", "*")), client.run("HLEN", "hash")) == ([b"hash", b"set"], 1)
+    assert (sweep(client), client.run("DBSIZE")) == (5, 2)
+
+
+def test_a_search_finds_what_is_overdue_until_the_end(client):
+    client.run(*TURN_ON_MODULES)
+    say(client, "EXPIRYMODE SUSPEND old", "FT.CREATE index SCHEMA text TEXT", "HSET a text word", "HSET b text word")
+    say(client, f"PEXPIREAT a {PAST}", f"PEXPIREAT b {PAST}", "PERSIST b")
+    assert client.run("FT.SEARCH", "index", "word", "LIMIT", 0, 0) == [2]
+    client.run("EXPIRYMODE", "RESUME")
+    assert client.run("FT.SEARCH", "index", "word", "NOCONTENT") == [1, b"b"]
+
+
+def test_only_an_empty_cluster_begins_a_suspension_and_only_its_import_continues_it(client):
+    assert say(client, "SET a 1", "MOVE a 5", "EXPIRYMODE SUSPEND one")[-1] is None
+    assert say(client, "FLUSHALL", "EXPIRYMODE SUSPEND one", "SET a 1")[1] == b"one"
+    lines = ["SUSPEND one", "SUSPEND two", "RESUME two", "RESUME", "RESUME"]
+    assert say(client, *[f"EXPIRYMODE {line}" for line in lines]) == [b"one", b"one", b"one", None, None]
+
+
+async def test_the_leader_warns_while_expiry_is_suspended():
+    async with RedisNode() as node:
+        client = DirectClient(node)
+        client.run("EXPIRYMODE", "SUSPEND", "old:6379")
+        assert [problem.code for problem in node.server.warnings()] == [Code.EXPIRY_SUSPENDED]
+        client.run("EXPIRYMODE", "RESUME")
+        assert node.server.warnings() == []
+
+
+@pytest.mark.parametrize(
+    ("words", "error"),
+    [
+        (["EXPIRYMODE", "SUSPEND"], "syntax"),
+        (["EXPIRYMODE", "RESUME", "a", "b"], "syntax"),
+        (["EXPIRYMODE", "SUSPEND", ""], "printable"),
+        (["EXPIRYMODE", "SUSPEND", "a\nb"], "printable"),
+        (["EXPIRYSCAN", "x", "KEYS", 0], "invalid cursor"),
+        (["EXPIRYSCAN", 0, "ALL", 0], "syntax"),
+        (["EVAL", "return redis.call('EXPIRYMODE', 'RESUME')", 0], "not allowed from script"),
+    ],
+)
+def test_what_is_refused(client, words, error):
+    assert error in str(client.error(*words))
+
+
+def test_a_scan_lists_the_keys_of_its_database_from_a_time_on(client):
+    THRESHOLDS.cleared_records, later = 2, 10**15
+    names = [b"c", b"long" * 200, b"", b"x" * 400, b"a"]
+    for number, name in enumerate(names):
+        client.run("SET", name, 1, "PXAT", later + number)
+    say(client, "SET soon 1 EX 100", "SET lasting 1", f"SET moved 1 PXAT {later}", "MOVE moved 1")
+    say(client, "HSETEX hash EX 100 FIELDS 1 a 1")
+    found, cursor = [], None
+    while cursor != b"0":
+        cursor, keys = client.run("EXPIRYSCAN", cursor or 0, "KEYS", later)
+        found += keys
+    assert (found, client.run("EXPIRYSCAN", 0, "FIELDS", 0)) == (names, [b"0", [b"hash"]])
