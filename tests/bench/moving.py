@@ -54,7 +54,7 @@ def _switch(setup: Setup, size_bytes: float, every_key_expires: bool) -> str:
     options = ("--repl-diskless-sync-delay", "0", "--rdbcompression", "no")
     with (
         tempfile.TemporaryDirectory(dir=setup.root) as directory,
-        machine(Path(directory), _MEMORY_BYTES, USUAL) as own,
+        machine(Path(directory, "n1"), _MEMORY_BYTES, USUAL) as own,
         running_redis_server(*options) as source,
         source.client() as client,
     ):
