@@ -14,7 +14,7 @@ from elastickv.problems import Code
 
 _LEAST_BYTES: Final = 1_000_000
 _LEAST_SHARE: Final = 0.05
-"""A reason is named if it takes at least this share of the node's data, and `_LEAST_BYTES`."""
+"""A reason is named if it takes at least this share of the node's data, and `_LEAST_BYTES`. Less cures nothing."""
 _ABOUT_SPACE: Final = (Code.DISK_FULL, Code.LITTLE_SPACE, Code.MAXMEMORY_REACHED, Code.WORK_LACKS_ROOM)
 _IN_LOG: Final = (Hidden.LOG_FOR_ARCHIVE, Hidden.LOG_FOR_MEMBER)
 

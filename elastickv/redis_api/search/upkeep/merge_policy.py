@@ -14,6 +14,7 @@ _LEAST_GROWTH_OF_FEW: Final = 1.5
 """A merge is worth its writes if the result has this many times the documents of its largest source."""
 _SMALL_SHARE: Final = 4
 _GARBAGE_SHARE: Final = 16
+"""While space is short, a segment is rewritten once 1/16 of it is deleted. Less would not repay its copy."""
 
 
 def next_merge(segments: tuple[SegmentEntry, ...], max_bytes: int = 0) -> tuple[SegmentEntry, ...]:
