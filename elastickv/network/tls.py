@@ -4,7 +4,7 @@ The certificate of a node contains, as DNS names, the ID of the node and a name 
 common (--tlsNodeName). Nodes only accept each other with this name, so the certificate of a client is not enough.
 
 Each port accepts clients with and without TLS, so that a running cluster can change to TLS without an interruption
-(docs/decisions/0013-peer-transport.md#tls).
+(docs/decisions/0144-trust.md#tls).
 """
 
 from __future__ import annotations

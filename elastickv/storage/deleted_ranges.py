@@ -4,7 +4,7 @@ From format version 7 on, the mark (`checksums`) has them before its JSON, and a
 
     4 <length of the keys:4> { <length:2> <start> <length:2> <end> } <JSON of `Applied`>
 
-`state.erasing` removes their records. See docs/decisions/0108-write-buffer.md#deleted-ranges.
+`state.erasing` removes their records. See docs/decisions/0152-deleted-ranges.md.
 """
 
 from __future__ import annotations

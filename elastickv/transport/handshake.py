@@ -8,7 +8,7 @@
 
 A proof is an HMAC-SHA256 of the first two packets with the cluster secret. So the secret is not sent to nodes that have
 it, and a proof is only valid on its stream. Only a new node receives the secret, from a member that has connected to
-the address in the configuration (docs/decisions/0013).
+the address in the configuration (docs/decisions/0144).
 
 Each node can send a Refusal instead of any of these packets. The identity of a peer is only used after its proof. The
 exception are peers that cannot prove anything, because they are new or belong to another cluster.

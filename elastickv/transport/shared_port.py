@@ -2,7 +2,7 @@
 
 The first bytes of a connection show who has opened it: nodes begin with `packets.PREFACE`. All other connections are
 passed to the gRPC server, which listens on a loopback address with a random port, because grpcio can only use
-connections that it has accepted itself (docs/decisions/0013).
+connections that it has accepted itself (docs/decisions/0143).
 
 Health checks and the commands of operators are short gRPC connections, and a load balancer closes all connections of a
 node that fails its checks. So a node that is short of descriptors or of memory for clients prefers the newest ones.

@@ -14,7 +14,7 @@ TLS_FILES = {"cert": "node.crt", "key": "node.key", "ca": "ca.crt"}
 """The certificate of the node, its key, and the trusted CAs. A container has them in /run/tls."""
 
 TLS_MODES = ("off", "allow", "prefer", "require")
-"""The values of --tls. Nodes with neighbouring modes can connect to each other (docs/decisions/0013)."""
+"""The values of --tls. Nodes with neighbouring modes can connect to each other (docs/decisions/0144)."""
 
 
 def tls_environment(node: Node, directory: str = "/run/tls") -> dict[str, str]:

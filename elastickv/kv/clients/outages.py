@@ -6,7 +6,7 @@ The exception is an *outage*, in which a node was paused or cut off. For example
 node, gives up, and writes `SET v 2` at another node. When the first node continues, the old command is still in its
 socket. So during and after an outage, the node begins a write only if its client is still connected.
 
-Decision: docs/decisions/0030-forwarding.md#writes-whose-client-has-left
+Decision: docs/decisions/0138-abandoned-writes.md
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ that was acknowledged before the requests arrived, so the replies are as new as 
 share one ReadIndex request: reads that arrive while it is in flight wait for the next request, which is sent after the
 answer unless the leader is far away (`kv.replication.entry_spacing`).
 
-Decision: docs/decisions/0030-forwarding.md#local-reads
+Decision: docs/decisions/0137-local-reads.md
 """
 
 from __future__ import annotations

@@ -11,5 +11,5 @@
     functions    the replicated function libraries
     lua/         the sandbox and the libraries, in Lua
 
-See docs/decisions/0036-jobs.md#scripts.
+See docs/decisions/0139-scripts.md.
 """

@@ -10,7 +10,7 @@ commit, and new changes need not wait for a whole flush. With the default base s
 | up to 112 MB | The node is *behind*. If it leads, or a majority needs it, writes slow down (`runtime.throttle`). |
 | more | The node is *full*. Unless it serves, entries then wait in its log (`repair.backpressure`). |
 
-See docs/decisions/0108-write-buffer.md#the-backlog.
+See docs/decisions/0151-backlog.md.
 """
 
 from __future__ import annotations

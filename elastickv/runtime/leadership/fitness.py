@@ -7,7 +7,7 @@ A voter is fit if it could serve at once, and about as well as the cluster does 
 - Its disk is not behind (`disk.backlog`), or needs at most twice as long for its backlog as the slowest disk that
   the writes wait for already.
 
-Decision: docs/decisions/0120-zones.md#who-is-fit-to-lead
+Decision: docs/decisions/0149-fitness.md
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ Elections know nothing of zones. Afterwards, the leader transfers the leadership
 voter has been fit for a while. The leader does so only if both nodes have the same `--leaderZones`. So each such
 transfer leads further up in one list, and nodes that disagree cannot pass the leadership around.
 
-Decision: docs/decisions/0120-zones.md#zones
+Decision: docs/decisions/0120-zones.md
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ normal reads need no lock.
 
 **A full disk.** LMDB writes with pwrite, so on a full disk the commit fails, nothing is changed, and the environment
 remains usable. Only the table of readers is written through a memory map. A hole in this file would end the process
-with SIGBUS on a full disk, so its blocks are allocated before LMDB opens it. docs/decisions/0109 has
+with SIGBUS on a full disk, so its blocks are allocated before LMDB opens it. docs/decisions/0141 has
 reasons.
 """
 
