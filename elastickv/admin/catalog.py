@@ -778,11 +778,12 @@ _WARNINGS: Final = {
         "`disk behind: changes arrive faster than they can be written to …`, `disk behind: the disk of n2 has made no "
         "room for further writes in … s`",
         "For 10 s, the node has had more [unflushed changes](sizing.md#slow-disks) than its disk writes. A follower "
-        "falls behind. If the node leads, or no majority is faster, all writes slow down. The second message is the "
+        "falls behind. If the node leads, or a majority needs it, all writes slow down. The second message is the "
         "error of writes that have waited for six times `--requestTimeout`.",
         (
             Way("During a bulk load, nothing needs to be done."),
             Way("Otherwise give the node what it lacks: IOPS, CPU time, or memory, so that it reads fewer pages."),
+            Way("Restart no other node meanwhile, because writes would then need this disk."),
         ),
     ),
     Code.EXPIRY_SUSPENDED: Entry(

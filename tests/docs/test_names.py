@@ -23,7 +23,7 @@ OF_OTHER_PROGRAMS = {
     *("check", "diff", "limit", "tags"),  # ansible-playbook
     *("cap-drop", "privileged", "read-only", "restart", "stop-timeout", "user"),  # docker run
     "cacert",  # curl
-    "keep-within",  # restic
+    "keep-within", "limit-download",  # restic
     "flag",  # any flag
     "dbfilename", "dir",  # redis-server
     "cluster", "rdb",  # redis-cli
