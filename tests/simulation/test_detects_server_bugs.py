@@ -117,7 +117,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(40, "large")
+@inject(141, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
