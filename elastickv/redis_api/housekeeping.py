@@ -45,7 +45,7 @@ class Housekeeping:
 
     def _due_ms(self) -> int:
         """Like `View.due_ms`, but between requests."""
-        return 0 if self._state.view.expiry_suspended_for else self._state.clock.wall_ms()
+        return 1 if self._state.view.expiry_suspended_for else self._state.clock.wall_ms()
 
     async def _expire(self) -> float:
         state = self._state

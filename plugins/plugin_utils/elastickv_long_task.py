@@ -5,8 +5,8 @@
 So the module appends its progress to a file on its host (module_utils/elastickv_progress_file.py), which a helper
 reads. A short task has ended before the helper first contacts the host.
 
-Ansible's `async` shows no progress either. It would also write the module's arguments to the host's disk, and let the
-module go on after its playbook has lost the lock.
+Ansible's `async` shows no progress either. It would also write the module's arguments, which may have secrets, to
+the host's disk.
 """
 
 from __future__ import annotations

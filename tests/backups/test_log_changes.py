@@ -20,6 +20,7 @@ from elastickv.tools.recovery.log_changes import LogChanges
 from tests.kit.bucket_archives import backup_of
 from tests.kit.clusters.machines import drop_from_cache
 from tests.kit.noise import incompressible
+from tests.kit.small_disk import mounted
 from tests.kit.thresholds import thresholds
 
 
@@ -70,6 +71,22 @@ def test_a_restore_only_appends_to_its_file(tmp_path, monkeypatch):
         made = directories.restore(BackupReader(io.BytesIO(backup), "file"), tmp_path, "n1", "a:1", later=later)
     with closing(LmdbEngine(tmp_path / "state")) as engine:
         assert (made.last_index, dict(engine.scan(b"", b"")), written) == (60, records, [])
+
+
+def test_the_log_may_be_larger_than_the_disk(tmp_path, monkeypatch):
+    def entries():
+        for number in range(60):
+            changes = Layer()
+            changes.merge_parts({b"key%d" % (number % 2): incompressible(500_000, number)}, [])
+            yield [Entry(1, 11 + number, encode(changes, 0))]
+
+    backup = BackupReader(io.BytesIO(backup_of(Header(7, "0.7.0", "c", 10, 1, 0), [(b"old", b"")])), "file")
+    monkeypatch.setattr(directories, "_BYTES_PER_COMMIT", 1000)
+    with mounted(tmp_path / "disk", 20) as disk, thresholds(sort_memory_bytes=1 << 20):
+        assert directories.restore(backup, disk.path, "n1", "a:1", later=entries()).last_index == 70
+        with closing(LmdbEngine(disk.path / "state")) as engine:
+            right = {b"key0": incompressible(500_000, 58), b"key1": incompressible(500_000, 59), b"old": b""}
+            assert dict(engine.scan(b"", b"")) == right
 
 
 def test_a_recovery_fetches_the_pages_of_its_changes_beforehand(tmp_path):

@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 import redis
 
+from elastickv.tools.migration.expiry import POSTPONED_MS
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Running, elastickv
 from tests.kit.ports import free_port
@@ -175,18 +176,28 @@ def test_the_suspension_of_a_killed_import_lasts_until_the_operator_acts(stack, 
     old.set("session", 1, ex=1000)
     Import(stack, old, new).until().kill()
     assert "expiry_suspended" in shared_node.status()["warning_codes"]
+    new.set("of a later attempt", 1, pxat=POSTPONED_MS + 4 * 10**12)
     if way == "--finish":
         elastickv("import", way, "--redisAddress", shared_node.redis_address, check=True)
     else:
         assert "cannot suspend" not in Import(stack, old, new, way).until().stop()
     assert "expiry_suspended" not in shared_node.status()["warning_codes"]
+    assert new.pexpiretime("of a later attempt") == 4 * 10**12
+
+
+def test_a_restore_says_that_its_data_have_a_suspension(new, shared_node, tmp_path):
+    new.execute_command("EXPIRYMODE", "SUSPEND", "old:6379")
+    flags = ["--address", shared_node.address, "--raftDataDir", shared_node.data_dir]
+    elastickv("backup", tmp_path / "backup", *flags, check=True)
+    shown = elastickv("restore", tmp_path / "backup", "--raftDataDir", tmp_path / "data", check=True).stdout
+    assert "warning: the import from old:6379 was running then" in shown
 
 
 def test_an_import_fails_if_its_suspension_was_ended_and_leaves_that_of_another(stack, new):
     first, second = start_redis(stack), start_redis(stack)
     first.set("a", 1)
     importing = Import(stack, first, new).until()
-    assert f"no key expires until the import from 127.0.0.1:{port(first)}" in Import(stack, second, new).until().stop()
+    assert f"no key expires until the import from 127.0.0.1:{port(first)}" in Import(stack, second, new).until().stop(1)
     new.execute_command("EXPIRYMODE", "RESUME")
     assert "keys may have expired too early" in importing.stop(1)
 

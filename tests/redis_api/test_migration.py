@@ -334,6 +334,15 @@ async def test_finishing_reads_only_the_keys_with_a_ttl(node: RedisNode, format_
     assert ("cmdstat_scan" in str(await ask(node, "INFO commandstats"))) == scans
 
 
+async def test_no_command_hides_a_suspension_that_it_leaves(node: RedisNode, tmp_path: Path, capsys) -> None:
+    await ask(node, "EXPIRYMODE SUSPEND old:6379")
+    assert await run(node, import_, rdb_file(tmp_path, string("a"))) == 0
+    assert "warning: no key expires until the import from old:6379 has ended" in capsys.readouterr().out
+    await ask(node, "ACL SETUSER default -expirymode")
+    assert await run(node, import_, "--finish") == 0
+    assert capsys.readouterr().out.splitlines()[-1].startswith("warning: this user may not run EXPIRYMODE")
+
+
 async def test_all_databases_are_finished_through_any_node(behind: RedisNode) -> None:
     await ask(behind, f"SET a 1 PXAT {FUTURE + POSTPONED_MS}", 5)
     assert await run(behind, import_, "--finish") == 0

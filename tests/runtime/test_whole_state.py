@@ -16,7 +16,7 @@ from unittest.mock import Mock
 import lmdb
 import pytest
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import KvError
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.write_buffer import WriteBuffer
 from elastickv.long_work import Kind, Work
@@ -155,7 +155,7 @@ def test_a_backup_goes_on_when_its_children_are_killed_while_they_merge(engine, 
                 killed.add(process := state._sorting._child.process)
                 process.kill()
         assert data_of(received) == right
-    assert caplog.text.count("another process continues") == 2
+    assert caplog.text.count("the work goes on") == 2
 
 
 def test_the_node_merges_if_it_cannot_start_a_second_child(engine, whole_state, monkeypatch):
@@ -186,15 +186,13 @@ def test_large_values_do_not_enlarge_the_children(tmp_path, whole_state, monkeyp
     assert max(peaks.values()) < 120e6
 
 
-def test_a_backup_fails_if_no_child_gets_any_further(engine, whole_state, monkeypatch):
-    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, _):
+def test_the_node_merges_if_no_child_gets_any_further(engine, whole_state, monkeypatch):
+    with thresholds(**IN_A_CHILD), whole_state(engine) as (state, right):
         steps = state.steps()
-        next(steps)
+        first = next(steps)
         monkeypatch.setattr(sorting_process._Child, "send", lambda child, _: child.process.kill())
         state._sorting._child.process.kill()
-        with pytest.raises(KvError, match="sorts the records has ended with the signal 'Killed'") as failure:
-            list(steps)
-    assert failure.value.fault is Fault.OVERLOAD
+        assert data_of([first, *steps]) == right
 
 
 def test_a_child_does_not_leave_out_a_last_block_that_it_cannot_send():

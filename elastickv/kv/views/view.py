@@ -722,8 +722,8 @@ class View:
 
     @property
     def due_ms(self) -> int:
-        """The deadlines of Redis keys and fields up to this time have passed."""
-        return 0 if self.expiry_suspended_for else self.now_ms
+        """The deadlines of Redis keys and fields up to this time have passed. The deadline 1 always has."""
+        return 1 if self.expiry_suspended_for else self.now_ms
 
     @property
     def steady_ms(self) -> int:

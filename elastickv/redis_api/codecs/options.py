@@ -31,6 +31,11 @@ def deadline_of(option: bytes, text: bytes, now_ms: int, command: bytes, least_m
     return deadline
 
 
+def is_over_at_once(option: bytes, deadline: int, now_ms: int, due_ms: int) -> bool:
+    """Whether a new deadline is a deletion. A TTL of 0 is one even while expiry is suspended (`View.due_ms`)."""
+    return deadline <= due_ms or (deadline <= now_ms and _TIMES[option][1])
+
+
 def time_of(option: bytes, deadline: int, now_ms: int) -> int:
     """The opposite of `deadline_of`, rounded to the unit."""
     unit, relative = _TIMES[option]

@@ -11,7 +11,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
-from elastickv.redis_api.codecs.options import EXPIRY, Options, Syntax, deadline_of, time_of
+from elastickv.redis_api.codecs.options import EXPIRY, Options, Syntax, deadline_of, is_over_at_once, time_of
 from elastickv.redis_api.commands.hashes import delete_fields
 from elastickv.redis_api.commands.keys import conditions_hold, expiry_conditions
 from elastickv.redis_api.execution.session import Call
@@ -57,7 +57,7 @@ def _deadline(call: Call, option: bytes, text: bytes) -> int:
     """Convert a time to a deadline, which is never 0."""
     deadline = deadline_of(option, text, call.view.now_ms, call.argv[0], least_ms=0)
     hashes.check_format(call.view)
-    return max(deadline, 1)
+    return 1 if is_over_at_once(option, deadline, call.view.now_ms, call.view.due_ms) else deadline
 
 
 def _options(call: Call, syntax: Syntax, end: int) -> Options:

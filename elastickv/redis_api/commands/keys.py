@@ -17,7 +17,7 @@ from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.arguments import INT64_MIN
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import DB_OUT_OF_RANGE, NO_SUCH_KEY, SAME_OBJECT, RedisError
-from elastickv.redis_api.codecs.options import Options, Syntax, deadline_of, time_of
+from elastickv.redis_api.codecs.options import Options, Syntax, deadline_of, is_over_at_once, time_of
 from elastickv.redis_api.codecs.replies import OK, Simple
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
@@ -324,7 +324,7 @@ def _expire(option: bytes, call: Call) -> Reply:
     record = call.db.lookup(argv[1])
     if record is None or not conditions_hold(conditions, record.deadline, deadline):
         return 0
-    if deadline <= call.view.due_ms:
+    if is_over_at_once(option, deadline, call.view.now_ms, call.view.due_ms):
         call.db.remove(record)
         call.db.notify(events.GENERIC, b"del", argv[1])
     else:

@@ -37,6 +37,7 @@ from elastickv.kv.keyspace import (
     META,
     REDIS,
     SIZE_PREFIX,
+    SUSPENDED_EXPIRY_KEY,
     expiry_key,
     read_u32,
     read_u64,
@@ -88,7 +89,6 @@ FIRST_FREE_GENERATION: Final = 1 << 16
 """Lower generations belong to the numbers that were never flushed or swapped; --redisDatabases is always smaller."""
 _CATALOG_KEY: Final = META + b"redis"
 _SEED_KEY: Final = META + b"hash-seed"
-_SUSPENSION_KEY: Final = META + b"redis-suspended-expiry"
 SIZE: Final = Struct(">QQ")
 """The numbers of keys in a generation and of keys with a deadline. The number of keys with FIELD_DEADLINES follows,
 unless it is 0."""
@@ -749,7 +749,7 @@ class Databases:
         if seed is None and self.view.writable:
             seed = u64(self.rng.getrandbits(64))
             self.view.put(_SEED_KEY, seed)
-        self._use(seed or u64(0), self.view.get(_CATALOG_KEY), self.view.get(_SUSPENSION_KEY))
+        self._use(seed or u64(0), self.view.get(_CATALOG_KEY), self.view.get(SUSPENDED_EXPIRY_KEY))
 
     def reload_sizes(self) -> None:
         """Read the counts again that have changed since `save_sizes`, because their writes were undone."""
@@ -798,7 +798,7 @@ class Databases:
     def follow(self) -> None:
         """Read the catalog again on a follower, if it has changed. Call this before commands read."""
         view = self.view
-        found = (view.get_often(_SEED_KEY), view.get_often(_CATALOG_KEY), view.get_often(_SUSPENSION_KEY))
+        found = (view.get_often(_SEED_KEY), view.get_often(_CATALOG_KEY), view.get_often(SUSPENDED_EXPIRY_KEY))
         if found != self._followed:
             self.dirty.clear()
             self._use(found[0] or u64(0), found[1], found[2])
@@ -883,9 +883,9 @@ class Databases:
         Only a cluster without keys begins a suspension. So no application depends on expiry yet, and no key that has
         expired comes back."""
         view = self.view
-        view.get(_SUSPENSION_KEY)  # the reply depends on it
+        view.get(SUSPENDED_EXPIRY_KEY)  # the reply depends on it
         if not view.expiry_suspended_for and not self._has_keys():
-            view.put(_SUSPENSION_KEY, source)
+            view.put(SUSPENDED_EXPIRY_KEY, source)
             view.expiry_suspended_for = source
 
     def _has_keys(self) -> bool:
@@ -895,8 +895,8 @@ class Databases:
     def resume_expiry(self, source: bytes | None) -> None:
         """End the suspension for this source, or for any."""
         view = self.view
-        if view.get(_SUSPENSION_KEY) is not None and source in (None, view.expiry_suspended_for):
-            view.delete(_SUSPENSION_KEY)
+        if view.get(SUSPENDED_EXPIRY_KEY) is not None and source in (None, view.expiry_suspended_for):
+            view.delete(SUSPENDED_EXPIRY_KEY)
             view.expiry_suspended_for = b""
 
     def purge(self, limit: int) -> int:

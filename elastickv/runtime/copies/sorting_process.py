@@ -50,6 +50,7 @@ _LENGTH: Final = Struct(">Q")
 _ONE_SECOND: Final = Struct("@ll").pack(1, 0)
 _PROGRESS_SECONDS: Final = 0.05
 _BLOCKS_AHEAD: Final = 6
+_FRUITLESS_CHILDREN: Final = 2
 _SWITCH_SECONDS: Final = 0.0005
 """How long the child's threads for the disk and the socket wait for the interpreter lock."""
 
@@ -176,7 +177,7 @@ class _Child:
 
 
 class SortingProcess:
-    """Implements `Sorting`. The methods also raise ChildEnded."""
+    """Implements `Sorting`. `read` also raises ChildEnded."""
 
     def __init__(self, directory: Path, throttle: BulkThrottle) -> None:
         """Raises OSError."""
@@ -212,28 +213,26 @@ class SortingProcess:
         return self._merged(_Merging(self._saved, places, self._start))
 
     def _merged(self, task: _Merging) -> Iterator[Encoded]:
-        """Replace a child that has ended, unless its predecessor has made no progress either."""
-        has_failed = False
-        while True:
+        """Replace a child that has ended. After two in a row without progress, the node merges the rest itself."""
+        failures = 0
+        while failures < _FRUITLESS_CHILDREN:
             last: Encoded | None = None
             try:
                 self._child = _Child(self._file, self._throttle.stop)
             except OSError as error:
-                _log.warning("the node merges the sorted records itself, because it cannot start a process: %s", error)
-                yield from _merge(task, self._scratch, self._throttle)
-                return
+                _log.warning("no process can be started to merge the sorted records: %s", error)
+                break
             try:
                 self._child.send((asdict(THRESHOLDS), self._file, task))
                 for last in iter(self._child.receive, None):
                     yield last
                 return
             except ChildEnded as error:
-                if has_failed and last is None:
-                    raise
-                _log.warning("another process continues, because %s", error.message)
+                _log.warning("the work goes on, although %s", error.message)
                 self._child.close()
-                has_failed = last is None
+                failures = failures + 1 if last is None else 0
                 task = task if last is None else task._replace(start=last.last_key() + b"\0")
+        yield from _merge(task, self._scratch, self._throttle)
 
     def close(self) -> None:
         self._child.close()

@@ -41,6 +41,10 @@ _MAX_SOURCE_BYTES: Final = 300
 _TOO_NEW: Final = ("unknown command", "needs format version")
 _FORBIDDEN: Final = "no permissions"
 _UNAVAILABLE: Final = object()
+_MAY_BE_SUSPENDED: Final = (
+    "warning: this user may not run EXPIRYMODE; if `elastickv status` warns with expiry_suspended, repeat the command "
+    "as a user who may"
+)
 _FINISHED: Final = "all keys have their real expiry times"
 
 _RESUME: Final = """
@@ -137,19 +141,27 @@ class Expiry:
         if not self.is_postponed:
             ask(self._cluster, 0, [("EXPIRYMODE", "RESUME", self._source)])
 
-    def finish(self) -> None:
+    def finish(self, *, had_keys: bool) -> None:
+        """The keys that the cluster had before may come from an interrupted import that has postponed their times."""
         cluster = self._cluster
-        if self.is_postponed:
-            _set_real_times(cluster, self._show)
-        elif ask(cluster, 0, [("EXPIRYMODE", "SUSPEND", self._source)]) != [self._source]:
+        if not self.is_postponed and ask(cluster, 0, [("EXPIRYMODE", "SUSPEND", self._source)]) != [self._source]:
             raise TransferError("expiry was resumed during the import, so keys may have expired too early")
-        if (other := _unless_unavailable(cluster, 0, "EXPIRYMODE", "RESUME", self._source)) not in (None, _UNAVAILABLE):
-            self._show(
-                f"warning: no key expires until the import from {other.decode()} has ended; if it has failed, run "
-                "`elastickv import --finish`"
-            )
-        else:
-            self._show(_FINISHED)
+        if self.is_postponed or had_keys:
+            _set_real_times(cluster, self._show)
+        if problem := other_suspension(cluster, self._source):
+            raise TransferError(f"all keys are copied, but {problem}")
+        self._show(_FINISHED)
+
+
+def other_suspension(cluster: redis.Redis, own_source: bytes = b"a file") -> str:
+    """End the suspension for this source, if there is one. Describe that of another import; empty if there is none."""
+    other = _unless_unavailable(cluster, 0, "EXPIRYMODE", "RESUME", own_source)
+    if other in (None, _UNAVAILABLE):
+        return ""
+    return (
+        f"no key expires until the import from {other.decode()} has ended; if that import has failed, run "
+        "`elastickv import --finish`"
+    )
 
 
 def resume_expiry(cluster: redis.Redis, show: Show) -> None:
@@ -157,12 +169,11 @@ def resume_expiry(cluster: redis.Redis, show: Show) -> None:
 
     Raises TransferError and redis.RedisError."""
     (answer,) = ask(cluster, 0, [("EXPIRYMODE", "RESUME")], strict=False)
-    if isinstance(answer, Exception) and not any(text in str(answer).lower() for text in _TOO_NEW):
-        if _FORBIDDEN not in str(answer).lower():
-            raise answer
-        show("warning: the user may not run EXPIRYMODE, so expiry stays suspended if another user has suspended it")
+    error = str(answer).lower() if isinstance(answer, Exception) else ""
+    if error and not any(text in error for text in (*_TOO_NEW, _FORBIDDEN)):
+        raise answer
     _set_real_times(cluster, show)
-    show(_FINISHED)
+    show(_MAY_BE_SUSPENDED if _FORBIDDEN in error else _FINISHED)
 
 
 def _set_real_times(cluster: redis.Redis, show: Show) -> None:

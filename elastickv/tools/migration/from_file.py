@@ -20,6 +20,7 @@ from elastickv.redis_api.values import rdb_values
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.comparison import Comparison, libraries
 from elastickv.tools.migration.databases import MAX_SAMPLED_BYTES, SAMPLE_BYTES, SAMPLE_KEYS, ask, census, read
+from elastickv.tools.migration.expiry import other_suspension
 from elastickv.tools.migration.progress import Progress
 from elastickv.tools.migration.rdb_file import Item, Key, LargeKey, RdbReader
 from elastickv.tools.migration.turned_off import DisabledTypes
@@ -39,6 +40,8 @@ def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) 
         _check_end(file)
     for warning in reader.warnings() + writer.rounding.warnings():
         show(warning)
+    if problem := other_suspension(cluster):
+        show(f"warning: {problem}")
     comparison = Comparison("the file", "the cluster")
     found = Counter({database: count.keys for database, count in census(cluster).counts.items()})
     copies = {

@@ -60,7 +60,7 @@ def import_server(
             followers = following.followers
             with closing(following):
                 _run(cluster, following, before, show, requests)
-            expiry.finish()
+            expiry.finish(had_keys=bool(before.counts))
         except BaseException:
             if any(follower.begun for follower in followers):
                 sys.stderr.write(_NOT_EXPIRING if all(follower.copied for follower in followers) else _INCOMPLETE)

@@ -26,7 +26,7 @@ from elastickv.admin.playbooks import PLAYBOOKS_FILE
 from elastickv.clock import SystemClock
 from elastickv.formats import SUPPORTED, Since, newer
 from elastickv.kv.hybrid_clock import HybridClock, earliest, milliseconds
-from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
+from elastickv.kv.keyspace import AFTER_META, META, SUSPENDED_EXPIRY_KEY, expiry_key, read_u64, u64
 from elastickv.kv.replication.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.views.layers import Layer, Puts
@@ -116,24 +116,31 @@ def restore(
     """
     with draft_directory(path, node_id) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
         header, work = reader.header, work or Work(Kind.RESTORE)
+        unread = _collected(later)
         with closing(LogChanges(directory.state_dir)) as changes:
-            mark = _read_log(reader, later, changes, work)
+            mark = _read_log(reader, unread, changes, work)
             _write_records(reader, changes, engine, mark.conf_state.format_version, work)
+        work.begin_step("applying the rest of the log")
+        for entries in unread:
+            mark = apply(engine, mark, entries)
+            work.advance(sum(len(entry.data) for entry in entries))
         engine.write(WriteBatch(mark, _clock_records(engine, mark, newest_timestamp, corrections)))
         begin_cluster(directory, engine, mark, address, header.cluster_id)
     return inspect(path)
 
 
-def _read_log(reader: BackupReader, later: Iterable[Sequence[Entry]], changes: LogChanges, work: Work) -> Applied:
-    """Add the entries after the backup to `changes`, and return the mark of the last one."""
+def _read_log(reader: BackupReader, later: Iterator[Sequence[Entry]], changes: LogChanges, work: Work) -> Applied:
+    """Add the entries after the backup to `changes` until it is full, and return the mark of the last one."""
     header = reader.header
     mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
     work.begin_step("reading the log")
     try:
-        for entries in _collected(later):
+        for entries in later:
             mark, layer = _changes_of(mark, entries)
             changes.add(layer)
             work.advance(sum(len(entry.data) for entry in entries))
+            if changes.is_full:
+                break
     except Corruption:
         reader.check()  # the entries may only seem to be missing, because the header of the backup is damaged
         raise
@@ -224,6 +231,12 @@ def count_expired(path: Path, since_ms: int, now_ms: int) -> int:
     """Return how many Redis keys in a data directory have their deadline between these times."""
     with long_scans(path / "state") as state:
         return sum(1 for _ in state.scan(expiry_key(since_ms, b""), expiry_key(now_ms, b"")))
+
+
+def suspended_expiry(path: Path) -> str:
+    """Return the source of the import for which a data directory lets no Redis key expire; usually empty."""
+    with long_scans(path / "state") as state:
+        return (state.get(SUSPENDED_EXPIRY_KEY) or b"").decode()
 
 
 def _batches(pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[Puts]:

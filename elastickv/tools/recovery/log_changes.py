@@ -8,6 +8,7 @@ change of the newest layer counts. A deleted range is sorted by its start, and h
 from __future__ import annotations
 
 import heapq
+import shutil
 import threading
 from collections.abc import Iterable, Iterator
 from itertools import groupby
@@ -25,6 +26,8 @@ from elastickv.thresholds import THRESHOLDS
 
 _EXPECTED_SORT_MEMORIES: Final = 512
 """The size of the log is unknown. Expecting 24 GB gives the sorter the smallest blocks that keep a disk fast."""
+_FREE_SPACE_SHARE: Final = 3
+"""The restored data need the rest of the free space. Their size is unknown, and the log may be much larger."""
 _RANGE: Final = 0
 _DELETION: Final = 1
 _PUT: Final = 2
@@ -41,6 +44,7 @@ class LogChanges:
         """What does not fit in memory goes to a file without a name in this directory."""
         self._scratch = Scratch(directory, BulkThrottle(threading.Event(), inf, inf))
         self._sorter = Sorter(self._scratch, _EXPECTED_SORT_MEMORIES * THRESHOLDS.sort_memory_bytes)
+        self._most_bytes = shutil.disk_usage(directory).free // _FREE_SPACE_SHARE
         self._layers = 0
         self.merged_bytes = 0
         """How much of `size_bytes` `merged_into` has passed."""
@@ -48,6 +52,10 @@ class LogChanges:
     @property
     def size_bytes(self) -> int:
         return self._sorter.size_bytes
+
+    @property
+    def is_full(self) -> bool:
+        return self.size_bytes > self._most_bytes
 
     def add(self, layer: Layer) -> None:
         """Add changes that are newer than all before."""

@@ -82,7 +82,12 @@ def restore(
     lines = [f"restored cluster {header.cluster_id} as it was at {time_text(source.unix_ms)}"]
     if source.later is not None:
         lines[0] += f"; {left_out} later log entries are left out"
-    if expired:
+    if importing := directories.suspended_expiry(path):
+        lines.append(
+            f"warning: the import from {importing} was running then, so no Redis key expires until you run "
+            "`elastickv import --finish`"
+        )
+    elif expired:
         lines.append(
             f"{expired} Redis {'key has' if expired == 1 else 'keys have'} expired since then, and will not exist"
         )

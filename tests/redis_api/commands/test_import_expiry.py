@@ -55,6 +55,11 @@ def test_nothing_expires_until_the_end_also_after_a_change_of_the_leader(client,
     assert (sweep(client), client.run("DBSIZE")) == (5, 2)
 
 
+def test_a_ttl_of_0_still_deletes(client):
+    say(client, "EXPIRYMODE SUSPEND old", "MSET a 1 b 1", "HSET hash field 1")
+    assert say(client, "EXPIRE a 0", "PEXPIRE b -1", "HEXPIRE hash 0 FIELDS 1 field", "DBSIZE") == [1, 1, [2], 0]
+
+
 def test_a_search_finds_what_is_overdue_until_the_end(client):
     client.run(*TURN_ON_MODULES)
     say(client, "EXPIRYMODE SUSPEND old", "FT.CREATE index SCHEMA text TEXT", "HSET a text word", "HSET b text word")
