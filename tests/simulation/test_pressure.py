@@ -11,12 +11,13 @@ from elastickv.kv.free_space import Left
 from elastickv.redis_api.execution.memory_limit import MemoryLimit
 from elastickv.redis_api.search.rows.indexes import Indexes
 from elastickv.redis_api.values import field_expiry
+from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.runtime.disk.reserve import Reserve
 from tests.kit.compiled import needs_source
 from tests.kit.sim.pinned import not_reached, passed
 from tests.kit.sim.pressure.combined import Combined
-from tests.kit.sim.pressure.loads import Cache, Disk, Expiry
+from tests.kit.sim.pressure.loads import Cache, Disk, Expiry, Import
 from tests.kit.sim.pressure.other_apis import ItemExpiry, RawVersions
 from tests.kit.sim.runner import build, first_violation
 
@@ -118,6 +119,11 @@ def eviction_counts_only_the_header_of_a_split_value(monkeypatch):
     monkeypatch.setattr(Eviction, "_count_elements", lambda *_: None)
 
 
+def only_the_first_leader_suspends_expiry(monkeypatch):
+    use = Databases._use
+    monkeypatch.setattr(Databases, "_use", lambda databases, seed, catalog, _: use(databases, seed, catalog, None))
+
+
 FIRST_SEEDS = {
     rows_of_evicted_keys_stay_until_their_block_is_full: 35,
     permitted_writes_take_what_they_want_of_the_reserve: 12,
@@ -148,6 +154,7 @@ NEEDED_FEATURES = {
         (writers_owe_expiry_nothing, Expiry, "have expired and are not removed"),
         (writers_owe_expiry_nothing, ItemExpiry, "expired items are not removed"),
         (writers_owe_expiry_nothing, RawVersions, "old versions are not removed"),
+        (only_the_first_leader_suspends_expiry, Import, "a key expires during an import"),
         (writes_of_grpc_never_wait, RawVersions, "old versions are not removed"),
         (no_field_expires_beside_an_index_while_the_reserve_is_low, Combined, "still refuses writes"),
         (history_is_never_given_up, Combined, "still refuses writes"),

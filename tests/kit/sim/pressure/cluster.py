@@ -13,7 +13,7 @@ from tests.kit.sim.cluster import RECOVERY_SECONDS
 from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.pressure.clients import Client
 from tests.kit.sim.pressure.combined import Combined
-from tests.kit.sim.pressure.loads import LOADS
+from tests.kit.sim.pressure.loads import LOADS, Import
 from tests.kit.sim.pressure.machines import PressureNode
 from tests.kit.sim.pressure.other_apis import OTHER_LOADS, RawVersions
 from tests.kit.sim.search.leftovers import unfinished_work
@@ -73,6 +73,8 @@ class PressureCluster(ShortRun):
         [kind] = rng.choices(list(LOADS), list(LOADS.values()))
         if is_combined:
             kind = Combined
+        elif seed % 5 == 1:
+            kind = Import
         elif seed % 5 == 4:
             kind, self.indexes, self.drops_index = OTHER_LOADS[seed // 5 % len(OTHER_LOADS)], 0, False
         self.load = kind(self, rng)

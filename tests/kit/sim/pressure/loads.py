@@ -138,6 +138,34 @@ class Expiry(Load):
         expect(backlog <= self.allowed_backlog, f"{backlog} of {self.written} keys have expired and are not removed")
 
 
+class Import(Load):
+    """Keys whose deadlines have passed arrive while expiry is suspended."""
+
+    value_bytes = 20
+    total = 90
+
+    async def prepare(self, operator):
+        await self.cluster.insist(operator, "EXPIRYMODE", "SUSPEND", "source")
+        await super().prepare(operator)
+
+    async def run(self, operator):
+        insist, keys = self.cluster.insist, []
+
+        async def copy(client):
+            while len(keys) < self.total:
+                await insist(client, *(document := self.new_document()))
+                keys.append(key := document[1])
+                await insist(
+                    client, *self.rng.choice([["PEXPIREAT", key, 9], ["HPEXPIREAT", key, 9, "FIELDS", 2, "text", "n"]])
+                )
+                expect(await insist(client, "HLEN", self.rng.choice(keys)) == 2, "a key expires during an import")
+
+        await asyncio.gather(*map(copy, self.writers))
+        await insist(operator, "EXPIRYMODE", "RESUME", "source")
+        for client in self.writers:
+            expect(not await insist(client, "EXISTS", *keys), "a key does not expire after an import")
+
+
 class Disk(Load):
     has_small_disks = lasts_seconds = True
     disk_bytes = SMALL_DISK_BYTES
