@@ -194,3 +194,34 @@ def test_a_sorted_set_with_too_many_unfinished_removals_deletes_the_records_itse
         deleted.append(records - redis.stored_elements())
     assert deleted[0] < 500 < 1000 <= deleted[1]
     assert redis.run("ZRANGE", "k", 0, -1) == [member(number) for number in (*range(1000, 2000), *range(3000, 4000))]
+
+
+def slide_window(redis, turn):
+    """Replace the oldest eighth of 4,000 members. The purge has the time to read half of the members."""
+    first = 4000 + 500 * turn
+    redis.run("ZADD", "k", *(word for number in range(first, first + 500) for word in (number, member(number))))
+    assert redis.run("ZREMRANGEBYRANK", "k", 0, 499) == 500
+    work = 0
+    while work < 2000 and (removed := redis.store.run(lambda _: redis.databases.purge(100))):
+        work += removed
+
+
+def test_a_sorted_set_does_not_grow_if_each_removal_comes_before_the_sweep_has_ended():
+    redis, sizes = filled(fill_sorted_set, 4000), []
+    for turn in range(40):
+        slide_window(redis, turn)
+        assert markers(redis)
+        sizes.append(sum(len(key) + len(value) for key, value in redis.store.engine.data.items()))
+    assert max(sizes[30:]) < 1.1 * max(sizes[:10]), sizes
+
+
+def test_a_sweep_that_never_ends_takes_turns_with_the_removals_from_later_keys():
+    redis = filled(fill_sorted_set, 4000)
+    slide_window(redis, 0)
+    of_sorted_set = markers(redis)
+    redis.run("RPUSH", "list", *map(member, range(4000)))
+    redis.run("LTRIM", "list", 0, 99)
+    assert len(markers(redis)) == 2
+    for turn in range(1, 4):
+        slide_window(redis, turn)
+    assert markers(redis) == of_sorted_set

@@ -135,6 +135,9 @@ class Clearing:
         """The prefixes of the records that further deletions have left to the purge, since this was last emptied."""
         self._purged_to: dict[bytes, bytes] = {}
         """For each prefix that is being purged, the key where the purge continues, so that it skips deleted records."""
+        self._turn = REMOVAL_PREFIX
+        """The first marker of a removal from this key on has its turn."""
+        self._removed_in_turn = 0
         self.purgeable = True
         """Whether there may be something to purge. If not, `purge` does not scan: scans are expensive under writes."""
         self.purged = 0
@@ -233,11 +236,18 @@ class Clearing:
         return sum(1 for _ in islice(chain.from_iterable(waiting), most))
 
     def _purge_removal(self, step: Step, limit: int) -> int:
-        for marker, progress in step.scan(REMOVAL_PREFIX, prefix_end(REMOVAL_PREFIX)):
+        """Removals take turns of `limit` records, because a busy collection always has work left."""
+        for marker, progress in step.scan(self._turn, prefix_end(REMOVAL_PREFIX)):
             removed = attempt(self._view, partial(_purge_part, Removal(marker, progress), limit))
             self.purged += removed is not None and self._view.forming.puts.get(marker, b"") is None
+            self._removed_in_turn += removed or 0
+            if self._removed_in_turn >= limit:
+                self._turn, self._removed_in_turn = marker + b"\0", 0
             return max(removed or 0, 1)
-        return 0
+        if step.is_cut_short or self._turn == REMOVAL_PREFIX:
+            return 0
+        self._turn = REMOVAL_PREFIX
+        return self._purge_removal(step, limit)
 
     def _purge_generation(self, purge_key: bytes, limit: int) -> int:
         prefix = redis_prefix(read_u32(purge_key, len(PURGE_PREFIX)))

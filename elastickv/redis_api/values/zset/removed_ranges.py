@@ -104,13 +104,14 @@ def _put_node(view: View, prefix: bytes, node: Node, is_swept: bool) -> None:
 
 
 def _purge(view: View, removal: Removal, limit: int) -> int:
+    """The nodes go first, because the sweeps never end while large removals follow each other."""
     prefix = removal.prefix
     ranges = RemovedRanges(view.get(prefix + _RANGES))
-    if removal.progress[0]:
-        return _sweep(view, removal, ranges, limit)
     cut_nodes = view.scan(prefix + _CUT_NODE, prefix_end(prefix + _CUT_NODE))
     nodes = list(islice(Step(view).at_least_one(cut_nodes), THRESHOLDS.lower_children))
     if not nodes:
+        if removal.progress[0]:
+            return _sweep(view, removal, ranges, limit)
         view.delete(prefix + _RANGES)
         view.delete(removal.marker)
     deleted = 0
