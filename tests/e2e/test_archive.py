@@ -140,17 +140,9 @@ def test_verify_needs_no_user_or_access_key_of_the_data(make_cluster, tmp_path):
     assert "keys that were read: 1 of type string" in run("verify", tmp_path / "backup")
 
 
-# The program with a fixed window. On a busy machine, gRPC enlarges its own until it holds a whole backup of 20 MB.
-WITHOUT_READING_AHEAD = """
-import grpc, runpy
-channel = grpc.insecure_channel
-grpc.insecure_channel = lambda address, options: channel(address, (*options, ("grpc.http2.bdp_probe", 0)))
-runpy.run_module("elastickv", run_name="__main__")
-"""
-
-
-@pytest.mark.parametrize(("mebibytes", "has_room_to_sort"), [(80, False), (192, True)])
-def test_a_stalled_backup_does_not_fill_the_disk(make_cluster, mebibytes, has_room_to_sort):
+@pytest.mark.parametrize(("mebibytes", "has_room_to_sort"), [(120, False), (320, True)])
+def test_a_stalled_backup_does_not_fill_the_disk(make_cluster, tmp_path, mebibytes, has_room_to_sort):
+    """The 40 MB of data are more than the node and the window of gRPC buffer."""
     flags = ["--storageReserveBytes=16mb", "--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"]
     cluster = make_cluster(1, started=False, extra_flags=flags)
     (node,) = cluster.nodes
@@ -158,16 +150,19 @@ def test_a_stalled_backup_does_not_fill_the_disk(make_cluster, mebibytes, has_ro
         cluster.wait_until_ready()
 
         def overwrite(rounds):
-            for number in range(rounds * 200):
-                client.set(number % 200, incompressible(100_000, number // 200 % 10))
+            for number in range(rounds * 400):
+                client.set(number % 400, incompressible(100_000, number // 400 % 10))
                 if number % 40 == 0:  # while one flush is slow, the log alone could fill the reserve
                     flush(node)
 
         overwrite(1)
-        command = [sys.executable, "-c", WITHOUT_READING_AHEAD, "backup", "-", *member(cluster)]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
-            backup.stdout.read(1)
-            overwrite(mebibytes // 20 + 1)  # more than the disk has; no write may be refused
-            _, error = backup.communicate(timeout=60)
+        command = [sys.executable, "-m", "elastickv", "backup", "-", *member(cluster)]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as backup:
+            first = backup.stdout.read(1)
+            overwrite(mebibytes // 40 + 1)  # more than the disk has; no write may be refused
+            rest, error = backup.communicate(timeout=60)
         assert backup.returncode == (0 if has_room_to_sort else 1), error
         assert has_room_to_sort or b"needs the disk space that the backup holds" in error
+    if has_room_to_sort:
+        assert (tmp_path / "backup").write_bytes(first + rest) > 400 * 100_000
+        assert "the backup can be used" in run("verify", tmp_path / "backup")
