@@ -32,7 +32,7 @@ def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) 
     contents, writer = _Contents(), KeyWriter(cluster, replace=replace)
     with _opened(path) as file:
         DisabledTypes(cluster).check_file(file)
-        reader, size = RdbReader(file), os.fstat(file.fileno()).st_size if file.seekable() else 0
+        reader, size = RdbReader(file), _size_of(file)
         progress = Progress(show, size)
         for done in writer.write(contents.noting(reader.items())):
             share = f", {size_text(file.tell())} of {size_text(size)}{progress.estimate(file.tell())}" if size else ""
@@ -72,6 +72,15 @@ def readers_of_file(path: Path) -> Iterator[RdbReader]:
 
 def _opened(path: Path) -> AbstractContextManager[BinaryIO]:
     return nullcontext(sys.stdin.buffer) if str(path) == "-" else path.open("rb")
+
+
+def _size_of(file: BinaryIO) -> int:
+    """Return 0 for a pipe."""
+    if not file.seekable():
+        return 0
+    position, size = file.tell(), file.seek(0, os.SEEK_END)
+    file.seek(position)
+    return size
 
 
 def _check_end(file: BinaryIO) -> None:
