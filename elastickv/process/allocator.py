@@ -35,11 +35,11 @@ def _library() -> ctypes.CDLL | None:
 _LIBC: Final = _library()
 
 
-def configure() -> None:
+def configure(mapped_bytes: int = _MAPPED_BYTES) -> None:
     """Configure the allocator. Call this once, before threads start."""
     if _LIBC is not None:
         _LIBC.mallopt(_M_ARENA_MAX, _ARENAS)
-        _LIBC.mallopt(_M_MMAP_THRESHOLD, _MAPPED_BYTES)
+        _LIBC.mallopt(_M_MMAP_THRESHOLD, mapped_bytes)
         _LIBC.mallopt(_M_TRIM_THRESHOLD, _KEPT_BYTES)
 
 

@@ -183,7 +183,7 @@ def test_large_values_do_not_enlarge_the_children(tmp_path, whole_state, monkeyp
             for step in state.steps():
                 time.sleep(0.1 if len(step.data) > 10**7 else 0)  # a slow receiver lets the child work ahead
     assert len(peaks) == 2
-    assert max(peaks.values()) < 120e6
+    assert max(peaks.values()) < 100e6
 
 
 def test_the_node_merges_if_no_child_gets_any_further(engine, whole_state, monkeypatch):

@@ -57,6 +57,10 @@ def joined(steps: Iterable[Encoded], most_bytes: int) -> Iterator[Encoded]:
             size = 0
         held.append(step)
         size += len(step.data)
+        del step
+        if size >= most_bytes:  # a large value does not wait for the next one
+            yield _take_all(held)
+            size = 0
     if held:
         yield _take_all(held)
 

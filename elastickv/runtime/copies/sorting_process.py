@@ -51,6 +51,8 @@ _ONE_SECOND: Final = Struct("@ll").pack(1, 0)
 _PROGRESS_SECONDS: Final = 0.05
 _BLOCKS_AHEAD: Final = 6
 _FRUITLESS_CHILDREN: Final = 2
+_MAPPED_BYTES: Final = 8 << 20
+"""The child maps larger buffers. In the heap, the copies of large values would leave holes of their size."""
 _SWITCH_SECONDS: Final = 0.0005
 """How long the child's threads for the disk and the socket wait for the interpreter lock."""
 
@@ -268,7 +270,7 @@ class _ReportedWork(Work):
 
 def serve() -> None:
     """The main function of the child."""
-    allocator.configure()
+    allocator.configure(_MAPPED_BYTES)
     gc.disable()  # the records are millions of tuples without cycles
     sys.setswitchinterval(_SWITCH_SECONDS)
     with suppress(OSError):  # if memory runs out, the kernel ends this process, and not the node
@@ -314,6 +316,7 @@ def _send_all(channel: _Channel, blocks: Iterator[Encoded]) -> None:
         unsent: deque[tuple[Future[None], int]] = deque()
         for block in blocks:
             unsent.append((sender.submit(channel.send, block), len(block.data)))
+            del block
             # A block with one large value exceeds the usual size.
             while sum(size for _, size in unsent) > _BLOCKS_AHEAD * THRESHOLDS.backup_block_bytes:
                 unsent.popleft()[0].result()
