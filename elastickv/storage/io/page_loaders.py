@@ -26,6 +26,14 @@ _FAST_READS_PER_STEP: Final = 4
 """So many fast reads make up for a slow one. The limit thus settles where a fifth of the reads are slow."""
 
 
+def load_together(batch: list[Extent]) -> None:
+    """Wait for these reads, which the disk gets all at once."""
+    for file, offset, size in batch[1:]:
+        file.announce(offset, size)
+    for file, offset, size in batch:
+        file.load(offset, size)
+
+
 class PageLoaders:
     """Must be used on the event loop. A thread starts when it is first needed."""
 
@@ -80,10 +88,7 @@ class PageLoaders:
     def _run(self, queue: Queue[list[Extent] | None]) -> None:
         while (batch := queue.get()) is not None:
             began = self._monotonic()
-            for file, offset, size in batch[1:]:
-                file.announce(offset, size)
-            for file, offset, size in batch:
-                file.load(offset, size)
+            load_together(batch)
             post(self._loop, self._loaded, queue, batch, self._monotonic() - began)
 
     def _loaded(self, queue: Queue[list[Extent] | None] | None, batch: list[Extent], seconds: float) -> None:

@@ -38,9 +38,9 @@ _MS_PER_UNIT: Final = {
 _MS_PER_UNIT_OF_SET: Final = {b"EX": 1000, b"EXAT": 1000, b"PX": 1, b"PXAT": 1}
 
 _MAX_SOURCE_BYTES: Final = 300
-_TOO_NEW: Final = ("unknown command", "needs format version")
-_FORBIDDEN: Final = "no permissions"
-_UNAVAILABLE: Final = object()
+_TOO_NEW: Final = object()
+_FORBIDDEN: Final = object()
+_UNAVAILABLE: Final = (_TOO_NEW, _FORBIDDEN)
 _MAY_BE_SUSPENDED: Final = (
     "warning: this user may not run EXPIRYMODE; if `elastickv status` warns with expiry_suspended, repeat the command "
     "as a user who may"
@@ -106,12 +106,15 @@ def with_postponed_fields(payload: bytes) -> bytes:
 
 
 def _unless_unavailable(cluster: redis.Redis, database: int, *words: object) -> Any:
-    """Return the reply to a command of format 7, or `_UNAVAILABLE` if the cluster or the user cannot use it."""
+    """Return the reply to a command of format 7, `_TOO_NEW` for the cluster, or `_FORBIDDEN` for the user."""
     (answer,) = ask(cluster, database, [words], strict=False)
     if not isinstance(answer, Exception):
         return answer
-    if any(text in str(answer).lower() for text in (*_TOO_NEW, _FORBIDDEN)):
-        return _UNAVAILABLE
+    error = str(answer).lower()
+    if "no permissions" in error:
+        return _FORBIDDEN
+    if "unknown command" in error or "needs format version" in error:
+        return _TOO_NEW
     raise answer
 
 
@@ -127,7 +130,7 @@ class Expiry:
         if self.is_postponed:
             reason = (
                 "the cluster is not finalized, or the user may not run EXPIRYMODE"
-                if holder is _UNAVAILABLE
+                if holder in _UNAVAILABLE
                 else f"it is suspended for the import from {holder.decode()}"
                 if holder
                 else "the cluster has keys already"
@@ -156,7 +159,7 @@ class Expiry:
 def other_suspension(cluster: redis.Redis, own_source: bytes = b"a file") -> str:
     """End the suspension for this source, if there is one. Describe that of another import; empty if there is none."""
     other = _unless_unavailable(cluster, 0, "EXPIRYMODE", "RESUME", own_source)
-    if other in (None, _UNAVAILABLE):
+    if other in (None, *_UNAVAILABLE):
         return ""
     return (
         f"no key expires until the import from {other.decode()} has ended; if that import has failed, run "
@@ -168,12 +171,9 @@ def resume_expiry(cluster: redis.Redis, show: Show) -> None:
     """Let all keys expire at their real times, after an import of any release. This can be repeated.
 
     Raises TransferError and redis.RedisError."""
-    (answer,) = ask(cluster, 0, [("EXPIRYMODE", "RESUME")], strict=False)
-    error = str(answer).lower() if isinstance(answer, Exception) else ""
-    if error and not any(text in error for text in (*_TOO_NEW, _FORBIDDEN)):
-        raise answer
+    answer = _unless_unavailable(cluster, 0, "EXPIRYMODE", "RESUME")
     _set_real_times(cluster, show)
-    show(_MAY_BE_SUSPENDED if _FORBIDDEN in error else _FINISHED)
+    show(_MAY_BE_SUSPENDED if answer is _FORBIDDEN else _FINISHED)
 
 
 def _set_real_times(cluster: redis.Redis, show: Show) -> None:
@@ -203,7 +203,7 @@ def _resume_database(cluster: redis.Redis, database: int, count: Count) -> Itera
 def _expiring(cluster: redis.Redis, database: int, kind: str, first_ms: int) -> Iterator[list[bytes]]:
     """Yield the keys of EXPIRYSCAN in batches, or all keys if the cluster cannot tell which expire."""
     answer = _unless_unavailable(cluster, database, "EXPIRYSCAN", 0, kind, first_ms)
-    if answer is _UNAVAILABLE:
+    if answer in _UNAVAILABLE:
         yield from scan(cluster, database)
         return
     while True:

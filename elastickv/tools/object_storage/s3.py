@@ -166,7 +166,7 @@ class Objects:
         version = {"VersionId": version_id} if version_id else {}
         answer = self.request("GetObject", name, **version)
         parts: list[bytes] = []
-        failures = most_bytes = 0
+        failures = furthest_bytes = 0
         while True:
             try:
                 with self._errors("read", name), closing(answer["Body"]) as body:
@@ -175,7 +175,8 @@ class Objects:
                 return b"".join(parts), answer["ETag"]
             except ConnectionError:
                 size = sum(map(len, parts))
-                failures, most_bytes = 0 if size > most_bytes else failures + 1, max(size, most_bytes)
+                failures = 0 if size > furthest_bytes else failures + 1
+                furthest_bytes = max(size, furthest_bytes)
                 if failures == _ATTEMPTS:
                     raise
             answer = self._rest_of(name, version, size, answer["ETag"])

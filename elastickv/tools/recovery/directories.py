@@ -41,6 +41,7 @@ from elastickv.storage.codec import Corruption, decode_conf_change
 from elastickv.storage.data_dir import IDENTITY, DataDirectory, DataDirectoryError, has_data
 from elastickv.storage.engine import Applied, Engine, ErasingStep, WriteBatch
 from elastickv.storage.io.durable import make_directory, remove_tree, rename
+from elastickv.storage.io.page_loaders import load_together
 from elastickv.storage.log.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT, has_entry, lost_part
 from elastickv.storage.state.environment import DATA_FILE
@@ -483,11 +484,7 @@ def _fetch_pages(engine: LmdbEngine, keys: list[bytes]) -> None:
             return
         keys, extents = list(missing), list(dict.fromkeys(chain.from_iterable(missing.values())))
         for start in range(0, len(extents), THRESHOLDS.page_loaders):
-            batch = extents[start : start + THRESHOLDS.page_loaders]
-            for file, offset, size in batch:
-                file.announce(offset, size)
-            for file, offset, size in batch:
-                file.load(offset, size)
+            load_together(extents[start : start + THRESHOLDS.page_loaders])
 
 
 def _collected(parts: Iterable[Sequence[Entry]]) -> Iterator[Sequence[Entry]]:
