@@ -3,8 +3,8 @@
     python release/mark.py
 
 That is its public names, the format versions of its commands, and data that its nodes, backups and archives have
-written. Last, "not released yet" is removed from the changelog, so an interrupted run leaves the release open. Run this
-again if a repair changes what nodes write before the release is published.
+written. Last, the commit's date replaces "not released yet" in the changelog, so an interrupted run leaves the release
+open. Run this again if a repair changes what nodes write before the release is published.
 """
 
 from __future__ import annotations
@@ -44,8 +44,10 @@ def mark(root: Path) -> str:
         (root / COMMITS).write_text(commits_before, encoding="utf-8")
         raise
     changelog, heading = root / "CHANGELOG.md", f"## {FORMATS[SUPPORTED.newest].release}"
-    text = changelog.read_text(encoding="utf-8")
-    changelog.write_text(text.replace(f"{heading} (not released yet)\n", f"{heading}\n"), encoding="utf-8")
+    dated = f"{heading} ({git(root, 'log', '-1', '--format=%cs')})"
+    lines = changelog.read_text(encoding="utf-8").split("\n")
+    lines = [dated if line.startswith(f"{heading} (") else line for line in lines]
+    changelog.write_text("\n".join(lines), encoding="utf-8")
     return commit
 
 

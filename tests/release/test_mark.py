@@ -19,6 +19,12 @@ FILES = {
 }
 
 
+def commit_on(root, date):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("GIT_COMMITTER_DATE", f"{date}T12:00:00Z")
+        mark.git(root, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-qam", "Change")
+
+
 @pytest.fixture
 def root(tmp_path):
     for name, text in FILES.items():
@@ -26,7 +32,7 @@ def root(tmp_path):
         (tmp_path / name).write_text(text)
     mark.git(tmp_path, "init", "-q")
     mark.git(tmp_path, "add", ".")
-    mark.git(tmp_path, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-qm", "Begin")
+    commit_on(tmp_path, "2030-01-01")
     return tmp_path
 
 
@@ -36,7 +42,8 @@ def test_marking_records_names_and_data_and_can_be_repeated(root):
         assert mark.git(root, "rev-parse", "HEAD").startswith(commit)
         assert (root / mark.COMMITS).read_text() == f"0 eccaadb3\n{SUPPORTED.newest} {commit}\n"
         assert (root / "recorded").read_text() == f"--record\n{SUPPORTED.newest}\n" * times
-        assert (root / "CHANGELOG.md").read_text() == f"{HEADING}\n"
+        assert (root / "CHANGELOG.md").read_text() == f"{HEADING} (2030-01-0{times})\n"
+        commit_on(root, "2030-01-02")
 
 
 @pytest.mark.parametrize(
