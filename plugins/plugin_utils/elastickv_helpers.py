@@ -31,7 +31,7 @@ class _Ending:
 
 def _request_end(*_: object) -> None:
     if not _Ending.in_command:
-        sys.exit()
+        os._exit(0)  # an exception could interrupt the end of `start`, and the copy would go on as Ansible
     if not _Ending.is_requested:
         _Ending.is_requested = True
         signal.signal(signal.SIGALRM, lambda *_: sys.exit())
@@ -78,4 +78,5 @@ def output_of(action: Any, command: str) -> str:
     finally:
         _Ending.in_command = False
         if _Ending.is_requested:
-            sys.exit()
+            signal.alarm(0)
+            os._exit(0)

@@ -48,7 +48,9 @@ def test_a_helper_lets_ansible_remove_the_password(tmp_path, monkeypatch, number
             helpers.output_of(SimpleNamespace(_low_level_execute_command=execute), "true")
 
     monkeypatch.setattr(helpers, "GRACE_SECONDS", 1)
+    inherited = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it
     helper = helpers.start(work, keep=-1)
+    signal.signal(signal.SIGINT, inherited)
     wait_until(password.exists)
     if number:
         os.kill(helper, number)
