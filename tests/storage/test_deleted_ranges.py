@@ -15,6 +15,7 @@ from elastickv.storage.engine import Applied, ErasingStep, WriteBatch
 from elastickv.storage.io.bulk import BulkThrottle
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.storage.state.rescue import Rescue
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.machines import drop_from_cache
 
 KEYS = [b"%03d" % number for number in range(200)]
@@ -112,6 +113,18 @@ def test_small_ranges_do_not_wait_for_a_large_one(tmp_path):
         erase(engine, 10, (b"000", b"150"), (b"160", b"162"), (b"170", b"172"))
         erase(engine, 10)
         assert [end for _, end in engine.deleted.ranges()] == [b"150"]
+
+
+@pytest.mark.parametrize("first_records", [150, 20_000])
+def test_a_range_too_many_is_finished_in_few_steps(tmp_path, first_records):
+    sizes = [first_records, *[150] * THRESHOLDS.deleted_ranges]
+    keys = [b"%04d-%05d" % (at, number) for at, size in enumerate(sizes) for number in range(size)]
+    with filled(tmp_path, keys, size=1) as engine:
+        erase(engine, 64, *((b"%04d-" % at, b"%04d." % at) for at in range(len(sizes))))
+        assert engine.must_erase
+        for _ in range(6):
+            erase(engine, 64)
+        assert not engine.must_erase
 
 
 def test_a_state_of_an_earlier_format_notes_no_range_so_that_the_earlier_release_can_open_it(tmp_path):

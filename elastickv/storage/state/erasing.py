@@ -14,11 +14,32 @@ from elastickv.storage.engine import ErasingStep
 from elastickv.storage.pages.read_ahead import ReadAhead
 from elastickv.storage.state.environment import WriteTransaction
 from elastickv.storage.state.records import Records, seek
+from elastickv.thresholds import THRESHOLDS
 
 _RECORDS_AT_ONCE: Final = 16
 """So many records are removed between two looks at the clock, and before the read-ahead begins."""
 _AHEAD_BYTES: Final = 512 << 10
 """A client's read may have to wait for these pages: 40 ms on a disk with 3,000 reads a second."""
+
+
+class Turns:
+    """Chooses the range with which a step begins. Ranges take turns, so that small ones do not wait for a large one."""
+
+    def __init__(self) -> None:
+        self.first = b""
+        """The next step begins with the first range that starts at this key or later."""
+        self._steps = 0
+        self._turn_steps = 1
+
+    def note_step(self, stopped_in: bytes, ranges_before: int, ranges_left: int) -> None:
+        """While there are too many ranges, flushes wait until some are finished. Turns of one step would finish none
+        until nearly all records are gone, so each turn that finishes no range is followed by one twice as long."""
+        self._steps = self._steps + 1 if ranges_left == ranges_before else 1
+        if self._steps < self._turn_steps and ranges_left > THRESHOLDS.deleted_ranges:
+            self.first = stopped_in
+        else:
+            self.first, self._steps = stopped_in + b"\0", 0
+            self._turn_steps = 2 * self._turn_steps if ranges_left > THRESHOLDS.deleted_ranges else 1
 
 
 class Erasure:
@@ -49,11 +70,10 @@ class Erasure:
         """None if no record is compressed. Then the values need not be read."""
         self._work = 0
 
-    def erase(self, ranges: list[Range], after: bytes = b"") -> list[Range]:
-        """Return what is left of the ranges. Those that start `after` this key go first, so that small ranges get
-        their turn beside a large one."""
+    def erase(self, ranges: list[Range], first: bytes = b"") -> list[Range]:
+        """Return what is left of the ranges. Those that start before `first` go last."""
         left: list[Range] = []
-        for start, end in sorted(ranges, key=lambda bounds: bounds[0] <= after):
+        for start, end in sorted(ranges, key=lambda bounds: bounds[0] < first):
             if self._is_over():
                 left.append((start, end))
             elif first_left := self._erase(start, end):

@@ -45,7 +45,7 @@ from elastickv.storage.state.environment import (
     ReadTransaction,
     WriteTransaction,
 )
-from elastickv.storage.state.erasing import Erasure
+from elastickv.storage.state.erasing import Erasure, Turns
 from elastickv.storage.state.fixed_state import LmdbFixedState
 from elastickv.storage.state.records import Records, seek
 from elastickv.thresholds import THRESHOLDS
@@ -85,7 +85,7 @@ class LmdbEngine:
         self._proofs: tuple[int, int, dict[bytes, bool]] = (-1, 0, {})
         """A generation, a transaction, and its `ColdPages.missing`."""
         self._census: Census | None = None
-        self._erased_in = b""
+        self._turns = Turns()
         """`Erasure.stopped_in` of the last commit."""
         self._learning = Learning() if compresses else None
         self._known_dictionaries = NO_DICTIONARIES
@@ -258,8 +258,9 @@ class LmdbEngine:
             if batch.erasing is None:
                 erasure.erase(batch.ranges)
             else:
-                left = erasure.erase(DeletedRanges([*deleted.ranges(), *batch.ranges]).ranges(), self._erased_in)
-                self._erased_in = erasure.stopped_in
+                ranges = DeletedRanges([*deleted.ranges(), *batch.ranges]).ranges()
+                left = erasure.erase(ranges, self._turns.first)
+                self._turns.note_step(erasure.stopped_in, len(ranges), len(left))
                 deleted, unnoted = (DeletedRanges(left), []) if may_note else (deleted, left)
             records_before = transaction.stat(data)["entries"]
             if version >= Since.CHECKSUMS and (batch.adds_checksums or not records_before):
