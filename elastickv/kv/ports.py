@@ -132,9 +132,9 @@ class Store(Protocol):
         """
         ...
 
-    def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:
+    def observe(self, key: bytes, observer: Callable[[bytes | None], None], *, early: bool = False) -> None:
         """Call `observer` with the committed value of `key`, now and after each change. Works on every node. A key can
-        have one observer."""
+        have one observer. An `early` one does not wait for a slow disk, so its value may be newer than the view."""
         ...
 
     def used_bytes(self) -> int:

@@ -61,9 +61,11 @@ class Core:
         self.tracker.adopt(confchange.from_conf_state(conf_state), self.log.last_index)
         self.conf_state: ConfState = confchange.to_conf_state(self.tracker.config)
         self.config_index = self.log.applied
-        """Index of the last applied CONFIG entry; after a restart or a snapshot, an upper bound of it."""
+        """Index of the last CONFIG entry that is in effect; after a restart or a snapshot, an upper bound of it."""
         self.unapplied_configs: deque[int] = deque()
         """Indexes of CONFIG entries that the caller has received but not applied yet."""
+        self.previewed_configs: dict[int, ConfState] = {}
+        """The result of each CONFIG entry that has taken effect before the state machine has got it, by index."""
 
         self.role = Role.FOLLOWER
         self.term = hard_state.term

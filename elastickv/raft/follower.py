@@ -139,6 +139,7 @@ def _restore(core: Core, snapshot: SnapshotMeta) -> bool:
     core.awaited, core.damaged, core.cramped = (0, 0), False, False
     core.adopt_config(confchange.from_conf_state(snapshot.conf_state))
     core.config_index = snapshot.index
+    core.previewed_configs.clear()
     return True
 
 

@@ -47,8 +47,8 @@ class RaftLog:
         self.applied = self.applying = max(applied, truncated)
         self.is_paused = False
         """Committed entries are not given to the state machine, and wait in the storage."""
-        self._searched = self._found_config = 0
-        """The last committed entry that `search_for_config` has looked at, and the last CONFIG entry among them."""
+        self._previewed = 0
+        """The last entry that `preview` has returned."""
         self._max_committed_bytes = max_committed_bytes
         if self.committed > last:
             raise InvariantViolated(f"the log ends at {last}, yet {self.committed} was known to be committed")
@@ -213,25 +213,27 @@ class RaftLog:
             raise InvariantViolated(f"{index} was reported as applied, but only {self.applying} was handed out")
         self.applied = max(self.applied, index)
 
-    def has_unapplied_config(self, page_bytes: int = 1 << 20) -> bool:
-        """Report whether a committed entry that is not applied yet changes the configuration."""
-        while self._found_config <= self.applied and max(self.applied, self._searched) < self.committed:
-            if not self.search_for_config(page_bytes):
-                return True
-        return self._found_config > self.applied
+    def preview(self, page_bytes: int) -> list[Entry]:
+        """Return the next committed entries that wait for the state machine. Each entry is returned once."""
+        low = max(self.applied, self._previewed) + 1
+        if low > self.committed or self.applying > self.applied or self.unstable.snapshot is not None:
+            return []
+        page = self.slice(low, self.committed + 1, page_bytes)
+        self._previewed = page[-1].index
+        return page
 
-    def search_for_config(self, page_bytes: int = 1 << 20) -> bool:
-        """Do one step of `has_unapplied_config`. Return False if a pending snapshot replaces the entries."""
-        low = max(self.applied, self._searched) + 1
-        try:
-            page = self.slice(low, self.committed + 1, page_bytes) if low <= self.committed else []
-        except Compacted:
-            return False
-        for entry in page:
-            self._searched = entry.index
-            if entry.kind is EntryKind.CONFIG:
-                self._found_config = entry.index
-        return True
+    def has_unapplied_config(self, page_bytes: int = 1 << 20) -> bool:
+        """Report whether a committed entry that is neither applied nor previewed changes the configuration."""
+        low = max(self.applied, self._previewed) + 1
+        while low <= self.committed:
+            try:
+                page = self.slice(low, self.committed + 1, page_bytes)
+            except Compacted:  # a pending snapshot replaces them
+                return True
+            if any(entry.kind is EntryKind.CONFIG for entry in page):
+                return True
+            low += len(page)
+        return False
 
     # -- durability -----------------------------------------------------------------------------------------------
 

@@ -16,8 +16,20 @@ def validate(core: Core, change: ConfChange) -> None:
 def apply(core: Core, change: ConfChange) -> ConfState:
     """Apply the change of a CONFIG entry. Raises ValueError, on all nodes, and changes nothing when it does not fit."""
     index = core.unapplied_configs.popleft() if core.unapplied_configs else 0
-    if 0 < index <= core.config_index:
-        return core.conf_state  # already contained in a snapshot that was installed meanwhile
+    if 0 < index <= core.config_index:  # previewed, or contained in a snapshot that was installed meanwhile
+        return core.previewed_configs.pop(index, core.conf_state)
+    return _adopt(core, index, change)
+
+
+def apply_previewed(core: Core, index: int, change: ConfChange) -> ConfState:
+    """Like `apply`, for an entry that still waits for the state machine. `apply` later returns the same result."""
+    try:
+        return _adopt(core, index, change)
+    finally:
+        core.config_index, core.previewed_configs[index] = index, core.conf_state
+
+
+def _adopt(core: Core, index: int, change: ConfChange) -> ConfState:
     if index > 1 and not core.tracker.config.voters:
         # The result would contain only the members of this change, and they could elect a second leader.
         raise InvariantViolated(

@@ -27,7 +27,7 @@ from elastickv.raft.ready import Ready
 from elastickv.raft.status import PeerProgress, Status, status_of
 from elastickv.raft.step import step
 from elastickv.raft.storage import LogStorage
-from elastickv.raft.types import NO_NODE, ConfChange, ConfState, EntryKind, HardState, Message, NodeId, Role
+from elastickv.raft.types import NO_NODE, ConfChange, ConfState, Entry, EntryKind, HardState, Message, NodeId, Role
 
 __all__ = ["DropReason", "PeerProgress", "ProposalDropped", "RawNode", "Status"]
 
@@ -349,9 +349,17 @@ class RawNode:
     def is_applying_paused(self) -> bool:
         return self._core.log.is_paused
 
-    def search_for_config(self) -> None:
-        """Look at some committed entries that are not applied. Otherwise an election would read them all at once."""
-        self._core.log.search_for_config()
+    def preview(self, page_bytes: int) -> list[Entry]:
+        """Return the next committed entries that wait for the state machine, each once. A later Ready has them, too.
+
+        Call `apply_previewed_change` for the CONFIG entries among them, in order and before any other method. Then
+        they do not keep this node from starting an election.
+        """
+        return self._core.log.preview(page_bytes)
+
+    def apply_previewed_change(self, index: int, change: ConfChange) -> ConfState:
+        """Like `apply_conf_change`, which must still be called when a Ready has the entry."""
+        return membership.apply_previewed(self._core, index, change)
 
     def applied_to(self, index: int) -> None:
         """Note that the state machine has applied all entries up to `index`, including membership changes."""

@@ -74,6 +74,7 @@ from elastickv.runtime.repair.full_follower import FullFollower
 from elastickv.runtime.repair.healing import StateRepair
 from elastickv.runtime.repair.making_room import MakingRoom
 from elastickv.runtime.repair.old_entries import OldEntries
+from elastickv.runtime.repair.preview import Preview
 from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
@@ -168,7 +169,9 @@ class Group:
         self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
         self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
         replica.node.pace_reads(self._old_entries.may_read)
-        self._backpressure = Backpressure(replica, self.flushing.backlog, self.truncation, self.schedule_processing)
+        self._backpressure = Backpressure(
+            replica, self.flushing.backlog, self.truncation, Preview(replica, self.membership), self.schedule_processing
+        )
         self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.leaderless = Leaderless(replica, transport)

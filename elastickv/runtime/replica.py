@@ -88,6 +88,8 @@ class Replica:
         applied = self.engine.applied()
         self.conf_state: ConfState = applied.conf_state
         self.conf_index = applied.conf_index
+        self.previewed_members = ConfState(), 0
+        """The configuration after the last CONFIG entry that `repair.preview` has found, and its index."""
         self.log.set_conf_state(applied.conf_state, applied.index)
         self.view = View(self.flushed_state(), HybridClock(self.clock))
         self.view.most_bytes = settings.max_entry_bytes
@@ -334,6 +336,13 @@ class Replica:
         self.data_dir.close()
 
     @property
+    def members(self) -> tuple[ConfState, int]:
+        """The configuration whose members are in effect, and its index. It is newer than `conf_state` while its entry
+        waits in the log."""
+        is_previewed = self.previewed_members[1] > self.conf_index
+        return self.previewed_members if is_previewed else (self.conf_state, self.conf_index)
+
+    @property
     def fresh(self) -> bool:
         """Whether this node is new: it has no cluster, no vote and no log."""
         return not self.data_dir.cluster_id and self.node.term == 0 and self.node.last_index == 0
@@ -348,7 +357,7 @@ class Replica:
             fresh=self.fresh,
             # After a loss of data, the configuration of this node does not count. Nor does it if this node is a copy of
             # a member.
-            configuration_index=0 if self.data_dir.lost or self.peers.addresses.displaced else self.conf_index,
+            configuration_index=0 if self.data_dir.lost or self.peers.addresses.displaced else self.members[1],
             redis_address=self.settings.redis_address,
             dynamo_address=self.settings.dynamo_address,
             formats=self.settings.formats,

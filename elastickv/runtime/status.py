@@ -76,7 +76,7 @@ def raft_status_of(group: Group) -> RaftStatus:
         snapshot_index=snapshot.index if snapshot is not None else status.first_index - 1,
         snapshot_term=snapshot.term if snapshot is not None else status.compacted_term,
         pending_entries=status.commit - replica.machine.index,
-        configuration_index=replica.conf_index,
+        configuration_index=replica.members[1],
         pending_configuration_change=status.pending_config,
         members=tuple(members),
         last_contact_unix_nano=0 if contact is None else int((replica.clock.wall_ms() / 1000 - contact) * 1e9),

@@ -99,8 +99,8 @@ class GroupStore:
         view.now_ms = max(now_ms, milliseconds(view.last_timestamp) - view.corrections.lead_ms)
         return view
 
-    def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:
-        self._replica.machine.observe(key, observer)
+    def observe(self, key: bytes, observer: Callable[[bytes | None], None], *, early: bool = False) -> None:
+        self._replica.machine.observe(key, observer, early=early)
 
     async def execute(self, body: Callable[[View], T], *, timeout: float | None = None) -> T:
         replica = self._replica

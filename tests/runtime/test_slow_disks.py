@@ -10,10 +10,12 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.problems import Code
+from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep
 from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.leadership.reports import Trouble
 from elastickv.runtime.repair import stragglers
 from elastickv.runtime.settings import GroupSettings
+from elastickv.storage.codec import encode_conf_change
 from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.compiled import IS_COMPILED
@@ -101,6 +103,66 @@ async def test_a_node_that_is_elected_with_entries_that_wait_for_its_disk_hands_
             term = n1.group.replica.node.term
             n1.group.transfers.begin("n3", "as by an election")
             await eventually(lambda: n3.group.replica.node.term > term + 1 and (n1.store.serving or n2.store.serving))
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_a_change_of_the_members_that_waits_for_a_disk_prevents_no_election(tmp_path, restarts):
+    async with three(tmp_path) as (nodes, n1, _, n3):
+        with SlowFlushes(n3):
+            await let_fall_behind(n1, n3)
+            index = await n1.control.add_learner("n4", nodes.add_address("n4"), 0)
+            await eventually(lambda: "n4" in n3.group.replica.peers.members)
+            await nodes.stop("n2")
+            await write(n1)  # now n3 votes only for itself
+            await nodes.stop("n1")
+            n3.group.flushing._stopped = restarts  # as with kill -9
+            if restarts:
+                await nodes.stop("n3")
+                await nodes.start("n3")
+            with SlowFlushes(n3 := nodes.running["n3"]):
+                await nodes.start("n2")
+                await eventually(lambda: nodes.running["n2"].store.serving)
+                await write(nodes.running["n2"])
+                mark = n3.group.replica.applied_mark()
+                assert (mark.index < index, mark.conf_state.learners) == (True, ())
+        await nodes.converged()
+        mark = n3.group.replica.applied_mark()
+        assert (mark.conf_index, mark.conf_state.learners) == (index, ("n4",))
+
+
+async def test_each_change_of_the_members_that_has_waited_is_applied_with_its_own_result(tmp_path):
+    async with three(tmp_path) as (nodes, n1, _, n3):
+        applied, replica = [], n3.group.replica
+        apply = n3.group._apply_config
+        n3.group._apply_config = lambda entry: (apply(entry), applied.append(replica.conf_state.learners))
+        with SlowFlushes(n3):
+            await let_fall_behind(n1, n3)
+            invalid = ConfChange((ConfChangeStep(ConfChangeKind.ADD_LEARNER, "n4"),), format_version=1)
+            index = n1.group.replica.node.propose_config(encode_conf_change(invalid))
+            await eventually(lambda: n1.group.replica.conf_index == index)
+            for name in ("n4", "n5"):
+                await n1.control.add_learner(name, nodes.add_address(name), 0)
+            await eventually(lambda: "n5" in replica.peers.members)
+            assert not applied
+        await nodes.converged()
+        assert applied == [(), ("n4",), ("n4", "n5")]
+
+
+async def test_an_early_observer_does_not_wait_for_the_disk_and_gets_no_older_value_again(tmp_path):
+    async with three(tmp_path) as (nodes, n1, _, n3):
+        early, late = [], []
+        n3.store.observe(b"early", early.append, early=True)
+        n3.store.observe(b"late", late.append)
+        with SlowFlushes(n3):
+            await let_fall_behind(n1, n3)
+            for key, value in ((b"late", b"early"), (b"early", b"1"), (b"early", b"2")):
+                await nodes.put(key, value)
+            await eventually(lambda: len(early) == 3)
+            assert late == [None]
+        await nodes.converged()
+        await nodes.put(b"early", b"3")
+        await nodes.converged()
+        assert (early, late) == ([None, b"1", b"2", b"3"], [None, b"early"])
 
 
 async def test_a_follower_whose_log_is_long_takes_no_entries_and_starts_within_its_memory(tmp_path, monkeypatch):

@@ -18,7 +18,10 @@ MARKS = {
     "XTRIM": {"writes slow down for the disk of a follower"},
     "DEL": {"records of a deleted range are removed between flushes"},
     "FLUSHDB": {"writes slow down for the disk of a follower"},
-    "slow follower": {"committed entries wait in the log until the node has flushed"},
+    "slow follower": {
+        "committed entries wait in the log until the node has flushed",
+        "a change of the members takes effect while its entry waits in the log",
+    },
     "slow leader": {"a leader with a slow disk hands over"},
 }
 
@@ -60,12 +63,24 @@ class NoWordOfTheDisk(OnlyTheLog):
             await super()._write()
 
 
+class NoPreview(MajorityCluster):
+    def started(self, node):
+        node.group._backpressure._preview = SimpleNamespace(advance=lambda: None)
+
+
+class LateUsers(MajorityCluster):
+    def started(self, node):
+        node.group.replica.machine.preview = lambda *_: None
+
+
 @pytest.mark.parametrize(
     ("cluster", "scene", "symptoms"),
     [
         (WholeRanges, "XTRIM", ("a write has waited", "a write fails", "no majority is ready")),
         (Neither, "DEL", ("times its limit of unflushed changes",)),
         (OnlyTheLog, "slow follower", ("times its limit of unflushed changes",)),
+        (NoPreview, "slow follower", ("does not know the members",)),
+        (LateUsers, "slow follower", ("does not know the password",)),
         (NoWordOfTheDisk, "slow follower", ("the follower with the slow disk has got the leadership",)),
     ],
 )

@@ -69,12 +69,16 @@ class StateMachine:
         self.snapshot_index = index
         self.on_receipts: list[Callable[[int, dict[bytes, bytes]], None]] = []
         self._observers: dict[bytes, Observer] = {}
+        self._previewed: dict[bytes, int] = {}
+        """For each key that is observed early, the last entry whose value `preview` has reported."""
         self.restore(index, term)
 
-    def observe(self, key: bytes, observer: Observer) -> None:
+    def observe(self, key: bytes, observer: Observer, *, early: bool = False) -> None:
         """Call `observer` with the applied value of `key`, now and after each change. Meant for a few keys: each of
-        them is looked up in every entry."""
+        them is looked up in every entry. An `early` observer also gets the changes that `preview` finds."""
         self._observers[key] = observer
+        if early:
+            self._previewed[key] = 0
         observer(self.applied_at(key))
 
     def applied_at(self, key: bytes) -> bytes | None:
@@ -97,7 +101,17 @@ class StateMachine:
         if stamp is not None:
             self.view.hybrid_clock.observe(read_u64(stamp))
         for key, observer in self._observers.items():
-            observer(self.applied_at(key))
+            if index >= self._previewed.get(key, 0):
+                observer(self.applied_at(key))
+
+    def preview(self, index: int, data: bytes) -> None:
+        """Report to the early observers what a committed entry is going to change. They get no older value again."""
+        keys = [key for key in self._previewed if key in data]  # few entries are worth decoding
+        puts = decode(data).puts if keys else {}
+        for key in keys:
+            if key in puts:
+                self._previewed[key] = index
+                self._observers[key](puts[key])
 
     def apply_data(self, index: int, term: int, data: bytes) -> None:
         """Apply the encoded effects of an entry. Those of a no-op and of most configurations are empty."""
@@ -130,5 +144,5 @@ class StateMachine:
 
     def _notify(self, puts: Puts) -> None:
         for key, observer in self._observers.items():
-            if key in puts:
+            if key in puts and self.index > self._previewed.get(key, 0):
                 observer(puts[key])

@@ -29,7 +29,7 @@ class SharedRecord:
         self._key = key
         self._changed = changed
         self._last_committed = b""
-        store.observe(key, self._committed)
+        store.observe(key, self._committed, early=True)
 
     def _committed(self, raw: bytes | None) -> None:
         self._last_committed = raw or b""

@@ -127,10 +127,11 @@ class Membership:
         after a loss of data."""
         replica = self._replica
         replica.use_format()
-        replica.peers.configure(replica.conf_state)
+        conf_state, index = replica.members
+        replica.peers.configure(conf_state)
         if replica.data_dir.lost and replica.peers.own_instance_recorded:
             _log.warning("this node has been replaced and takes part in the cluster again")
-            replica.replaced_at = replica.conf_index
+            replica.replaced_at = index
             replica.data_dir.clear_lost()
             self._set_abstaining()
 

@@ -3,7 +3,7 @@
 A node writes and applies its log much faster than it writes a state that is not cached, and would run out of memory. So
 when the memory for unflushed changes is used up, it *falls behind*: committed entries wait in its log, and are applied
 as the backlog (`disk.backlog`) makes room. The node still writes and acknowledges new entries, so the cluster survives
-the loss of another node without a pause.
+the loss of another node without a pause. Changes of the members and of the users do not wait (`preview`).
 
 Only when those entries take as much disk space as the log keeps for an absent member does the node drop appends. For
 Raft they are lost messages, and the leader sends them again after each heartbeat.
@@ -19,6 +19,7 @@ from elastickv.marks import reached
 from elastickv.raft.types import Message, Role
 from elastickv.runtime.disk.backlog import Backlog
 from elastickv.runtime.disk.truncation import Truncation
+from elastickv.runtime.repair.preview import Preview
 from elastickv.runtime.replica import Replica
 
 _LEAST_LOG_FACTOR: Final = 4
@@ -27,11 +28,17 @@ _LEAST_LOG_FACTOR: Final = 4
 
 class Backpressure:
     def __init__(
-        self, replica: Replica, backlog: Backlog, truncation: Truncation, process_soon: Callable[[], None]
+        self,
+        replica: Replica,
+        backlog: Backlog,
+        truncation: Truncation,
+        preview: Preview,
+        process_soon: Callable[[], None],
     ) -> None:
         self._replica = replica
         self._backlog = backlog
         self._truncation = truncation
+        self._preview = preview
         self._process_soon = process_soon
         self._work: Work | None = None
         self._applied_bytes = 0
@@ -52,7 +59,7 @@ class Backpressure:
         backlog.unapplied_bytes = max(replica.log.bytes_after(applied_index), 1) if node.commit > applied_index else 0
         if backlog.unapplied_bytes:
             reached("committed entries wait in the log until the node has flushed")
-            node.search_for_config()
+            self._preview.advance()
         self._report(before)
         # Only a leader that has applied its log can take the deletes that cure a full disk.
         must_serve = flush_fails and node.role is Role.LEADER and backlog.unapplied_bytes <= backlog.most_bytes

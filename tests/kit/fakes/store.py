@@ -128,7 +128,7 @@ class FakeStore:
         view.writable, view.now_ms = False, now_ms
         return view
 
-    def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:
+    def observe(self, key: bytes, observer: Callable[[bytes | None], None], *, early: bool = False) -> None:
         self._observers[key] = observer
         observer(self.engine.data.get(key))
 

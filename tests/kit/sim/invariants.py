@@ -281,8 +281,9 @@ class Invariants:
                 )
 
     def configured(self, node: SimNode, index: int, state: ConfState) -> None:
-        if node.group.replica.node.conf_state != state:
-            raise Violation(f"{node.id} says its configuration is {node.group.replica.node.conf_state}, not {state}")
+        replica = node.group.replica
+        if replica.node.conf_state != replica.members[0]:
+            raise Violation(f"{node.id} says its configuration is {replica.node.conf_state}, not {replica.members[0]}")
         before = self.configuration_at(index - 1)
         known = self.configurations.setdefault(index, state)
         if known != state:

@@ -7,6 +7,7 @@ seeds take the `SCENES` in turn, and draw the disk and the cache of each node. T
 - A majority is ready all the time, and the leader stays until it is stopped.
 - No write fails, or waits for longer than `MAX_WAIT_SECONDS`, unless the disk of the leader is the slow one. Once the
   majority needs the follower with the slow disk, a write may wait three times as long.
+- A follower with a slow disk knows a new member and a new password at once.
 - In the end, the deleted records have left the files.
 """
 
@@ -151,6 +152,7 @@ class MajorityCluster(ShortRun):
             self._stays = await self.serving(other_than=leader)
         await asyncio.sleep(LOAD_SECONDS if commands else LOAD_SECONDS / 4)
         if self.scene == "slow follower":
+            await self._change_users_and_members(leader, slow)
             self._stays = None
             with leader.loop.inside():
                 caught_up = {leader, *map(self.nodes.get, leader.group.fitness.caught_up())}
@@ -163,10 +165,22 @@ class MajorityCluster(ShortRun):
             leader.crash()
             await asyncio.sleep(LOAD_SECONDS / 4)
 
+    async def _change_users_and_members(self, leader, slow):
+        for password in ("old", "new"):
+            await self._client_of(leader).ask(["ACL", "SETUSER", "app", "on", "resetpass", f">{password}"])
+        await asyncio.wait([leader.loop.create_task(leader.process.control.add_learner("new", "new:1", 0))])
+        await asyncio.sleep(0.5)
+        expect("new" in slow.group.replica.peers.members, "the slow follower does not know the members")
+        errors = [await self._client_of(slow).send([["AUTH", "app", password]]) for password in ("old", "new")]
+        expect(errors[0] and not errors[1], "the slow follower does not know the password")
+
+    def _client_of(self, node):
+        way = {"streams": self.streams, "client_loop": self.client_loop, "replied": self.replied}
+        return Client(SimpleNamespace(**way, running_node=lambda: node))
+
     async def _write(self):
         home = self.running_node()
-        way = {"streams": self.streams, "client_loop": self.client_loop, "replied": self.replied}
-        client = Client(SimpleNamespace(**way, running_node=lambda: home))
+        client = self._client_of(home)
         while self._is_loaded and not (self._is_stopped and home is self._first_leader):
             began = self.world.now
             errors = await client.send([["SET", f"key{next(self._numbers)}", VALUE]])
