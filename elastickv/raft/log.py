@@ -49,6 +49,8 @@ class RaftLog:
         """Committed entries are not given to the state machine, and wait in the storage."""
         self._previewed = 0
         """The last entry that `preview` has returned."""
+        self._searched = 0
+        """`has_unapplied_config` has found nothing up to this entry. Each retry of an election asks again."""
         self._max_committed_bytes = max_committed_bytes
         if self.committed > last:
             raise InvariantViolated(f"the log ends at {last}, yet {self.committed} was known to be committed")
@@ -218,13 +220,16 @@ class RaftLog:
         low = max(self.applied, self._previewed) + 1
         if low > self.committed or self.applying > self.applied or self.unstable.snapshot is not None:
             return []
-        page = self.slice(low, self.committed + 1, page_bytes)
+        try:
+            page = list(self.slice(low, self.committed + 1, page_bytes))
+        except Compacted:  # the storage cannot read them at the moment
+            return []
         self._previewed = page[-1].index
         return page
 
     def has_unapplied_config(self, page_bytes: int = 1 << 20) -> bool:
         """Report whether a committed entry that is neither applied nor previewed changes the configuration."""
-        low = max(self.applied, self._previewed) + 1
+        low = max(self.applied, self._previewed, self._searched) + 1
         while low <= self.committed:
             try:
                 page = self.slice(low, self.committed + 1, page_bytes)
@@ -232,6 +237,7 @@ class RaftLog:
                 return True
             if any(entry.kind is EntryKind.CONFIG for entry in page):
                 return True
+            self._searched = page[-1].index
             low += len(page)
         return False
 

@@ -282,6 +282,7 @@ class RawNode:
             or core.log.has_next_committed
             or core.reads.wants_round
             or self._hard_state_changed
+            or self._previewed_config_is_unwritten
             or self._role_changed
         )
 
@@ -304,6 +305,7 @@ class RawNode:
             current.term != written.term
             or current.vote != written.vote
             or (current.commit != written.commit and (entries or configs or snapshot is not None))
+            or self._previewed_config_is_unwritten
         ):
             # This includes a commit index that has changed since the last write. After a membership change, it must be
             # written before any later entry is acknowledged. Otherwise this node would use the former configuration
@@ -377,6 +379,11 @@ class RawNode:
     def _hard_state_changed(self) -> bool:
         core, handed_out = self._core, self._handed_out
         return core.log.committed != handed_out.commit or core.term != handed_out.term or core.vote != handed_out.vote
+
+    @property
+    def _previewed_config_is_unwritten(self) -> bool:
+        core = self._core
+        return bool(core.previewed_configs) and core.config_index > self._written.commit
 
     @property
     def _role_changed(self) -> bool:

@@ -17,6 +17,7 @@ import logging
 from collections import deque
 from collections.abc import Callable
 from dataclasses import replace
+from math import inf
 from pathlib import Path
 from typing import Final
 
@@ -169,8 +170,9 @@ class Group:
         self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
         self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
         replica.node.pace_reads(self._old_entries.may_read)
+        self._preview = Preview(replica, self.membership)
         self._backpressure = Backpressure(
-            replica, self.flushing.backlog, self.truncation, Preview(replica, self.membership), self.schedule_processing
+            replica, self.flushing.backlog, self.truncation, self._preview, self.schedule_processing
         )
         self._acknowledged = AcknowledgedIndexes(replica, self.executor)
         self._elections = ElectionLog(replica)
@@ -203,6 +205,7 @@ class Group:
         if replica.node.last_index and not replica.data_dir.cluster_id:
             self.bootstrap.name_cluster()  # a crash interrupted the creation of the cluster between its two steps
         self.process_ready()  # a copy of a member must know the configuration before it connects to anything
+        self._preview.advance(inf)  # a restart must not bring back a revoked password
         await self.transport.start(self)
         self.membership.set_peers()
         self.outages.watch(replica.last_contact, replica.settings.heartbeat_interval)

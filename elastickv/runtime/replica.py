@@ -348,6 +348,7 @@ class Replica:
         return not self.data_dir.cluster_id and self.node.term == 0 and self.node.last_index == 0
 
     def hello(self) -> Hello:
+        conf_state, conf_index = self.members
         return Hello(
             cluster_id=self.data_dir.cluster_id,
             node_id=self.settings.node_id,
@@ -357,11 +358,11 @@ class Replica:
             fresh=self.fresh,
             # After a loss of data, the configuration of this node does not count. Nor does it if this node is a copy of
             # a member.
-            configuration_index=0 if self.data_dir.lost or self.peers.addresses.displaced else self.members[1],
+            configuration_index=0 if self.data_dir.lost or self.peers.addresses.displaced else conf_index,
             redis_address=self.settings.redis_address,
             dynamo_address=self.settings.dynamo_address,
             formats=self.settings.formats,
-            format_version=max(self.conf_state.format_version, self.settings.formats.oldest),
+            format_version=max(conf_state.format_version, self.settings.formats.oldest),
             promised_to=self.data_dir.promised_to if self.fresh else "",
             zone=self.settings.zone,
             leader_zones=self.settings.leader_zones,

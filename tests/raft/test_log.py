@@ -176,6 +176,26 @@ def test_unapplied_config_entries_are_found() -> None:
     assert not log.has_unapplied_config()
 
 
+def test_waiting_entries_are_searched_once_and_previewed_once() -> None:
+    class Counting(MemoryStorage):
+        reads = 0
+
+        def entries(self, low, high, max_bytes):
+            self.reads += 1
+            if self.reads == 2:
+                raise Compacted(low)
+            return super().entries(low, high, max_bytes)
+
+    storage = Counting()
+    storage.append([Entry(1, 1), Entry(1, 2), Entry(1, 3, b"c", EntryKind.CONFIG)])
+    log = RaftLog(storage, commit=2)
+    assert (log.has_unapplied_config(), log.has_unapplied_config(), storage.reads) == (False, False, 1)
+    log.commit_to(3)
+    assert [[entry.index for entry in log.preview(1000)] for _ in range(3)] == [[], [1, 2, 3], []]
+    assert not log.has_unapplied_config()
+    assert len(log.take_committed()) == 3
+
+
 @pytest.mark.parametrize(
     ("index", "term", "expected"),
     [(6, 3, (6, 3)), (6, 2, (4, 2)), (6, 1, (2, 1)), (3, 3, (3, 2)), (2, 0, (0, 0))],

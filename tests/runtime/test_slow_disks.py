@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from itertools import count
 from math import inf
 from types import SimpleNamespace
@@ -18,7 +19,7 @@ from elastickv.runtime.settings import GroupSettings
 from elastickv.storage.codec import encode_conf_change
 from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.group_cluster import cluster
-from tests.kit.compiled import IS_COMPILED
+from tests.kit.compiled import IS_COMPILED, needs_source
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_flushes import SlowFlushes
 from tests.kit.fakes.store import FakeStore
@@ -108,15 +109,15 @@ async def test_a_node_that_is_elected_with_entries_that_wait_for_its_disk_hands_
 @pytest.mark.parametrize("restarts", [False, True])
 async def test_a_change_of_the_members_that_waits_for_a_disk_prevents_no_election(tmp_path, restarts):
     async with three(tmp_path) as (nodes, n1, _, n3):
-        with SlowFlushes(n3):
+        with SlowFlushes(n3) as slow:
             await let_fall_behind(n1, n3)
             index = await n1.control.add_learner("n4", nodes.add_address("n4"), 0)
             await eventually(lambda: "n4" in n3.group.replica.peers.members)
             await nodes.stop("n2")
             await write(n1)  # now n3 votes only for itself
             await nodes.stop("n1")
-            n3.group.flushing._stopped = restarts  # as with kill -9
             if restarts:
+                n3.group.flushing._stopped, slow.commits = True, inf  # as with kill -9
                 await nodes.stop("n3")
                 await nodes.start("n3")
             with SlowFlushes(n3 := nodes.running["n3"]):
@@ -130,6 +131,7 @@ async def test_a_change_of_the_members_that_waits_for_a_disk_prevents_no_electio
         assert (mark.conf_index, mark.conf_state.learners) == (index, ("n4",))
 
 
+@needs_source
 async def test_each_change_of_the_members_that_has_waited_is_applied_with_its_own_result(tmp_path):
     async with three(tmp_path) as (nodes, n1, _, n3):
         applied, replica = [], n3.group.replica
@@ -146,6 +148,23 @@ async def test_each_change_of_the_members_that_has_waited_is_applied_with_its_ow
             assert not applied
         await nodes.converged()
         assert applied == [(), ("n4",), ("n4", "n5")]
+
+
+async def test_a_previewed_change_is_announced_whole_and_is_in_effect_when_the_node_has_restarted(tmp_path):
+    async with three(tmp_path) as (nodes, n1, _, n3):
+        with SlowFlushes(n3):
+            await let_fall_behind(n1, n3)
+            index = await n1.control.add_learner("n4", nodes.add_address("n4"), 0)
+            replica = n3.group.replica
+            await eventually(lambda: replica.log.initial_state()[0].commit == index)
+            replica.previewed_members = replace(replica.members[0], format_version=99), index
+            assert (replica.hello().configuration_index, replica.hello().format_version) == (index, 99)
+            n3.group.flushing._stopped = True  # as with kill -9
+            await nodes.stop("n1", "n2")
+        await nodes.stop("n3")
+        await nodes.start("n3")
+        replica = nodes.running["n3"].group.replica
+        assert (replica.machine.index < index, replica.members[1]) == (True, index)
 
 
 async def test_an_early_observer_does_not_wait_for_the_disk_and_gets_no_older_value_again(tmp_path):

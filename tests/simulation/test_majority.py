@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.kit.compiled import needs_source
 from tests.kit.sim.majority import SCENES, MajorityCluster
 from tests.kit.sim.pinned import passed
 from tests.kit.sim.runner import first_violation
@@ -65,7 +66,7 @@ class NoWordOfTheDisk(OnlyTheLog):
 
 class NoPreview(MajorityCluster):
     def started(self, node):
-        node.group._backpressure._preview = SimpleNamespace(advance=lambda: None)
+        node.group._backpressure._preview = SimpleNamespace(advance=lambda _: None)
 
 
 class LateUsers(MajorityCluster):
@@ -79,8 +80,8 @@ class LateUsers(MajorityCluster):
         (WholeRanges, "XTRIM", ("a write has waited", "a write fails", "no majority is ready")),
         (Neither, "DEL", ("times its limit of unflushed changes",)),
         (OnlyTheLog, "slow follower", ("times its limit of unflushed changes",)),
-        (NoPreview, "slow follower", ("does not know the members",)),
-        (LateUsers, "slow follower", ("does not know the password",)),
+        pytest.param(NoPreview, "slow follower", ("does not know the members",), marks=needs_source),
+        pytest.param(LateUsers, "slow follower", ("does not know the password",), marks=needs_source),
         (NoWordOfTheDisk, "slow follower", ("the follower with the slow disk has got the leadership",)),
     ],
 )

@@ -37,7 +37,7 @@ class AcknowledgedIndexes:
         """Entries up to this index need no new record; it includes the last record itself."""
         self._reported: set[str] = set()
         self._record: bytes | None = None
-        replica.machine.observe(KEY, self._use)
+        replica.machine.observe(KEY, self._use, early=True)
 
     def _use(self, record: bytes | None) -> None:
         self._record = record

@@ -24,6 +24,8 @@ from elastickv.runtime.replica import Replica
 
 _LEAST_LOG_FACTOR: Final = 4
 """If the disk has room, waiting entries may take this many times as much log as unflushed changes take memory."""
+_PREVIEW_SHARE: Final = 0.25
+"""The share of the event loop's time for `preview`, which may have much to read when a follower catches up."""
 
 
 class Backpressure:
@@ -59,7 +61,7 @@ class Backpressure:
         backlog.unapplied_bytes = max(replica.log.bytes_after(applied_index), 1) if node.commit > applied_index else 0
         if backlog.unapplied_bytes:
             reached("committed entries wait in the log until the node has flushed")
-            self._preview.advance()
+            self._preview.advance(_PREVIEW_SHARE * replica.settings.tick_interval)
         self._report(before)
         # Only a leader that has applied its log can take the deletes that cure a full disk.
         must_serve = flush_fails and node.role is Role.LEADER and backlog.unapplied_bytes <= backlog.most_bytes

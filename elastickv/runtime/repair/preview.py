@@ -19,8 +19,6 @@ from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import decode_conf_change, effects_in
 
 _PAGE_BYTES: Final = 1 << 20
-_TICK_SHARE: Final = 0.25
-"""After a restart, gigabytes may wait. Reading them takes only this share of the event loop's time."""
 
 
 class Preview:
@@ -28,12 +26,12 @@ class Preview:
         self._replica = replica
         self._membership = membership
 
-    def advance(self) -> None:
-        """Call this in each tick while entries wait."""
+    def advance(self, seconds: float) -> None:
+        """Read the entries that are new since the last call, for about this long at most."""
         replica = self._replica
         if replica.lacks_metadata or replica.awaits_snapshot:
             return
-        end = replica.clock.monotonic() + _TICK_SHARE * replica.settings.tick_interval
+        end = replica.clock.monotonic() + seconds
         while entries := replica.node.preview(_PAGE_BYTES):
             for entry in entries:
                 if entry.kind is EntryKind.CONFIG:

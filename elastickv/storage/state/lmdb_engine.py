@@ -86,7 +86,6 @@ class LmdbEngine:
         """A generation, a transaction, and its `ColdPages.missing`."""
         self._census: Census | None = None
         self._turns = Turns()
-        """`Erasure.stopped_in` of the last commit."""
         self._learning = Learning() if compresses else None
         self._known_dictionaries = NO_DICTIONARIES
         self._format_version = 1
