@@ -17,7 +17,7 @@ from botocore.config import Config
 from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.pb import distribution_pb2, rawkv_pb2, transactionalkv_pb2
-from tests.formats import deadlines_and_spellings, filters_and_extensions, json_and_search
+from tests.formats import compression_and_removals, deadlines_and_spellings, filters_and_extensions, json_and_search
 from tests.kit.eventually import wait_until
 
 FLAG_PASSWORD = "in the flag"
@@ -118,6 +118,9 @@ def write(node, step, version):
             {"key": b"job %d" % (step - 1), "delete": True},
         ]
         call(node, "RawKV/RawBatchWrite", mutations=changes)
+    if version >= 7:
+        with connect(node, db=compression_and_removals.DATABASE) as client:
+            compression_and_removals.write(client.execute_command, step)
     if version >= 2:
         with connect(node) as client:
             _write_redis_of_format_2(client.execute_command, step)
@@ -320,6 +323,9 @@ def read(node, version):
     if version >= 5:
         with _connect_for_search(node, filters_and_extensions.DATABASE) as client:
             found |= filters_and_extensions.read(client.execute_command)
+    if version >= 7:
+        with connect(node, db=compression_and_removals.DATABASE) as client:
+            found |= compression_and_removals.read(client.execute_command)
     if version >= 6:
         with _connect_for_search(node, deadlines_and_spellings.DATABASE) as client:
             found |= deadlines_and_spellings.read(client.execute_command)
@@ -423,6 +429,9 @@ def check_further_work(node, version):
     if version >= 6:
         with _connect_for_search(node, deadlines_and_spellings.DATABASE) as client:
             deadlines_and_spellings.check_further_work(client.execute_command)
+    if version >= 7:
+        with connect(node, db=compression_and_removals.DATABASE) as client:
+            compression_and_removals.check_further_work(client.execute_command)
     if version < 2:
         return
     with pytest.raises(grpc.RpcError, match="FAILED_PRECONDITION"):

@@ -47,6 +47,8 @@ from elastickv.raft.types import (
     Transition,
 )
 from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.stream.entries import ENTRY
+from elastickv.redis_api.values.stream.tallies import Counting
 from elastickv.relay import frames
 from elastickv.runtime.comparing import records as comparisons
 from elastickv.runtime.copies import digests
@@ -562,6 +564,29 @@ def _write_backlog(version: int) -> tuple[Data, Replies]:
     return dict(redis.store.engine.data), _read_backlog(redis.store.engine.data)
 
 
+def _write_interrupted_work(version: int) -> tuple[Data, Replies]:
+    """What an import and a large trim leave if they do not finish: the suspension of expiry, and tallies."""
+    if version < 7:
+        return {}, {}
+    redis = DirectClient.alone()
+    redis.run("EXPIRYMODE", "SUSPEND", "source:6379")
+    for number in range(1, 9):
+        redis.run("XADD", "stream", number, "field", number)
+    entry = next(key for key in redis.store.engine.data if key.endswith(ENTRY + (1 << 64).to_bytes(16)))
+    with thresholds(cleared_records=2):
+        counting = Counting(entry[-25:-17], 6, 1 << 127)
+        while counting.step(redis.store.view):
+            redis.run("PING")
+    redis.run("XDEL", "stream", 4)
+    return dict(redis.store.engine.data), _read_interrupted_work(redis.store.engine.data)
+
+
+def _read_interrupted_work(data: Data) -> Replies:
+    commands = (("EXPIRYMODE", "RESUME", "another"), ("XTRIM", "stream", "MAXLEN", 1), ("XLEN", "stream"))
+    with thresholds(trimmed_singly=0):
+        return _read_redis(data, commands) if data else {}
+
+
 def _read_backlog(data: Data) -> Replies:
     commands = (("XACK", "stream", "group", 3), ("XTRIM", "stream", "ACKED", "MINID", 4))
     return _read_redis(data, commands) if data else {}
@@ -775,6 +800,7 @@ APIS = (
     Api("redis", _write_redis, _read_redis),
     Api("streams", _write_streams, _read_streams),
     Api("stream backlog", _write_backlog, _read_backlog),
+    Api("interrupted work", _write_interrupted_work, _read_interrupted_work),
     Api("users", _write_users, _read_users),
     Api("field deadlines", _write_field_deadlines, _read_field_deadlines),
     Api("large strings", _write_large_strings, _read_large_strings),

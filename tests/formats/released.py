@@ -28,7 +28,7 @@ from pathlib import Path
 import redis
 
 from elastickv.formats import SUPPORTED
-from tests.formats import contents, json_and_search
+from tests.formats import compression_and_removals, contents, json_and_search
 from tests.kit import object_storage
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY, LocalCluster
 
@@ -252,7 +252,8 @@ def record(version, scratch):
     environment |= object_storage.KEYS | object_storage.ISOLATED
     cluster = cluster_of(version, scratch, flags=["--storageFlushInterval=1m"], environment=environment)
     if version >= 5:
-        cluster.executable = [sys.executable, "-c", LASTING_ROWS]
+        unfinished = compression_and_removals.UNFINISHED_REMOVALS if version >= 7 else ""
+        cluster.executable = [sys.executable, "-c", unfinished + LASTING_ROWS]
     for node in cluster.nodes:
         node.release = source
 

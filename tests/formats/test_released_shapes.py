@@ -1,6 +1,7 @@
 """The recorded data from 0.4.0 on have the records for which they are kept. No reply of a node could prove that."""
 
 import json
+import shutil
 from contextlib import closing
 from itertools import pairwise
 
@@ -21,9 +22,10 @@ from elastickv.redis_api.search.rows.row import LINK
 from elastickv.redis_api.values.collections import elements
 from elastickv.redis_api.values.json.document import inline_text
 from elastickv.redis_api.values.records import RecordType, key_of, parse
+from elastickv.redis_api.values.removals import REMOVAL_PREFIX, Removal
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.state.lmdb_engine import LmdbEngine
-from elastickv.tools.archives.compression import stored_records
+from elastickv.tools.archives.compression import is_block, stored_records
 from tests.formats import released
 from tests.formats.filters_and_extensions import SEALED
 from tests.formats.json_and_search import INDEXES
@@ -31,6 +33,7 @@ from tests.formats.json_and_search import INDEXES
 VERSIONS = [version for version in released.COMMITS if version >= 4]
 from_format_5 = pytest.mark.parametrize("version", VERSIONS[1:], indirect=True)
 from_format_6 = pytest.mark.parametrize("version", VERSIONS[2:], indirect=True)
+from_format_7 = pytest.mark.parametrize("version", VERSIONS[3:], indirect=True)
 
 
 @pytest.fixture(scope="module", params=VERSIONS)
@@ -196,3 +199,21 @@ def test_small_documents_and_fields_have_their_deadlines_beside_their_rows(view)
 @from_format_6
 def test_tombstones_are_apart_from_the_current_records(view):
     assert [view.get(key) is not None for key in raw_kv.record_keys(b"job 1")] == [False, True]
+
+
+@from_format_7
+def test_each_type_has_a_removal_that_waits_for_the_purge(view):
+    removals = [Removal(*pair) for pair in view.scan(REMOVAL_PREFIX, prefix_end(REMOVAL_PREFIX))]
+    assert {removal.type for removal in removals} == {RecordType.ZSET, RecordType.LIST, RecordType.STREAM}
+
+
+@from_format_7
+def test_the_state_has_deleted_ranges_and_records_that_need_a_dictionary(files, tmp_path):
+    with closing(LmdbEngine(shutil.copytree(files / "stopped/n2/state", tmp_path / "state"))) as engine:
+        assert engine.deleted.count
+        assert any(entry.records for entry in engine._mark(engine._records.transaction).catalog.entries)
+
+
+@from_format_7
+def test_the_entries_in_the_archive_are_compressed(files):
+    assert any(is_block(path.read_bytes()) for path in files.glob("archive/*/*.entries"))
