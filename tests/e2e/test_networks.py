@@ -153,8 +153,15 @@ def wait_for_fault(net, source, target, cause):
 def assert_messages_arrive(listener, key, publisher):
     listener.send("CLIENT TRACKING ON", f"GET {key}", f"SUBSCRIBE {key}")
     listener.expect("subscribe")
-    call(publisher, "SET", key, "new")
-    listener.expect(f"invalidate *1 $32 {key}")
+    invalidation = f"invalidate *1 $32 {key}"
+    for _ in range(3):  # a follower that connects to a new leader invalidates all keys, which ends their tracking
+        call(publisher, "SET", key, "new")
+        wait_until(lambda: "invalidate" in listener.received(), "the client gets an invalidation")
+        if FLUSH not in listener.received():
+            break
+        listener.send(f"GET {key}", "ECHO again")
+        listener.expect("again")
+    listener.expect(invalidation)
     call(publisher, "PUBLISH", key, "news")
     listener.expect("news")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Iterator
@@ -27,6 +28,9 @@ class Prometheus:
         try:
             with urllib.request.urlopen(url, timeout=5) as reply:
                 answer: dict[str, Any] = json.load(reply)
+        except urllib.error.HTTPError as error:
+            error.close()
+            return []
         except OSError:
             return []
         return [series["metric"] for series in answer["data"]["result"]]

@@ -363,6 +363,20 @@ def test_all_replies_wait_for_a_pinned_batch(leader: Leader) -> None:
     assert leader.read(b"unrelated").results == ["at once"]
 
 
+def test_a_read_of_an_earlier_batch_also_waits_for_the_pinned_one(leader: Leader) -> None:
+    leader.write(b"key")
+    leader.end_turn()
+    leader.view.put(b"catalog", b"new")
+    leader.view.pin()
+    leader.settle()
+    reader = leader.read(b"key")
+    leader.commit(1)
+    leader.end_turns()
+    assert reader.results == []
+    leader.commit(2)
+    assert reader.results == ["released"]
+
+
 def test_writes_that_are_not_in_the_log_may_be_repeated(leader: Leader) -> None:
     in_flight = leader.write(b"a")
     leader.end_turn()
@@ -594,6 +608,25 @@ def test_large_requests_do_not_share_an_entry_while_proposals_are_paused(leader:
     leader.log.paused = False
     leader.end_turns()
     assert [len(data) // 900 for data in leader.log.entries] == [1] * 5
+
+
+def test_a_request_that_does_not_fit_beside_earlier_ones_gets_its_own_entry(leader: Leader) -> None:
+    view = leader.view
+    view.most_bytes = 1000
+    view.put(b"earlier", bytes(100))
+    earlier = leader.settle()
+    view.begin()
+    view.put(b"large", bytes(900))
+    view.check_size()
+    view.separate_if_large()
+    view.keep()
+    large = leader.settle()
+    leader.end_turns()
+    assert [list(decode(data).puts) for data in leader.log.entries] == [[b"earlier"], [b"large"]]
+    leader.commit(1)
+    assert (earlier.results, large.results) == (["released"], [])
+    leader.commit(2)
+    assert large.results == ["released"]
 
 
 def test_clients_must_wait_while_too_many_bytes_are_not_committed(leader: Leader) -> None:

@@ -66,3 +66,19 @@ def test_a_scan_leaves_no_garbage_that_keeps_a_flushed_layer(pairs: int) -> None
     finally:
         gc.enable()
     assert left == references
+
+
+def test_a_previewed_value_is_replaced_only_by_a_state_that_is_as_new() -> None:
+    engine, values = DictEngine(), []
+    machine = StateMachine(View(engine, HybridClock(ManualClock())), 0, 0)
+    machine.observe(b"users", values.append, early=True)
+    for index, puts in ((4, {b"other": b""}), (5, {b"other": b"users"}), (6, {b"users": b"previewed"})):
+        batch = Batch()
+        batch.puts = puts
+        machine.preview(index, encode(batch))
+    machine.restore(5, 1)
+    assert values == [None, b"previewed"]
+    engine.data[b"users"] = b"of the snapshot"
+    machine.view.empty_cache()
+    machine.restore(7, 1)
+    assert values[2:] == [b"of the snapshot"]

@@ -4,10 +4,14 @@ from contextlib import AsyncExitStack, closing
 
 import pytest
 
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.keyspace import ELEMENT
+from elastickv.kv.views.view import View
+from elastickv.redis_api.values.database import Databases
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.compiled import needs_source
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_disk import SlowDisk
 
@@ -101,12 +105,67 @@ async def test_a_write_that_gives_way_announces_its_changes_once(clients, disk):
     assert (await subscriber.reader.readuntil(b"del\r\n")).count(b"incrby") == 1
 
 
-async def test_a_write_that_cannot_fit_is_refused_without_excluding_others(node, clients, disk):
+@pytest.mark.parametrize("command", ["ZUNIONSTORE new 1 zset", "SINTERSTORE new set set", "SORT list ALPHA STORE new"])
+async def test_a_write_that_cannot_fit_is_refused_without_excluding_others(node, clients, disk, command):
     slept_for = forbid_sleeping_writers(node, disk)
-    node.store.view.most_bytes = 10_000
-    assert "split it" in str(await clients[0].call("ZUNIONSTORE", "new", 1, "zset"))
+    node.store.view.most_bytes = 2000
+    assert "split it" in str(await clients[0].call(*command.split()))
     assert slept_for == []
     await clients[0].ask("EXISTS new", ":0")
+
+
+async def test_a_rehearsal_goes_on_after_a_command_with_the_wrong_type(node, clients, disk):
+    slept_for = forbid_sleeping_writers(node, disk)
+    clients[0].send("MULTI", "LPUSH set x", "SINTERSTORE new set set", "EXEC")
+    assert (await clients[0].reader.readuntil(b":%d\r\n" % SIZE)).count(b"WRONGTYPE") == 1
+    assert slept_for == []
+
+
+@needs_source
+@pytest.mark.parametrize("error", [KvError(Fault.INTERNAL), ZeroDivisionError()])
+async def test_a_write_does_without_a_rehearsal_that_fails(node, clients, disk, monkeypatch, caplog, error):
+    route, failures = node.server.state.routes.find([b"sinterstore"]), []
+    handler = route.handler
+
+    def fail_in_rehearsal(call):
+        if call.view is node.store.view:
+            return handler(call)
+        failures.append(error)
+        raise error
+
+    monkeypatch.setattr(route, "handler", fail_in_rehearsal)
+    await clients[0].ask("SINTERSTORE new set set", f":{SIZE}")
+    assert failures == [error]
+    assert ("could not be rehearsed" in caplog.text) == (not isinstance(error, KvError))
+    caplog.clear()
+
+
+@needs_source
+async def test_a_write_that_gives_way_is_repeated_if_the_sizes_cannot_be_read(clients, disk, monkeypatch):
+    failures = []
+
+    def fail_once(_):
+        monkeypatch.undo()
+        failures.append(True)
+        raise NotServing("the state is damaged")
+
+    monkeypatch.setattr(Databases, "reload_sizes", fail_once)
+    clients[0].send("MULTI", "INCR n", "COPY set new", "EXEC")
+    await clients[0].expect("+OK +QUEUED +QUEUED *2 :1 :1")
+    assert (failures, await clients[0].call("DBSIZE")) == ([True], 6)
+
+
+@needs_source
+async def test_a_write_whose_changes_cannot_be_kept_fails_whole(clients, disk, monkeypatch, caplog):
+    def fail_once(_):
+        monkeypatch.undo()
+        raise MemoryError
+
+    monkeypatch.setattr(View, "keep", fail_once)
+    assert "internal" in str(await clients[0].call("COPY", "set", "new")).lower()
+    await clients[1].ask("EXISTS new", ":0")
+    assert "could not be kept" in caplog.text
+    caplog.clear()
 
 
 async def test_a_client_may_leave_during_a_rehearsal(node, clients, disk):
