@@ -170,7 +170,7 @@ class Group:
         self.catching_up = CatchingUp(replica, self.truncation, self.reserve, self.lags.is_recent)
         self._old_entries = OldEntries(replica, self._later, self.schedule_processing)
         replica.node.pace_reads(self._old_entries.may_read)
-        self._preview = Preview(replica, self.membership)
+        self._preview = Preview(replica, self.membership.configured)
         self._backpressure = Backpressure(
             replica, self.flushing.backlog, self.truncation, self._preview, self.schedule_processing
         )

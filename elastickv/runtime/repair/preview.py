@@ -9,12 +9,12 @@ The state changes only when the entries are applied, so a flush never contains a
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
 from elastickv.marks import reached
 from elastickv.raft.types import Entry, EntryKind
-from elastickv.runtime.members.membership import Membership
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import decode_conf_change, effects_in
 
@@ -22,9 +22,9 @@ _PAGE_BYTES: Final = 1 << 20
 
 
 class Preview:
-    def __init__(self, replica: Replica, membership: Membership) -> None:
+    def __init__(self, replica: Replica, on_members: Callable[[], None]) -> None:
         self._replica = replica
-        self._membership = membership
+        self._on_members = on_members
 
     def advance(self, seconds: float) -> None:
         """Read the entries that are new since the last call, for about this long at most."""
@@ -46,4 +46,4 @@ class Preview:
         with suppress(ValueError):  # an invalid change has no effect on any node
             replica.node.apply_previewed_change(entry.index, change)
         replica.previewed_members = replica.node.conf_state, entry.index
-        self._membership.configured()
+        self._on_members()
