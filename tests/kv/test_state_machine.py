@@ -9,10 +9,11 @@ import pytest
 
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.replication.effects import encode
-from elastickv.kv.replication.state_machine import StateMachine
+from elastickv.kv.replication.state_machine import StateMachine, merge_entries
 from elastickv.kv.views.batch import Batch
-from elastickv.kv.views.layers import ENTRY_OVERHEAD, Puts
+from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.views.view import View
+from elastickv.raft.types import Entry
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 
@@ -82,3 +83,10 @@ def test_a_previewed_value_is_replaced_only_by_a_state_that_is_as_new() -> None:
     machine.view.empty_cache()
     machine.restore(7, 1)
     assert values[2:] == [b"of the snapshot"]
+
+
+def test_an_entry_without_effects_adds_nothing_to_a_layer() -> None:
+    layer, batch = Layer(), Batch()
+    batch.puts = {b"key": b"value"}
+    merge_entries(layer, [Entry(1, 1), Entry(1, 2, encode(batch))])
+    assert layer.puts == {b"key": b"value"}

@@ -231,7 +231,7 @@ async def test_it_is_given_up_without_harm(
         (disk.path / "more").unlink()
     elif cause == "damage":
         (await single.leader()).group.replica.on_damage("a bad page")
-        with pytest.raises(KvError, match="a snapshot is replacing the state"):
+        with pytest.raises(KvError, match="the state of this node is damaged"):
             await task
         assert not (disk.path / "compact.draft").exists()
         return
@@ -306,3 +306,5 @@ async def test_a_rewrite_notices_that_records_have_vanished(tmp_path):
         with pytest.raises(KvError, match="damaged"):
             await node.control.defragment(rewrite=True)
         await eventually(lambda: node.group.replica.damage)
+        with pytest.raises(KvError, match="damaged"):
+            await node.control.defragment(rewrite=True)

@@ -119,6 +119,8 @@ def _expected(replica: Replica, min_percent: int, rewrite: bool) -> Defragmented
 def _refuse_if_busy(replica: Replica) -> None:
     if replica.stopping:
         raise KvError(Fault.SHUTTING_DOWN)
+    if replica.damage:
+        raise KvError(Fault.CONFLICT, "the state of this node is damaged; `elastickv status` says what to do")
     if replica.paused or replica.awaits_snapshot:
         raise KvError(Fault.CONFLICT, "a snapshot is replacing the state of this node")
 
