@@ -4,11 +4,12 @@ import gc
 import sys
 from itertools import islice
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
 from elastickv.kv.hybrid_clock import HybridClock
-from elastickv.kv.replication.effects import encode
+from elastickv.kv.replication.effects import EffectsEncoder, encode
 from elastickv.kv.replication.state_machine import StateMachine, merge_entries
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer, Puts
@@ -90,3 +91,14 @@ def test_an_entry_without_effects_adds_nothing_to_a_layer() -> None:
     batch.puts = {b"key": b"value"}
     merge_entries(layer, [Entry(1, 1), Entry(1, 2, encode(batch))])
     assert layer.puts == {b"key": b"value"}
+
+
+def test_the_receipts_of_an_entry_are_reported_when_it_is_applied_and_not_when_it_is_previewed() -> None:
+    machine, batch, reported = StateMachine(View(DictEngine(), HybridClock(ManualClock())), 0, 0), Batch(), []
+    machine.on_receipts.append(lambda *arguments: reported.append(arguments))
+    batch.puts = {b"key": b"value"}
+    batch.receipts = {"follower": SimpleNamespace(origin=b"origin", encode=lambda: b"receipt")}
+    data = EffectsEncoder(batch, 1 << 20).step()
+    machine.preview(1, data)
+    machine.apply_data(1, 1, data)
+    assert reported == [(1, {b"origin": b"receipt"})]
