@@ -208,7 +208,7 @@ simulation: $(READY)
 
 .PHONY: pin-seeds
 pin-seeds: $(READY) ## write the seeds that now find the planted bugs and reach the marks into the tests of the simulation
-	@ELASTICKV_PIN_SEEDS=1 pytest -q -n 2 --dist worksteal --timeout 0 tests/simulation -k "finds_the_bug or marks_of_search or paths_of_cold_records"
+	@ELASTICKV_PIN_SEEDS=1 pytest -q -n 2 --dist worksteal --timeout 0 tests/simulation -k "finds_the_bug or marks_of_search or paths_of_cold_records or paths_of_a_busy_node or interruptions_of_a_purge"
 	@ruff format --quiet tests/simulation
 
 .PHONY: simulate

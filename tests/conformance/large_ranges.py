@@ -52,6 +52,10 @@ class RangeCommands:
     def additions(self, entries) -> list[Words]:
         return [words("XADD", "stream1", self._next_id(), "f", "v" * self._rng.randint(0, 3)) for _ in range(entries)]
 
+    def deletions(self, key) -> list[Words]:
+        """Return commands that delete entries all over a stream, if this run deletes entries."""
+        return [words("XDEL", key, *[self._id() for _ in range(4)]) for _ in range(3 * self._deletes_entries)]
+
     def draw(self) -> Words:
         rng = self._rng
         kind = rng.choice(self._kinds)

@@ -1,12 +1,15 @@
 """Large removals under faults: python -m tests.kit.sim --server --start 3000000"""
 
+from itertools import chain
+
 import pytest
 
 from elastickv.redis_api.values.stream import streams
 from elastickv.redis_api.values.stream.groups import Group
 from elastickv.redis_api.values.zset.removed_ranges import RemovedRanges
-from tests.kit.sim.cluster import Result
-from tests.kit.sim.runner import first_violation, run_seed
+from tests.conformance.large_ranges import KINDS
+from tests.kit.sim.pinned import not_reached, passed, pin_bug
+from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.server.large_ranges import SEEDS
 
@@ -24,29 +27,63 @@ MARKS = {
     "a write is rehearsed",
 }
 EVENTS = {f"during a purge: {event}" for event in ("a request", "a new leader", "a snapshot", "a restart")}
+SEEDS_OF_MARKS = (3000056, 3000003, 3000076, 3000041)
 
 
-def test_the_seeds_pass_and_interrupt_the_purge():
-    missing = MARKS | EVENTS
-    for seed in SEEDS[:300]:
-        outcome = run_seed(seed, "server")
-        assert isinstance(outcome, Result), str(outcome)
-        missing = missing - {*outcome.marks, *outcome.counts}
-        if not missing:
-            break
-    assert missing == set()
+@pytest.mark.timeout(1800)
+def test_the_seeds_pass_and_reach_the_interruptions_of_a_purge():
+    def reached_by(seed):
+        outcome = passed(seed, "server")
+        return {*outcome.marks, *outcome.counts}
+
+    seeds = chain(SEEDS_OF_MARKS, SEEDS[:300])
+    assert not_reached(MARKS | EVENTS, seeds, reached_by, file=__file__, pinned_as="SEEDS_OF_MARKS") == set()
 
 
-@pytest.mark.parametrize(
-    ("owner", "name", "bug", "first"),
-    [
-        (RemovedRanges, "is_stale", lambda *_: False, 0),
-        (RemovedRanges, "to_store", lambda _, member, score_key: score_key, 0),
-        (Group, "_is_deleted", lambda *_: False, 2),
-        pytest.param(streams, "note_deletion", lambda *_: None, 2, marks=pytest.mark.slow),
-    ],
-    ids=["removed members stay", "new members are hidden", "orphans stay", "XDEL forgets the tallies"],
-)
-def test_a_planted_bug_is_found(monkeypatch, owner, name, bug, first):
-    monkeypatch.setattr(owner, name, bug)
-    assert first_violation(map(ServerCluster, SEEDS[first:600:3]))
+# -- planted bugs -----------------------------------------------------------------------------------------------------
+
+BUGS = {}
+
+
+def inject(seed):
+    """Declare a function that plants a bug. `seed` has found it, and is tried first. After it, only seeds are
+    tried that remove ranges of the same data type."""
+
+    def declare(function):
+        BUGS[function.__name__] = function, seed
+        return function
+
+    return declare
+
+
+@inject(3000000)
+def removed_members_stay(monkeypatch):
+    monkeypatch.setattr(RemovedRanges, "is_stale", lambda *_: False)
+
+
+@inject(3000003)
+def new_members_are_hidden(monkeypatch):
+    monkeypatch.setattr(RemovedRanges, "to_store", lambda _, member, score_key: score_key)
+
+
+@inject(3000002)
+def the_pending_entries_of_a_deleted_consumer_stay(monkeypatch):
+    monkeypatch.setattr(Group, "_is_deleted", lambda *_: False)
+
+
+@inject(3000041)
+def xdel_forgets_the_tallies(monkeypatch):
+    monkeypatch.setattr(streams, "note_deletion", lambda *_: None)
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("name", BUGS)
+def test_the_simulation_finds_the_bug(monkeypatch, name):
+    plant, pinned = BUGS[name]
+    plant(monkeypatch)
+    of_its_type = (seed for seed in SEEDS[:600] if (seed - pinned) % len(KINDS) == 0)
+    found = first_violation(map(ServerCluster, chain([pinned], of_its_type)))
+    assert found is not None
+    monkeypatch.undo()
+    passed(found[0], "server")
+    pin_bug(plant, found[0])

@@ -33,12 +33,19 @@ class RangeRemovals:
         self.thresholds = THRESHOLDS | {"disk_waits": rng.choice([1, 16])}
         self.faults = tuple(rng.choices(FAULTS, k=rng.randint(1, 3)))
         self._delay_seconds = rng.choice([0, 0, 1, 3])
+        self._next: list[Words] = []
 
     def preparation(self) -> list[Words]:
         return self._commands.preparation()
 
     def draw(self) -> Words:
-        return self._commands.draw()
+        """Deletions follow XTRIM, so that other clients send them while the stream's entries are counted."""
+        if self._next:
+            return self._next.pop()
+        command = self._commands.draw()
+        if command[0] == b"XTRIM":
+            self._next = self._commands.deletions(command[1])
+        return command
 
     def started(self, cluster: ServerCluster, node: SimNode) -> None:
         """A real purge takes minutes. This one would be over in a moment, so in some seeds it begins late."""
