@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import os
 import threading
 import time
@@ -75,12 +76,13 @@ def load_items(node: Node, port: int, count: int) -> None:
     address = (node.ip, port)
     dynamodb_load.create_table(address)
 
+    def item(number: int) -> dict[str, dict[str, str]]:
+        value = base64.b64encode(os.urandom(100)).decode()
+        return {"p": {"S": f"p{number // 100}"}, "s": {"N": str(number % 100)}, "v": {"B": value}}
+
     def requests() -> Iterator[bytes]:
         for start in range(0, count, 25):
-            puts = [
-                {"PutRequest": {"Item": {"p": {"S": f"p{n // 100}"}, "s": {"N": str(n % 100)}, "v": {"S": "x" * 100}}}}
-                for n in range(start, min(start + 25, count))
-            ]
+            puts = [{"PutRequest": {"Item": item(number)}} for number in range(start, min(start + 25, count))]
             yield dynamodb_load.http("BatchWriteItem", {"RequestItems": {dynamodb_load.TABLE: puts}})
 
     with loading(node, count, "items"):

@@ -12,7 +12,6 @@ from random import Random
 
 from tests.bench.comparing.report import number
 from tests.bench.comparing.servers import STATE_FILE
-from tests.bench.page import json_documents
 from tests.bench.page.large_nodes import load_items
 from tests.bench.page.parts import Run, Tables
 from tests.bench.search.measuring import leader_client
@@ -21,13 +20,17 @@ from tests.kit.clusters.local_cluster import Node
 from tests.kit.processes import own_memory_mb
 from tests.kit.tools import program
 
-_FIELDS = [word for field in range(10) for word in (f"field{field}", "x" * 20)]
+
+def _fields() -> list[str | bytes]:
+    return [word for field in range(10) for word in (f"field{field}", os.urandom(20))]
+
+
+# The values are random, because equal ones would compress to almost nothing.
 COMMANDS = {
     "A string of 100 bytes": lambda key: ("SET", key, os.urandom(100)),
     "The same with a TTL": lambda key: ("SET", key, os.urandom(100), "EX", 86400),
-    "A hash with ten values of 20 bytes": lambda key: ("HSET", key, *_FIELDS),
+    "A hash with ten values of 20 bytes": lambda key: ("HSET", key, *_fields()),
     "A member of a large sorted set": lambda key: ("ZADD", "scores", int.from_bytes(os.urandom(4)), key),
-    "A JSON document of 1 KB": lambda key: ("JSON.SET", key, "$", json_documents.SMALL),
 }
 
 
