@@ -219,6 +219,8 @@ def test_rebooted_nodes_rejoin_once_they_are_unlocked(machine):
     wait_until(lambda: b"locked: data directory" in machine.shell("docker logs --tail=3 n3 2>&1"), "n3 says why", 180)
     assert says(machine.play("site", check=False), "n3: locked: /srv/data/n3 is encrypted")
     assert says(machine.play("start", "--limit=n3", check=False, elastickv_encryption_key=NEW_KEY), "does not open")
+    # A locked node runs for a moment each time that Docker tries it. The playbook must meet n1 in that moment.
+    machine.shell("for _ in 1 2 3 4 5; do docker restart n1 && docker pause n1 && exit; done; false")
     assert says(machine.play("start", "--limit=n1,n2"), "failed=0")
     ask(1, "SET", "missed", "by n3")
     machine.play("start", "--limit=n3")

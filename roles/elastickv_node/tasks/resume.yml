@@ -28,4 +28,7 @@
     # Docker would wait up to a minute before it tries a locked node again.
     argv: [docker, "{{ 'restart' if _elastickv_host.data.state == 'locked' else 'start' }}", "{{ elastickv_container_name }}"]
   changed_when: true
-  when: _elastickv_host.container | length > 0 and not _elastickv_host.container.running
+  when:
+    - _elastickv_host.container | length > 0
+    # A locked node runs for a moment at each attempt. A healthy one has lost its key after its start, and still serves.
+    - not _elastickv_host.container.running or (_elastickv_host.data.state == 'locked' and _elastickv_host.container.health != 'healthy')
