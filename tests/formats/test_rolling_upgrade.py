@@ -109,6 +109,9 @@ def test_the_archive_of_a_release_is_continued_beyond_finalize(version, tmp_path
     def newest(suffix):
         return max(archive.glob(f"*/*.{suffix}")).read_bytes()
 
+    def plain_copies():
+        return sum(file.read_bytes().count(text) for file in archive.glob("*/*.entries"))
+
     command = [sys.executable, "-m", "elastickv", "archive", archive, *flags]
     for release in (old, REPOSITORY):
         node.release = release
@@ -125,8 +128,9 @@ def test_the_archive_of_a_release_is_continued_beyond_finalize(version, tmp_path
         cluster.wait_until_ready()
         stack.callback(stack.enter_context(subprocess.Popen([*command, "--every=2s"], cwd=REPOSITORY)).kill)
         cluster.wait_until(lambda: len(list(archive.glob("*/*.backup"))) > 1, "a backup of the new format")
+        before = plain_copies()  # a new archiver may have repeated the last write before its backup
         count()
-    assert (text in newest("backup"), text in newest("entries")) == (False, False)
+    assert (text in newest("backup"), plain_copies()) == (False, before)
     node.wipe()
     assert cli.main(["restore", str(archive), "--raftId=n1", *flags]) == 0
     with cluster:
