@@ -360,7 +360,6 @@ _MOVED_NAMES: Final = {
         "ARCHIVE_BYTES": "runtime.disk.truncation:MAX_KEPT_BYTES",
         "ARCHIVE_ENTRIES": "runtime.disk.truncation:MAX_KEPT_ENTRIES",
     },
-    "runtime.disk.reserve": {"Reader": "runtime.disk.growth"},
     "runtime.leadership": {"*": "runtime.operations.leadership"},
     "runtime.operations": {"*": "runtime.operations.base"},
     "runtime.pacing": {"LARGE_BYTES": "thresholds:THRESHOLDS.paced_entry_bytes"},

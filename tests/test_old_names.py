@@ -141,6 +141,13 @@ def test_an_object_that_was_renamed_and_moved_has_its_old_name(old, new):
     assert resolve_name(f"elastickv.{old}") == resolve_name(f"elastickv.{new}")
 
 
+def test_each_moved_name_leads_to_an_object():
+    """A later change may delete the object, or move it again."""
+    for path, moved in _moved._MOVED_NAMES.items():
+        module = importlib.import_module(f"elastickv.{path}")
+        assert [name for name in " ".join(moved).split() if name != "*" and not hasattr(module, name)] == [], path
+
+
 def public_names(source):
     for statement in ast.parse(source).body:
         targets = getattr(statement, "targets", None) or [getattr(statement, "target", statement)]
