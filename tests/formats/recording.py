@@ -713,7 +713,7 @@ def _begin_filling(store: DynamoStore) -> None:
     store.table("filling", "pk:S")
     for name in "ab":
         store.call("PutItem", TableName="filling", Item={"pk": {"S": name}})
-    with mock.patch.object(THRESHOLDS, "filled_items", 1):
+    with thresholds(filled_items=1):
         store.call(
             "UpdateTimeToLive", TableName="filling", TimeToLiveSpecification={"AttributeName": "ttl", "Enabled": True}
         )

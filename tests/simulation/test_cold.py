@@ -9,6 +9,7 @@ from itertools import islice
 import pytest
 
 from elastickv.redis_api.execution.jobs import WriteJob
+from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.cold import cluster as cold
 from tests.kit.sim.cold.cluster import LOADS, ColdCluster
@@ -95,6 +96,7 @@ def test_a_large_removal_delays_no_other_write(seed):
     assert passed(seed).counts["load: LargeRemoval"] == 1
 
 
+@needs_source
 def test_a_write_that_sleeps_on_the_disk_is_found(monkeypatch):
     monkeypatch.setattr(WriteJob, "_give_way", lambda *_: None)
     assert "another write has taken" in first_violation(map(ColdCluster, REMOVALS))[1]

@@ -8,6 +8,7 @@ from elastickv.redis_api.values.stream import streams
 from elastickv.redis_api.values.stream.groups import Group
 from elastickv.redis_api.values.zset.removed_ranges import RemovedRanges
 from tests.conformance.large_ranges import KINDS
+from tests.kit.compiled import needs_source
 from tests.kit.sim.pinned import not_reached, passed, pin_bug
 from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
@@ -76,6 +77,7 @@ def xdel_forgets_the_tallies(monkeypatch):
     monkeypatch.setattr(streams, "note_deletion", lambda *_: None)
 
 
+@needs_source
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(monkeypatch, name):

@@ -29,6 +29,7 @@ from elastickv.storage.state.drafts import write_copy
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.storage.state.rescue import Rescue
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.similar_documents import document
 
 STOP = threading.Event()
@@ -151,7 +152,8 @@ def test_random_values_take_no_more_space_and_few_are_even_tried(engine, monkeyp
     write(engine, puts)
     assert {key: record[:-4] for key, record in raw(engine).items()} == puts
     assert list(raw(engine, b"mark")) == [b"applied"]
-    assert 0 < len(tried) < len(puts) / 10
+    if not IS_COMPILED:  # compiled code does not call the replaced function
+        assert 0 < len(tried) < len(puts) / 10
     write(engine, documents(30_000, 1000))
     assert sum(is_compressed(*pair) for pair in raw(engine).items()) > 900
 
