@@ -24,7 +24,7 @@ import time
 from pathlib import Path
 
 _sync, _now, _clock = os.fdatasync, time.time_ns, time.clock_gettime
-_fsync, _pread = os.fsync, os.pread
+_fsync, _pread, _mincore = os.fsync, os.pread, ctypes.PyDLL(None, use_errno=True).mincore
 _FAULTS = os.environ.get("FAULTS")
 
 
@@ -53,9 +53,11 @@ def slow_pread(fd, size, offset) -> bytes:
 
 
 def forgetful_mincore(address, size, vector) -> int:
-    is_cached = threading.current_thread() is not threading.main_thread() or random.random() > 1 / 3
-    ctypes.memset(vector, is_cached, len(vector))
-    return 0
+    """A page that is not cached never seems cached, or the node would conclude that the kernel hides its cache."""
+    result = _mincore(ctypes.c_void_p(address), ctypes.c_size_t(size), vector)
+    if threading.current_thread() is threading.main_thread() and random.random() < 1 / 3:
+        ctypes.memset(vector, 0, len(vector))
+    return int(result)
 
 
 def wrong_clock() -> int:
