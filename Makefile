@@ -63,7 +63,7 @@ E2E_OF_NODES := tests/drill tests/e2e
 E2E_OF_PLAYBOOKS := tests/ansible tests/images tests/docs
 # Other targets than `test-slow` run the slow tests in these files and directories.
 OF_LOCAL_CLUSTERS := $(addprefix tests/,ansible/test_local_cluster.py ansible/test_processes.py ansible/test_rolling_changes.py formats test_old_names.py)
-OF_OTHER_TARGETS := $(OF_LOCAL_CLUSTERS) $(addprefix tests/,ansible/test_encrypted_cluster.py older_clients libraries release docs)
+OF_OTHER_TARGETS := $(OF_LOCAL_CLUSTERS) $(addprefix tests/,ansible/test_encrypted_cluster.py ansible/test_planted_secrets.py older_clients libraries release docs)
 
 # If Docker cannot run on this machine, the nodes of inventories/local run as processes. This applies as long as the directory
 # with their data exists.
@@ -242,12 +242,16 @@ deployment: $(MOLECULE_READY) ## run the Molecule scenario default, and check th
 	@pytest -q -m molecule tests/molecule
 
 .PHONY: local-clusters
-local-clusters: encryption ## also test `make cluster` with containers and with processes, and a rolling upgrade from the last release
+local-clusters: encryption secrets ## also test `make cluster` with containers and with processes, and a rolling upgrade from the last release
 	@pytest -q -m slow -n 2 --dist loadfile $(OF_LOCAL_CLUSTERS)
 
 .PHONY: encryption
 encryption: $(MOLECULE_READY) ## encrypt a cluster with the playbooks, reboot it, and search its raw disk for the data
 	@pytest -q -x -m slow tests/ansible/test_encrypted_cluster.py
+
+.PHONY: secrets
+secrets: $(MOLECULE_READY) ## operate the production example, and search for its secrets as other users of its machines and of its Git repository
+	@pytest -q -m slow tests/ansible/test_planted_secrets.py
 
 .PHONY: older-clients
 older-clients: $(READY) ## test Debian 12's Redis libraries and previous major versions of others, through the endpoint and on Valkey

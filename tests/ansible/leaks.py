@@ -26,10 +26,9 @@ def leaks(secrets: Iterable[str], text: str | bytes) -> list[str]:
 class ProcessLists:
     """Looks at the command lines of all processes as long as the context manager is open."""
 
-    def __init__(self, secrets: Iterable[str]) -> None:
-        self.found: set[str] = set()
-        """Command lines with a secret."""
+    def __init__(self, secrets: Iterable[str] = ()) -> None:
         self._secrets = list(secrets)
+        self._lines: set[bytes] = set()
         self._end = threading.Event()
         self._thread = threading.Thread(target=self._look)
 
@@ -43,15 +42,17 @@ class ProcessLists:
         self._end.set()
         self._thread.join()
 
+    def lines(self) -> list[bytes]:
+        """Return all command lines that were seen so far."""
+        return [line.replace(b"\0", b" ") for line in self._lines.copy()]
+
+    @property
+    def found(self) -> set[str]:
+        """The command lines with a secret."""
+        return {line.decode("utf-8", "replace") for line in self.lines() if leaks(self._secrets, line)}
+
     def _look(self) -> None:
-        clean: set[bytes] = set()
         while not self._end.wait(0.02):
             for process in filter(str.isdecimal, os.listdir("/proc")):
                 with contextlib.suppress(OSError), open(f"/proc/{process}/cmdline", "rb") as file:
-                    line = file.read()
-                    if line in clean:
-                        continue
-                    if leaks(self._secrets, line):
-                        self.found.add(line.replace(b"\0", b" ").decode("utf-8", "replace"))
-                    else:
-                        clean.add(line)
+                    self._lines.add(file.read())

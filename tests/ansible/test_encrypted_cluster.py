@@ -8,7 +8,6 @@ The tests continue each other's work, so they run in this order.
 import json
 import os
 import secrets
-import subprocess
 import sys
 import threading
 import time
@@ -21,6 +20,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from tests.ansible import ssh_machines
 from tests.ansible.local_containers import PLAYBOOK, run, says
 from tests.ansible.plugins import PROJECT
 from tests.kit.disk_image import disk_image
@@ -70,36 +70,24 @@ class Machine:
         }
 
     def create(self):
-        (self.root / "keys").mkdir()
-        for name in ("login", "host_key"):
-            run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{self.root}/keys/{name}")
-        options = [f"--volume={self.disk.path}:/srv", f"--volume={self.root}/keys:/etc/molecule:ro"]
+        ssh_machines.create_keys(self.root / "keys")
+        options = [f"--volume={self.disk.path}:/srv", f"--network={NAME}", f"--ip={ADDRESS}"]
         for path in ON_THE_DISK:
             (directory := self.disk.path / path.replace("/", "_")).mkdir()
             directory.chmod(0o1777)
             options.append(f"--volume={directory}:{path}")
-        # molecule/shared/tasks/machines.yml explains these options.
-        options += [f"--cap-add={name}" for name in ("SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE")]
-        options += ["--security-opt=seccomp=unconfined", "--security-opt=apparmor=unconfined", "--cgroupns=private"]
-        options += ["--tmpfs=/run", "--tmpfs=/run/lock", f"--network={NAME}", f"--ip={ADDRESS}"]
         run("docker", "network", "create", f"--subnet={NETWORK}.0/24", NAME)
-        run("docker", "create", f"--name={NAME}", *options, "molecule-node:trixie-full")
-        self.boot()
-
-    def boot(self):
-        run("docker", "start", NAME)
-        wait_until(lambda: self.shell("systemctl is-active ssh || true") == b"active\n", "the machine has booted", 180)
+        ssh_machines.create(NAME, "molecule-node:trixie-full", self.root / "keys", *options)
+        ssh_machines.boot(NAME)
 
     def reboot(self):
         run("docker", "kill", NAME)
         run("docker", "wait", NAME)
         self.disk.remount()
-        self.boot()
+        ssh_machines.boot(NAME)
 
     def shell(self, script):
-        done = subprocess.run(["docker", "exec", NAME, "sh", "-ec", script], capture_output=True, timeout=600)
-        assert done.returncode == 0, done.stdout + done.stderr
-        return done.stdout
+        return ssh_machines.shell(NAME, script)
 
     def play(self, playbook, *words, check=True, **variables):
         inventory = self.root / "hosts.yml"
