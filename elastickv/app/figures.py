@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Iterator
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from elastickv.app.disk_reads import DiskReads
 from elastickv.app.parts import Parts
@@ -23,6 +25,8 @@ from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
 from elastickv.observability.status import BACKUP_TASKS
 from elastickv.redis_api.search.commands.figures import search_stats
+
+_ERROR_CODE: Final = re.compile(rb"[A-Z_]+")
 
 
 class NodeMetrics:
@@ -58,9 +62,21 @@ class NodeMetrics:
             parts.dynamo.context,
             Drills(settings, parts.control, cluster),
             settings.raft.id,
+            self._trusts_machine,
         )
         parts.store.observe(REPORTS_KEY, console.use_reports)
         return console
+
+    def _trusts_machine(self) -> bool:
+        """Whether the cluster has no credentials, so that everybody on this machine may administer it."""
+        parts, settings = self._parts, self._parts.settings
+        has_credentials = (
+            not parts.redis.state.users.default.needs_no_password
+            or parts.dynamo.context.router.verify is not None
+            or settings.grpc.tokens_file is not None
+            or bool(settings.metrics.token)
+        )
+        return settings.grpc.trust_members and not has_credentials
 
     def _loads(self, parts: Parts) -> Loads:
         """The durations of requests that the console shows."""
@@ -211,5 +227,9 @@ class NodeMetrics:
             yield m.ARCHIVE_RESTORABLE(restorable)
         for task in BACKUP_TASKS:
             yield m.BACKUP_FAILED(int(task in facts["backup_failures"]), task)
-        for error, count in parts.redis.state.stats.errors.items():
-            yield m.REDIS_ERRORS(count, error.decode(errors="replace"))
+        errors: Counter[str] = Counter()
+        for word, count in parts.redis.state.stats.errors.items():
+            # The error of a script may begin with a key or a value instead of a code.
+            errors[word.decode() if _ERROR_CODE.fullmatch(word) else "other"] += count
+        for error, count in errors.items():
+            yield m.REDIS_ERRORS(count, error)

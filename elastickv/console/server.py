@@ -1,13 +1,15 @@
 """The web console: the files of the page, and the requests that its script sends.
 
 The page is `static/index.html`. Its script calls `POST /console/api/<name>` with JSON, and gets JSON. A session is
-needed for everything else than the page itself and the login (`sessions`).
+needed for everything else than the page itself and the login (`sessions`). Each reply has the stamp of the session in a
+header, and the page forgets all that it has shown when the stamp changes (`static/session.js`).
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
 from functools import cache
 from hashlib import sha256
 from http import HTTPStatus
@@ -20,7 +22,7 @@ from elastickv.console.cluster import Cluster
 from elastickv.console.drills import Drills
 from elastickv.console.dynamodb import AccessKey, AccessKeyNeeded, DynamoError, execute
 from elastickv.console.links import MAX_REPLY_BYTES, ErrorReply, LinkClosed, TooLarge
-from elastickv.console.sessions import Refused, Session, Sessions, is_cross_site
+from elastickv.console.sessions import Refused, Session, Sessions, TokenSession, is_cross_site
 from elastickv.drill.page import page, policy
 from elastickv.dynamodb_api.http.context import Context
 from elastickv.errors import KvError
@@ -61,7 +63,9 @@ DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "Describe
 MAX_COMMANDS: Final = 1000
 TRANSFER_SECONDS: Final = 5.0
 ADMINISTRATION: Final = "failover"
-"""Users who may run this Redis command may transfer the leadership and start drills."""
+"""Users who may run this Redis command may transfer the leadership, start drills, and see the tables of a DynamoDB API
+that has no access keys."""
+STAMP_HEADER: Final = "elastickv-session"
 
 _HEADERS: Final = {
     "cache-control": "no-cache",
@@ -86,7 +90,17 @@ class ApiError(Exception):
 
 
 class Console:
-    def __init__(self, sessions: Sessions, cluster: Cluster, dynamo: Context, drills: Drills, node_id: str) -> None:
+    def __init__(
+        self,
+        sessions: Sessions,
+        cluster: Cluster,
+        dynamo: Context,
+        drills: Drills,
+        node_id: str,
+        trusts_machine: Callable[[], bool],
+    ) -> None:
+        """`trusts_machine` says whether everybody on this machine may administer the cluster without credentials."""
+        self._trusts_machine = trusts_machine
         self._sessions = sessions
         self._cluster = cluster
         self._dynamo = dynamo
@@ -95,8 +109,9 @@ class Console:
         self._reports: list[bytes] = []
         self._newest_report = ""
         """The SHA-256 of the newest drill report, by which the page notices a new report."""
-        self._methods: Mapping[str, Callable[[Session, Any, Request], Awaitable[object]]] = {
+        self.methods: Mapping[str, Callable[[Session, Any, Request], Awaitable[object]]] = {
             "state": self._state,
+            "access-key": self._access_key,
             "slow-log": self._slow_log,
             "hot-keys": self._hot_keys,
             "clients": self._clients,
@@ -106,6 +121,7 @@ class Console:
             "drill": self._drill,
             "reports": self._list_reports,
         }
+        """The requests that need a Redis user."""
 
     def use_reports(self, record: bytes | None) -> None:
         """Called when a report was added to the cluster."""
@@ -121,7 +137,8 @@ class Console:
             return Answer(HTTPStatus.FOUND, b"", headers={"location": PATH})
         name = request.path.removeprefix(PATH)
         if name.startswith("api/"):
-            return await self._answer(name.removeprefix("api/"), request)
+            answer = await self._answer(name.removeprefix("api/"), request)
+            return replace(answer, headers={**answer.headers, STAMP_HEADER: self._stamp(request)})
         if request.method not in ("GET", "HEAD"):
             return _error("method not allowed", HTTPStatus.METHOD_NOT_ALLOWED)
         if name.startswith("reports/"):
@@ -136,28 +153,14 @@ class Console:
 
     # ---- requests of the page -----------------------------------------------------------------------------------
 
-    async def _answer(self, name: str, request: Request) -> Answer:  # noqa: C901
+    async def _answer(self, name: str, request: Request) -> Answer:
         if request.method != "POST" or is_cross_site(request):
             return _error("this request did not come from the console", HTTPStatus.FORBIDDEN)
         try:
             parameters = orjson.loads(request.body or b"{}")
             if not isinstance(parameters, dict):
                 raise ApiError("a JSON object is expected")
-            if name == "login":
-                return await self._log_in(request, parameters)
-            session = self._sessions.find(request)
-            if session is None:
-                needed = self._sessions.needed or "address"
-                raise ApiError("log in first", HTTPStatus.UNAUTHORIZED, login=needed, node=self._node_id)
-            if name == "logout":
-                self._sessions.log_out(session)
-                return _json({})
-            if name == "access-key":
-                return await self._access_key(session, parameters, request)
-            method = self._methods.get(name)
-            if method is None:
-                raise ApiError("there is no such request", HTTPStatus.NOT_FOUND)
-            return _json(await method(session, parameters, request))
+            return await self._route(name, parameters, request)
         except ApiError as error:
             return _error(str(error), error.status, **error.details)
         except DynamoError as error:
@@ -174,6 +177,39 @@ class Console:
             log.info("a request of the console is invalid", exc_info=error)
             return _error(f"the request is invalid: {error}", HTTPStatus.BAD_REQUEST)
 
+    async def _route(self, name: str, parameters: Mapping[str, Any], request: Request) -> Answer:
+        if name == "login":
+            return await self._log_in(request, parameters)
+        if name == "logout":
+            self._sessions.log_out(request)
+            return _json({})
+        if name == "session":  # only for the stamp, so a tab in the background does not keep its session alive
+            return _json({})
+        session = self._sessions.find(request)
+        if session is None:
+            raise ApiError("log in first", HTTPStatus.UNAUTHORIZED, login=self._sessions.needed, node=self._node_id)
+        if isinstance(session, TokenSession):
+            if name != "state":
+                raise ApiError("The metrics token opens only the page Cluster.", HTTPStatus.FORBIDDEN)
+            return _json(await self._state_for_token(parameters))
+        method = self.methods.get(name)
+        if method is None:
+            raise ApiError("there is no such request", HTTPStatus.NOT_FOUND)
+        stamp = self._stamp(request)
+        result = await method(session, parameters, request)
+        if isinstance(result, Answer):  # the request itself has changed the session
+            return result
+        if self._stamp(request) != stamp:
+            raise ApiError("The session or its permissions have changed during the request.", HTTPStatus.CONFLICT)
+        return _json(result)
+
+    def _stamp(self, request: Request) -> str:
+        """Return the stamp of the client's session; empty if it has none."""
+        session = self._sessions.find(request, use=False)
+        if isinstance(session, Session):
+            return session.stamp(self._dynamo.router.verify)
+        return session.stamp if session is not None else ""
+
     async def _log_in(self, request: Request, parameters: Mapping[str, Any]) -> Answer:
         cookie = await self._sessions.log_in(request, str(parameters["user"]), str(parameters["password"]))
         return self._with_cookie(request, cookie)
@@ -188,27 +224,47 @@ class Console:
             {**answer.headers, "set-cookie": f"{self._sessions.cookie}={cookie}; {flags}"},
         )
 
+    async def _state_for_token(self, parameters: Mapping[str, Any]) -> object:
+        state = await self._cluster.state(int(parameters["seconds"]), events=False)
+        return state | {"node": self._node_id, "user": {"token": True, "can_log_out": True, "may": {"info": True}}}
+
     async def _state(self, session: Session, parameters: Mapping[str, Any], _: Request) -> object:
         state = await self._cluster.state(int(parameters["seconds"]), events=session.may("slowlog", "get"))
-        if not session.may("info"):
+        if session.may("info"):
+            state["drill"] = self._drills.progress
+            state["newest_report"] = self._newest_report
+        else:
             state["figures"] = {}
         state["node"] = self._node_id
         state["redis_types"] = _REDIS_TYPES
-        state["drill"] = self._drills.progress
-        state["newest_report"] = self._newest_report
         state["user"] = {
             "name": session.user,
-            "can_log_out": bool(session.secret or session.access_key),
+            "can_log_out": not session.shared,
             "may": {
+                "data": True,
                 "info": session.may("info"),
                 "slow_log": session.may("slowlog", "get"),
                 "hot_keys": session.may("monitor"),
                 "clients": session.may("client", "list"),
                 "search": session.may("ft._list"),
-                "administer": session.may(ADMINISTRATION),
+                "administer": session.may(ADMINISTRATION) and self._is_known(session),
             },
         }
         return state
+
+    def _is_known(self, session: Session) -> bool:
+        """Whether the node may use its own secret for this session. Without a password, a client gets no more than the
+        gRPC API would allow it."""
+        return bool(session.secret) or self._trusts_machine()
+
+    def _require_administrator(self, session: Session) -> None:
+        _require(session, ADMINISTRATION)
+        if not self._is_known(session):
+            raise ApiError(
+                "This needs the password of a Redis user, because being on the machine of a node is not enough to "
+                "administer this cluster.",
+                HTTPStatus.FORBIDDEN,
+            )
 
     async def _slow_log(self, session: Session, _: Mapping[str, Any], __: Request) -> object:
         _require(session, "slowlog", "get")
@@ -260,35 +316,47 @@ class Console:
         operation = parameters["operation"]
         if operation not in DYNAMODB_OPERATIONS:
             raise ApiError(f"{operation} is not available in the console")
+        # A firewall may keep this user from the port of the open API.
+        if self._dynamo.router.verify is None and not session.may(ADMINISTRATION):
+            raise ApiError(
+                "The DynamoDB API has no access keys, so only users who may run FAILOVER can see its tables here.",
+                HTTPStatus.FORBIDDEN,
+            )
         answer = await execute(self._dynamo, request.client, operation, parameters["request"], session.access_key)
         return orjson.Fragment(answer)
 
     async def _transfer(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
-        _require(session, ADMINISTRATION)
+        self._require_administrator(session)
         target = str(parameters["to"])
         audit.record("TransferLeadership", {"target_id": target}, client=request.client, user=session.user)
         await self._cluster.transfer_leadership(target, TRANSFER_SECONDS)
         return {}
 
     async def _drill(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
-        _require(session, ADMINISTRATION)
+        self._require_administrator(session)
         self._sessions.check_password(request, session, str(parameters["password"]))
         audit.record("drill", {}, client=request.client, user=session.user)
         self._drills.start(session.user, str(parameters["password"]))
         return {}
 
-    async def _list_reports(self, _: Session, __: Mapping[str, Any], ___: Request) -> object:
+    async def _list_reports(self, session: Session, _: Mapping[str, Any], __: Request) -> object:
+        _require(session, "info")
         return [summary_of(read_report(report)) for report in self._reports]
 
     def _report(self, request: Request, name: str) -> Answer:
         """Show the report of the drill that began at this time."""
-        if self._sessions.find(request) is None:
+        session = self._sessions.find(request)
+        if not isinstance(session, Session) or not session.may("info"):
             return Answer(HTTPStatus.FOUND, b"", headers={"location": PATH})
         for figures in map(read_report, self._reports):
             if str(summary_of(figures)["began_ms"]) == name:
                 text = page(figures)
-                headers = {**_HEADERS, "content-security-policy": policy(text), "cache-control": "no-store"}
-                return Answer(HTTPStatus.OK, text.encode(), TYPES["html"], headers)
+                allowed = policy(text).replace("script-src ", "connect-src 'self'; script-src 'self' ")
+                guard = f'<script src="../report.js" type="module" data-stamp="{self._stamp(request)}"></script>'
+                headers = {**_HEADERS, "content-security-policy": allowed, "cache-control": "no-store"}
+                return Answer(
+                    HTTPStatus.OK, text.replace("</head>", f"{guard}</head>", 1).encode(), TYPES["html"], headers
+                )
         return Answer(HTTPStatus.NOT_FOUND, b"This report was deleted, because there are newer ones.\n")
 
 

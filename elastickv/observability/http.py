@@ -63,6 +63,8 @@ class Request:
     """The IP address and port of the client."""
     secure: bool
     """The connection uses TLS."""
+    server: str = ""
+    """The IP address of this machine to which the client has connected."""
 
 
 Console = Callable[[Request], Awaitable[Answer]]
@@ -231,6 +233,7 @@ class _Connection:
                     body,
                     str(Address(*peer[:2])),
                     self._writer.get_extra_info("ssl_object") is not None,
+                    self._writer.get_extra_info("sockname")[0],
                 )
             )
         except Exception:

@@ -95,7 +95,9 @@ def console_lines(variables: Any, node: Mapping[str, Any], tls: str) -> list[str
     if host in ("", "0.0.0.0", "[::]"):
         host = bracketed(node["address"])
     lines = ["Open the web console:"]
-    if host in ("localhost", "127.0.0.1", "[::1]") and variables.get("ansible_connection") != "local":
+    # Without a Redis password, the console shows data only to clients on the machine of the node.
+    needs_tunnel = host in ("localhost", "127.0.0.1", "[::1]") or not variables.get("elastickv_redis_password")
+    if needs_tunnel and variables.get("ansible_connection") != "local":
         lines.append(f"  ssh -L {port}:{host}:{port} {variables.get('ansible_host') or node['host']}")
         host = "localhost"
     return [*lines, f"  {'http' if tls == 'off' else 'https'}://{host}:{port}"]

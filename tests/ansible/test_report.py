@@ -53,7 +53,12 @@ def test_the_states_of_containers():
     [
         ({"ansible_host": "db1"}, "require", ["ssh -L 9090:localhost:9090 db1", "https://localhost:9090"]),
         ({"ansible_connection": "local"}, "off", ["http://localhost:9090"]),
-        ({"elastickv_metrics_address": "0.0.0.0:9100"}, "off", ["http://10.0.0.11:9100"]),
+        ({"elastickv_metrics_address": ":9100", "elastickv_redis_password": "x"}, "off", ["http://10.0.0.11:9100"]),
+        (
+            {"elastickv_metrics_address": "0.0.0.0:9100"},
+            "off",
+            ["ssh -L 9100:10.0.0.11:9100 n1", "http://localhost:9100"],
+        ),
         ({"elastickv_extra_flags": {"--console": False}}, "off", []),
         ({"elastickv_node_environment": {"ELASTICKV_METRICS_ADDRESS": ""}}, "off", []),
     ],

@@ -12,7 +12,7 @@ import pytest
 from elastickv.admin.client import Report
 from elastickv.config import DynamoSettings, RedisSettings
 from elastickv.console.links import RedisLink
-from elastickv.console.server import PATH, Console
+from elastickv.console.server import PATH, STAMP_HEADER, Console
 from elastickv.console.sessions import Sessions
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.observability.http import Answer, Request
@@ -53,16 +53,27 @@ class Browser:
             DynamoSettings(), node.store, node.relay, node.store.clock, dynamo_map={}, request_timeout=1.0
         )
         self.sessions = Sessions(node.server.hub, node.store.clock, lambda: self.token)
-        self.console = Console(self.sessions, self.cluster, self.dynamo.context, FakeDrills(), "n1")
+        self.trusts_machine = True
+        self.console = Console(
+            self.sessions, self.cluster, self.dynamo.context, FakeDrills(), "n1", lambda: self.trusts_machine
+        )
         self.headers = {"host": "127.0.0.1:9090", "content-type": "application/json"}
         self.client = "127.0.0.1:4711"
+        self.server = "127.0.0.1"
+        self.stamp = ""
+        """The stamp of the session in the last reply."""
+
+    def move_to_another_machine(self) -> None:
+        self.client, self.server, self.headers["host"] = "10.0.0.99:4711", "10.0.0.11", "10.0.0.11:9090"
 
     async def get(self, path: str, **headers: str) -> Answer:
-        return await self.console(Request("GET", path, self.headers | headers, b"", self.client, False))
+        return await self.console(Request("GET", path, self.headers | headers, b"", self.client, False, self.server))
 
     async def post(self, name: str, **parameters: Any) -> tuple[int, Any]:
         body = orjson.dumps(parameters)
-        answer = await self.console(Request("POST", f"{PATH}api/{name}", self.headers, body, self.client, False))
+        request = Request("POST", f"{PATH}api/{name}", self.headers, body, self.client, False, self.server)
+        answer = await self.console(request)
+        self.stamp = answer.headers[STAMP_HEADER]
         if "set-cookie" in answer.headers:
             self.headers["cookie"] = answer.headers["set-cookie"].partition(";")[0]
         return answer.status, orjson.loads(answer.body)

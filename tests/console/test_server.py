@@ -66,6 +66,7 @@ async def test_the_permissions_of_the_user_apply(browser: Browser) -> None:
         "name": "ann",
         "can_log_out": True,
         "may": {
+            "data": True,
             "info": False,
             "slow_log": False,
             "hot_keys": False,

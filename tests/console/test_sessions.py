@@ -99,13 +99,17 @@ async def test_a_login_that_times_out_closes_its_connection(browser: Browser, mo
     assert [link.closed for link in links] == [True]
 
 
-async def test_without_a_password_the_token_is_needed(open_console: Open) -> None:
+async def test_without_a_password_other_machines_need_the_token(open_console: Open) -> None:
     browser = await open_console("", token="t0ken")
+    browser.move_to_another_machine()
     assert (await browser.post("state", seconds=0))[1]["login"] == "token"
     assert (await browser.post("login", user="", password="wrong"))[1] == {"error": "The token is wrong."}
     await browser.log_in(password="t0ken")
     assert await logged_in(browser)
     browser.token = "changed"
+    assert not await logged_in(browser)
+    await browser.log_in(password="changed")
+    await browser.administer(b"CONFIG", b"SET", b"requirepass", b"secret")
     assert not await logged_in(browser)
 
 

@@ -120,6 +120,7 @@ def page(blank: Page, cluster: LocalCluster) -> Page:
 
 
 def visit(page: Page, node: Node) -> None:
+    page.goto("about:blank")  # a console that loses its cookie would reload, and interrupt the next navigation
     page.context.clear_cookies()
     page.goto(f"http://{node.metrics_address}/")
 
@@ -611,6 +612,9 @@ def test_an_access_key_for_some_tables(blank: Page, make_cluster: ClusterFactory
     expect(page.get_by_role("alert")).to_contain_text("not authorized to perform: dynamodb:DescribeTable")
     page.get_by_role("button", name="Change the access key").click()
     use_key("orders")
+    expect(page).to_have_url(re.compile("#/dynamodb$"))
+    page.get_by_label("Table name").fill("orders")
+    page.keyboard.press("Enter")
     expect(page.locator("tbody tr")).to_have_count(25)
 
 

@@ -23,6 +23,7 @@ TIMEOUT_MS = 120_000
 
 @contextmanager
 def browser_tab() -> Iterator[Page]:
+    """`context.new_page` of the tab opens another one with the same cookies."""
     from tests.kit.tools import program  # not at the top, because the launcher runs this file outside its package
 
     chromium = program("chromium-headless-shell", "google-chrome", "chromium")  # as in .ci/programs
@@ -31,9 +32,9 @@ def browser_tab() -> Iterator[Page]:
         launcher.write_text(f'#!/bin/sh\nexec {shlex.join([sys.executable, "-P", __file__, chromium])} "$@"\n')
         launcher.chmod(0o700)
         with closing(playwright.chromium.launch(executable_path=launcher, args=["--disable-gpu"])) as browser:
-            tab = browser.new_page()
-            tab.set_default_timeout(TIMEOUT_MS)
-            yield tab
+            context = browser.new_context()
+            context.set_default_timeout(TIMEOUT_MS)
+            yield context.new_page()
 
 
 def _run_without_netlink(command: list[str]) -> None:

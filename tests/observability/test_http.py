@@ -218,6 +218,7 @@ async def test_the_console_gets_the_other_requests() -> None:
         assert (request.method, request.path, request.body) == ("POST", "/console/a", body)
         assert (request.headers["x-some"], request.secure) == ("thing", False)
         assert request.client.startswith("127.0.0.1:")
+        assert request.server == "127.0.0.1"
         assert status_of(await ask(port, get("/livez"))) == 200
         assert status_of(await ask(port, get("/metrics", "Content-Length: 1"))) == 413
         assert status_of(await ask(port, get("/x", "Content-Length: 300000", method="POST") + b"x" * 300_000)) == 413

@@ -54,6 +54,19 @@ async def test_each_reply_of_a_refused_pipeline_is_an_error_and_the_proposal_has
     assert value(node, "elastickv_raft_proposals_failed_total") >= 1  # more if the pipeline takes several turns
 
 
+async def test_the_error_of_a_script_puts_no_data_into_the_metrics(node: Node) -> None:
+    address = node.settings.redis.address
+    reader, writer = await asyncio.open_connection(address.host, address.port)
+    for error in (b"session:ann is locked", b"ann@example.com", b"RATE_LIMIT reached"):
+        writer.write(b"EVAL 'return {err = ARGV[1]}' 0 '%b'\r\n" % error)
+        assert error in await reader.readline()
+    writer.close()
+    await writer.wait_closed()
+    samples = [sample for family in node.figures.metrics.families() for sample in family.samples]
+    errors = {each.labels["error"]: each.value for each in samples if each.name == "elastickv_redis_errors_total"}
+    assert errors == {"other": 2, "RATE_LIMIT": 1}
+
+
 async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Node) -> None:
     await node.control.barrier()  # the change with which a new leader records itself has ended
     with pytest.raises(KvError, match="was not confirmed in time"):

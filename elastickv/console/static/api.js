@@ -1,5 +1,7 @@
 // Requests to the node that has served this page. No other address is ever contacted.
 
+import {post} from "./session.js";
+
 export class Refused extends Error {
   constructor(answer, status) {
     super(answer.error);
@@ -9,12 +11,7 @@ export class Refused extends Error {
 
 /** Call a request of `elastickv/console/server.py`. Throws Refused, or an Error when the node does not answer. */
 export async function call(name, parameters = {}) {
-  const response = await fetch(`api/${name}`, {
-    method: "POST",
-    headers: {"content-type": "application/json"},
-    body: JSON.stringify(parameters),
-    signal: AbortSignal.timeout(15000),
-  });
+  const response = await post(name, parameters);
   const answer = await response.json().catch(() => ({error: `${response.status} ${response.statusText}`}));
   if (!response.ok) throw new Refused(answer, response.status);
   return answer;

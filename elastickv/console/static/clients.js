@@ -20,7 +20,7 @@ export function view(app) {
     app.redraw();
   }
   return html`<div class="title"><h1>Clients</h1></div>
-    <section><form class="filters" @submit=${search}>
+    <section><form class="filters" autocomplete="off" @submit=${search}>
       <input type="search" name="matching" aria-label="Search clients" placeholder="Part of an address, a name or a user"
         .value=${wanted} maxlength="200" autocapitalize="off" spellcheck="false">
       <button>Read again</button></form>

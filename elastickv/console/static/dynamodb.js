@@ -3,6 +3,7 @@
 import {html, nothing} from "./vendor/lit-html.js";
 import {call} from "./api.js";
 import {failure, loader, table, waiting} from "./parts.js";
+import {forget} from "./session.js";
 import {count, plural, size} from "./format.js";
 
 const ITEMS = 25;
@@ -49,7 +50,7 @@ function tableName() {
     location.hash = `#/dynamodb/${encodeURIComponent(new FormData(event.target).get("table").trim())}`;
   }
   return html`<p class="soft">Your access key may not list the tables. Enter the name of one that it may read.</p>
-    <form class="filters" @submit=${open}>
+    <form class="filters" autocomplete="off" @submit=${open}>
       <input type="search" name="table" required aria-label="Table name" placeholder="Table name" spellcheck="false">
       <button>Show</button></form>`;
 }
@@ -59,9 +60,7 @@ function accessKey(app, error) {
     event.preventDefault();
     try {
       await call("access-key", Object.fromEntries(new FormData(event.target)));
-      tables.forget();
-      description.forget();
-      items = changing = null;
+      forget();
     } catch (refused) {
       error.message = refused.message;
     }
@@ -69,7 +68,7 @@ function accessKey(app, error) {
   }
   return html`<section class="narrow"><h1>DynamoDB tables</h1>
     <p>Enter an access key for the DynamoDB API of this cluster. The console keeps it until you log out.</p>
-    <form @submit=${use}>
+    <form autocomplete="off" @submit=${use}>
       <label>Access key ID <input name="id" required autocomplete="off" spellcheck="false"></label>
       <label>Secret access key <input name="secret" type="password" required autocomplete="off"></label>
       <p class="error" role="alert">${error.message}</p>
@@ -97,7 +96,7 @@ function details(app, name) {
   return html`<h2 class="key"><bdi>${name}</bdi></h2>
     <dl class="facts">${fact("Status", data.TableStatus.toLowerCase())}${fact("Items", count(data.ItemCount))}
       ${fact("Size", size(data.TableSizeBytes))}${fact("Key", [partition, sort].filter(Boolean).join(", "))}</dl>
-    <form class="filters" @submit=${change} @change=${change}>
+    <form class="filters" autocomplete="off" @submit=${change} @change=${change}>
       ${indexes.length ? html`<select name="index" aria-label="Index"><option value="">Table</option>
         ${indexes.map(({IndexName}) => html`<option>${IndexName}</option>`)}</select>` : html`<input type="hidden" name="index" value="">`}
       <input type="search" name="partition" aria-label=${partition} placeholder="${partition} =" spellcheck="false">

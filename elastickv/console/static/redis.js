@@ -100,7 +100,7 @@ function filters(app, database) {
     if (number !== database) location.hash = `#/redis/${number}`;
     search(app, number, text, type);
   };
-  return html`<form class="filters" @submit=${change} @change=${change}>
+  return html`<form class="filters" autocomplete="off" @submit=${change} @change=${change}>
     <input class="whole" type="search" name="text" aria-label="Search keys" placeholder="Part of a name, or user:*:cart" autocapitalize="off" spellcheck="false">
     <select name="type" aria-label="Type"><option value="">All types</option>${Object.keys(app.state.redis_types).map((type) => html`<option value=${type}>${typeName(app, type)}</option>`)}</select>
     <label title="Database">DB <input type="number" name="number" min="0" value=${database}></label>

@@ -137,7 +137,7 @@ function rest(value) {
       const name = encoded(new FormData(event.currentTarget).get("name"));
       value.load(() => value.find(name));
     };
-    return html`<li><form class="row" @submit=${find}><span class="soft">Too many to list.</span>
+    return html`<li><form class="row" autocomplete="off" @submit=${find}><span class="soft">Too many to list.</span>
       <input name="name" aria-label="Name of a member" placeholder="Name of a member" autocapitalize="off" spellcheck="false"></form></li>`;
   }
   if (value.members.length >= value.length) return nothing;

@@ -32,7 +32,7 @@ export function view(app, [database = "0", ...path]) {
     location.hash = `#/search/${new FormData(event.currentTarget).get("number") || 0}`;
   };
   return html`<div class="title"><h1>Search indexes <span class="soft">${data ? count(data.length) : ""}</span></h1>
-      <form class="filters" @submit=${change} @change=${change}>
+      <form class="filters" autocomplete="off" @submit=${change} @change=${change}>
         <label title="Database">DB <input type="number" name="number" min="0" .value=${database}></label>
         <button type="button" @click=${() => { indexes.forget(); app.redraw(); }}>Read again</button></form></div>
     <section>${error ? failure(error) : data ? list(database, data, name) : waiting}</section>
@@ -154,7 +154,7 @@ function queries(app, database, {name, info, fields}) {
     event.preventDefault();
     change({text: new FormData(event.target).get("text").trim() || "*", offset: 0});
   };
-  return html`<section class="results"><form class="filters" @submit=${submit}>
+  return html`<section class="results"><form class="filters" autocomplete="off" @submit=${submit}>
       <input type="search" name="text" aria-label="Query" .value=${query.text} placeholder="red shoes @price:[10 50] @tags:{sale}"
         autocapitalize="off" spellcheck="false">
       <button class="primary">Search</button></form>
