@@ -9,8 +9,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_cluster_name import inventory_suffix
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_open_apis import is_protected, is_set, open_apis
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_tls import running_tls_mode
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import TRUE, bracketed, names, topology
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import bracketed, names, topology
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protected_mode import APIS
 
 Groups = Mapping[str, Sequence[str]]
 HostVars = Mapping[str, Any]
@@ -32,7 +34,6 @@ DEFAULTS = {
 }
 """Copies of the role's defaults, without the prefix, for hosts that are not part of the play. A test compares them."""
 
-APIS = {"redis": "Redis", "dynamo": "DynamoDB", "grpc": "gRPC"}
 PORTS = [(api, target) for api in APIS for target in ("leader", "ready")]
 
 
@@ -77,13 +78,9 @@ def client_names(host: str, hostvars: HostVars) -> list[str]:
 
 def tls_mode(own: Mapping[str, Any]) -> str:
     """Return the value of --tls that the inventory wants for a node."""
-    if not _is_set(own, "elastickv_tls"):
+    if not is_set(own, "elastickv_tls"):
         return "off"
-    return "require" if _is_set(own, "elastickv_tls_required", default=True) else "prefer"
-
-
-def _is_set(own: Mapping[str, Any], name: str, default: bool = False) -> bool:
-    return str(own.get(name, default)).strip().lower() in TRUE
+    return "require" if is_set(own, "elastickv_tls_required", default=True) else "prefer"
 
 
 def endpoint(
@@ -97,6 +94,8 @@ def endpoint(
     machines = [machine_address(other, hostvars) for other in sharing]
     inventory = topology(groups["elastickv"], hostvars)
     is_local = ipaddress.ip_address(listen).is_loopback
+    trusted = [*(node["address"] for node in inventory), *machines, listen]
+    trusted = [source for source in trusted if source not in ("0.0.0.0", "::")]
     return {
         "service": service(host, groups, hostvars),
         "listen": listen,
@@ -106,7 +105,10 @@ def endpoint(
         "check_seconds": float(setting(own, "check_seconds")),
         "tls": tls_mode(first) != "off",
         "tls_checks": _checks_use_tls(groups["elastickv"], hostvars),
-        "admitted": {} if is_local else _admitted(first, [*(node["address"] for node in inventory), *machines, listen]),
+        "admitted": {} if is_local else _admitted(first, trusted),
+        "protected": is_protected(first) and not is_local,
+        "open_apis": [] if is_local else open_apis(first),
+        "trusted": trusted,
         "virtual_ip": address,
         "machine": machine_address(host, hostvars),
         "peers": [machine_address(other, hostvars) for other in sharing if other != host],
@@ -161,7 +163,7 @@ def tls_changes(groups: Groups, hostvars: HostVars) -> bool:
 
 def _admitted(node: Mapping[str, Any], machines: Sequence[str]) -> dict[str, list[str]]:
     """Return who may use each API according to the firewall of the nodes; nothing if there is no firewall."""
-    if not _is_set(node, "elastickv_firewall_enabled"):
+    if not is_set(node, "elastickv_firewall_enabled"):
         return {}
 
     def networks(kind: str) -> list[str]:
@@ -170,11 +172,7 @@ def _admitted(node: Mapping[str, Any], machines: Sequence[str]) -> dict[str, lis
             for network in names(node.get(f"elastickv_firewall_{kind}"))
         ]
 
-    admins = [
-        "127.0.0.1",
-        *(address for address in machines if address not in ("0.0.0.0", "::")),
-        *networks("admin_networks"),
-    ]
+    admins = ["127.0.0.1", *machines, *networks("admin_networks")]
     clients = admins + networks("client_networks")
     return {"redis": clients, "dynamo": clients, "grpc": admins}
 

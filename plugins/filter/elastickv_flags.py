@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_tls import TLS_FILES
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import (
+    FALSE,
     bracketed,
     is_one,
     mapping,
@@ -21,6 +22,7 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology imp
     raft_map,
     topology,
 )
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protected_mode import lacks_protected_mode
 from jinja2 import pass_context
 
 Node = Mapping[str, Any]
@@ -59,6 +61,7 @@ SET_BY_ROLE = (
     *(setting.flag for setting in SETTINGS),
     *(f"tls{name.title()}File" for name in TLS_FILES),
     *("raftDataDir", "raftBootstrap", "raftBootstrapMembers", "redisRequirePass", "metricsToken", "tls"),
+    "protectedMode",
 )
 """The flags that elastickv_extra_flags must not contain."""
 
@@ -89,7 +92,16 @@ def command(
             value = raft_map(nodes, setting.key.removesuffix("_map"))
         settings[setting.key] = f"{value}{setting.unit}"
         extra.pop(setting.flag, None)
+    if _turns_off_protected_mode(variables):
+        extra["protectedMode"] = False
     return flags(node, settings | {"extra": extra})[1:]
+
+
+def _turns_off_protected_mode(variables: Any) -> bool:
+    """A cluster must be able to go back to a release that would refuse the flag."""
+    image = mapping(mapping(variables, "_elastickv_host"), "image")
+    is_off = str(variables.get("elastickv_protected_mode")).strip().lower() in FALSE
+    return is_off and not lacks_protected_mode(image.get("release", ""))
 
 
 def extra_flags(variables: Any) -> dict[str, Any]:

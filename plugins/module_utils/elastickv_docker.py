@@ -14,6 +14,7 @@ from urllib.parse import quote
 
 # Ansible's Docker modules use the same variable.
 SOCKET = os.environ.get("DOCKER_HOST", "").partition("unix://")[2] or "/var/run/docker.sock"
+RELEASE_LABEL = "org.opencontainers.image.version"
 
 
 def get(path: str, query: str = "") -> bytes | None:
@@ -92,5 +93,6 @@ def image(name: str) -> dict[str, Any]:
         # The ID is a hash of the configuration in Docker's old image store, and one of the manifest in containerd's.
         "content": f"sha256:{hashlib.sha256(content.encode()).hexdigest()}",
         "architecture": found["Architecture"],
+        "release": (found["Config"].get("Labels") or {}).get(RELEASE_LABEL, ""),
         "digests": [digest.rpartition("@")[2] for digest in found.get("RepoDigests") or ()],
     }

@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protected_mode import PRIVATE_NETWORKS, public
+
 Endpoint = Mapping[str, Any]
 """A result of the filter elastickv_endpoint, in which all addresses are IP addresses."""
 
@@ -133,6 +135,10 @@ def _frontend(endpoint: Endpoint, port: Mapping[str, Any]) -> list[str]:
         lines.append("# The firewall of the nodes only sees this machine, so its rules apply here.")
         lines += [f"acl admitted src {network}" for network in endpoint["admitted"][api]]
         lines.append("tcp-request connection reject unless admitted")
+    if api in endpoint["open_apis"]:
+        lines.append("# This API has no credentials, and the nodes cannot see that a client has a public address.")
+        lines += [f"acl private src {network}" for network in (*PRIVATE_NETWORKS, *public(endpoint["trusted"]))]
+        lines.append("tcp-request connection reject unless private")
     lines.append("tcp-request inspect-delay 10s")
     if target == "leader":
         lines.append("tcp-request content lua.wait_for_leader unless { nbsrv(leader) eq 1 }")

@@ -12,6 +12,7 @@ short_description: Configure or remove the HAProxy and the keepalived of an Elas
 description:
   - Lets both programs check their new configuration, writes it, and reloads a service that runs with another one.
     Established connections continue.
+  - Asks a node whether Redis and DynamoDB need credentials. HAProxy rejects public clients at an API without them.
   - Sets C(net.ipv4.tcp_tw_reuse), and keeps needrestart from restarting the services.
 options:
   endpoint: {description: The result of the filter C(elastickv_endpoint)., type: dict, required: true}
@@ -53,6 +54,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_endpoint_services as services
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_haproxy as haproxy
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_protected_mode as protected_mode
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_addresses import interfaces
 
 ETC = "/etc"
@@ -89,7 +91,8 @@ def with_addresses(module: AnsibleModule, endpoint: dict[str, Any]) -> dict[str,
     admitted = {
         api: list(dict.fromkeys(filter(None, map(resolve, sources)))) for api, sources in endpoint["admitted"].items()
     }
-    found = endpoint | {"nodes": nodes, "peers": peers, "admitted": admitted}
+    trusted = list(filter(None, map(resolve, endpoint["trusted"])))
+    found = endpoint | {"nodes": nodes, "peers": peers, "admitted": admitted, "trusted": trusted}
     if endpoint["virtual_ip"]:
         machine, own = resolve(endpoint["machine"]), interfaces(module)
         if machine not in own or own[machine] == "lo":
@@ -99,6 +102,41 @@ def with_addresses(module: AnsibleModule, endpoint: dict[str, Any]) -> dict[str,
             )
         found |= {"machine": machine, "interface": endpoint["interface"] or own[machine]}
     return found
+
+
+def open_apis(endpoint: dict[str, Any], authorities: str, certificate: str) -> list[str]:
+    """Return the APIs without credentials. The cluster may store some, or may lack those of the inventory so far."""
+    if not endpoint["protected"]:
+        return []
+    needed = {api: api not in endpoint["open_apis"] for api in haproxy.APIS}
+    nodes = sorted(endpoint["nodes"], key=lambda node: not node["running"])
+    with tempfile.TemporaryDirectory() as directory:
+        files = {f"{directory}/ca.crt": authorities, f"{directory}/client.pem": certificate}
+        for path, text in files.items():
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(text)
+        for api in {port["api"] for port in endpoint["ports"]}.intersection(protected_mode.STORED):
+            answers = (protected_mode.needs_credentials(api, node["address"], node[api], *files) for node in nodes)
+            needed[api] = next((answer for answer in answers if answer is not None), needed[api])
+    return [api for api in haproxy.APIS if not needed[api]]
+
+
+def check_exposure(endpoint: dict[str, Any]) -> None:
+    """With --limit, the preflight checks of the nodes may not have run."""
+    exposed = {
+        api: protected_mode.public(endpoint["admitted"][api], endpoint["trusted"])
+        if endpoint["admitted"]
+        else protected_mode.public({endpoint["listen"]}.intersection(endpoint["trusted"]))  # not 0.0.0.0
+        for api in endpoint["open_apis"]
+        if any(port["api"] == api for port in endpoint["ports"])
+    }
+    if apis := [api for api in exposed if exposed[api]]:
+        where = "to" if endpoint["admitted"] else "at"
+        addresses = ", ".join(dict.fromkeys(address for api in apis for address in exposed[api]))
+        raise Refused(
+            f"it would offer {protected_mode.listed(apis)} without credentials {where} public addresses ({addresses}); "
+            + protected_mode.remedies(apis, "use private addresses")
+        )
 
 
 def check_trust(module: AnsibleModule, endpoint: dict[str, Any]) -> None:
@@ -278,6 +316,10 @@ def configure(module: AnsibleModule, given: dict[str, Any], directory: str) -> d
         return {"changed": True}
     endpoint = with_addresses(module, given)
     check_trust(module, endpoint)
+    endpoint["open_apis"] = open_apis(endpoint, module.params["authorities"], module.params["certificate"])
+    if module.params["state"] == "present":
+        # The nodes may not have got the credentials of the inventory yet, which is no mistake.
+        check_exposure(endpoint | {"open_apis": [api for api in endpoint["open_apis"] if api in given["open_apis"]]})
     check_other_endpoints(endpoint, directory)
     runs = state_of(module, f"{service}.service")["ActiveState"] == "active"
     check_ports(endpoint, (paths.read(f"{directory}/haproxy.cfg") or "") if runs else "")

@@ -26,6 +26,13 @@ options:
     description: The addresses (host:port) of the other nodes, by node ID. The module connects to each of them.
     type: dict
     default: {}
+  ask_credentials:
+    description: The module asks the running node whether these of the O(endpoints) need credentials.
+    type: list
+    elements: str
+    choices: [redis, dynamo]
+    default: []
+  tls_path: {description: "Directory with the node's certificates, for O(ask_credentials).", type: path, default: ""}
   data_path:
     description: Data directory on the host.
     type: path
@@ -99,7 +106,7 @@ paths:
   type: dict
   returned: always
 archiver: {description: Whether there is a container that archives the node's cluster., type: bool, returned: always}
-image: {description: "id, content, architecture and digests; or empty.", type: dict, returned: always}
+image: {description: "id, content, architecture, release and digests; or empty.", type: dict, returned: always}
 resolved: {description: "The addresses of each name, the preferred one first.", type: dict, returned: always}
 files: {description: "The text of each file, or null.", type: dict, returned: always}
 architecture: {description: "The processor, as Docker calls it.", type: str, returned: always}
@@ -118,6 +125,7 @@ data:
   returned: always
 marker: {description: Content of the marker; empty when there is none., type: dict, returned: always}
 ports: {description: "By name: free, own, taken (and by whom), not_local or unresolved.", type: dict, returned: always}
+needs_credentials: {description: "By name in O(ask_credentials): true, false or null.", type: dict, returned: always}
 peers: {description: "By node ID: open, refused, or why it could not be reached.", type: dict, returned: always}
 disk: {description: "free_bytes, and fsync_ms when it was measured.", type: dict, returned: always}
 memory_bytes: {description: Memory of the host., type: int, returned: always}
@@ -155,6 +163,10 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighb
     neighbors,
 )
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protected_mode import (
+    STORED,
+    needs_credentials,
+)
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
@@ -409,6 +421,8 @@ def main() -> None:
             "id": {"type": "str", "required": True},
             "endpoints": {"type": "dict", "default": {}},
             "peers": {"type": "dict", "default": {}},
+            "ask_credentials": {"type": "list", "elements": "str", "choices": list(STORED), "default": []},
+            "tls_path": {"type": "path", "default": ""},
             "data_path": {"type": "path", "required": True},
             "marker": {"type": "path", "required": True},
             "measure_disk": {"type": "bool", "default": False},
@@ -442,13 +456,20 @@ def main() -> None:
         module.fail_json(msg=f"The state of the Docker engine cannot be read: {error}")
     hosts = [address.rpartition(":")[0].strip("[]") for other in others for address in other["addresses"].values()]
     names = dict.fromkeys([*(p["names"] or ()), *filter(None, hosts)])
+    ports = {name: port_state(endpoint, p["id"]) for name, endpoint in p["endpoints"].items()}
+    tls_files = [os.path.join(p["tls_path"], name) for name in ("ca.crt", "node.crt", "node.key")]
     result = dict(
         engine,
         neighbors=others,
         paths={name: path_state(path, p["data_path"]) for name, path in p["paths"].items()},
         data=data_state(p["data_path"]),
         marker=read_marker(p["marker"]),
-        ports={name: port_state(endpoint, p["id"]) for name, endpoint in p["endpoints"].items()},
+        ports=ports,
+        needs_credentials={
+            api: needs_credentials(api, *split(p["endpoints"][api]), *tls_files)
+            for api, port in ports.items()
+            if api in p["ask_credentials"] and port["state"] == "own"
+        },
         peers={name: peer_state(endpoint) for name, endpoint in p["peers"].items()},
         disk=disk_state(p["data_path"], p["measure_disk"]),
         memory_bytes=os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"),

@@ -87,7 +87,8 @@ def test_another_name_for_the_group(controller, refused):
 def test_an_address_that_the_host_does_not_have(controller, refused):
     """It is the only host, because another one would try to connect to this address."""
     inventory = controller.hosts(n1={"ansible_host": "192.0.2.7"})
-    refused(inventory, "n1: the host does not have the address 192.0.2.7", "elastickv_address")
+    output = refused(inventory, "n1: the host does not have the address 192.0.2.7", "elastickv_address")
+    assert "n1: Redis, DynamoDB and gRPC without credentials would listen on the public address 192.0.2.7" in output
 
 
 def test_all_problems_of_new_hosts_come_in_one_report(controller, refused):

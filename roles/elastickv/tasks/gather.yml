@@ -25,6 +25,8 @@
     own_containers: "{{ [] if _elastickv_processes else _elastickv_nodes | map(attribute='container') | list + [elastickv_container_name] }}"
     cluster_name: "{{ _elastickv_name if _elastickv_exclusive else omit }}"
     endpoints: "{{ dict(_elastickv_node.items() | selectattr(0, 'in', ['raft', 'redis', 'dynamo'])) if _elastickv_probe else {} }}"
+    ask_credentials: "{{ inventory_hostname | elastickv.cluster._elastickv_apis_to_ask if _elastickv_probe else [] }}"
+    tls_path: "{{ _elastickv_tls_path }}"
     peers: "{{ dict(_elastickv_addresses.items() | rejectattr(0, 'in', _elastickv_excluded + [elastickv_id])) if _elastickv_probe else {} }}"
     measure_disk: "{{ _elastickv_probe and not ansible_check_mode }}"
     optional: "{{ _elastickv_optional }}"
