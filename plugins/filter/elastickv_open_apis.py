@@ -24,7 +24,7 @@ def flag_value(own: Mapping[str, Any], flag: str) -> str:
     """Return the value that elastickv_extra_flags or elastickv_node_environment give a flag; empty if none."""
     variable = "ELASTICKV_" + re.sub("(?=[A-Z])", "_", flag).upper()
     environment = texts(mapping(own, "elastickv_node_environment"))
-    return texts(extra_flags(own)).get(flag, environment.get(variable, "")).strip()
+    return str(texts(extra_flags(own)).get(flag, environment.get(variable, ""))).strip()
 
 
 def is_set(own: Mapping[str, Any], name: str, default: bool = False) -> bool:

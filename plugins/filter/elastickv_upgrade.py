@@ -60,7 +60,7 @@ _CALL_OF_A_MEMBER = re.compile(
 
 def _is_earlier(seen: Result) -> bool:
     """Report whether a host has a container of an earlier release. The first releases had no label."""
-    container = seen.get("container")
+    container = seen.get("container") or {}
     return bool(container) and lacks_protected_mode(container["settings"]["labels"].get(RELEASE_LABEL, "0.0.0"))
 
 
