@@ -17,8 +17,25 @@
       vars:
         # The inventory is enough. A machine that is down can be excluded.
         elastickv_preflight_hosts: false
-    - role: elastickv.cluster.elastickv_certificates
   tasks:
+    - name: Gather the facts of the host
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: gather
+        rolespec_validate: false
+
+    - name: Check that the cluster loses no protection
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: protections
+        rolespec_validate: false
+
+    - name: Issue the certificates of the nodes
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_certificates
+      vars:
+        _elastickv_gathered: true
+
     - name: Find out who the members are
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv

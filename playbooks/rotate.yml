@@ -14,6 +14,7 @@
   timeout: 0
   vars:
     _elastickv_exclusive: true
+    _elastickv_rotates: true
     __elastickv_backups: "{{ elastickv_backup_repository | default('') | length > 0 }}"
   roles:
     - role: elastickv.cluster.elastickv_preflight
@@ -21,6 +22,18 @@
         # The inventory is enough. A machine that is down can be excluded.
         elastickv_preflight_hosts: false
   tasks:
+    - name: Gather the facts of the host
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: gather
+        rolespec_validate: false
+
+    - name: Check that the cluster loses no protection
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: protections
+        rolespec_validate: false
+
     - name: Change the encryption key
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_encryption

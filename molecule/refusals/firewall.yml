@@ -40,8 +40,8 @@
     - name: Remove the firewall rules
       ansible.builtin.command:
         argv: >-
-          {{ molecule_run + ['-e', 'elastickv_firewall_enabled=false', '--tags', 'firewall', '--skip-tags', 'preflight',
-          molecule_project ~ '/site.yml'] }}
+          {{ molecule_run + ['-e', 'elastickv_firewall_enabled=false', '-e', 'elastickv_remove_protection=firewall',
+          '--tags', 'firewall', '--skip-tags', 'preflight', molecule_project ~ '/site.yml'] }}
       changed_when: true
       delegate_to: localhost
       become: false

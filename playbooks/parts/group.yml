@@ -24,6 +24,24 @@
   timeout: 0
   tags: [always]
   tasks:
+    - name: Check that the secrets have values
+      vars:
+        __elastickv_defined:
+          elastickv_redis_password: "{{ elastickv_redis_password is defined }}"
+          elastickv_dynamo_credentials: "{{ elastickv_dynamo_credentials is defined }}"
+          elastickv_grpc_tokens: "{{ elastickv_grpc_tokens is defined }}"
+          elastickv_metrics_token: "{{ elastickv_metrics_token is defined }}"
+          elastickv_backup_password: "{{ elastickv_backup_password is defined }}"
+          elastickv_encryption_key: "{{ elastickv_encryption_key is defined }}"
+        __elastickv_missing: >-
+          {{ __elastickv_defined.items() | rejectattr(1) | map('first') | select('in', query('ansible.builtin.varnames', '^elastickv_')) | list }}
+      ansible.builtin.fail:
+        msg: >-
+          Nothing was changed. There is no value for {{ __elastickv_missing | join(', ') }}, because the inventory refers to an undefined
+          variable. The example inventories need the file group_vars/elastickv/vault.yml, with the variables of vault.yml.example
+      when: __elastickv_missing | length > 0
+      run_once: true
+
     - name: Check that all nodes have the same valid cluster name
       vars:
         __elastickv_name_problem: "{{ groups['elastickv'] | elastickv.cluster.elastickv_cluster_name_problem(hostvars) }}"

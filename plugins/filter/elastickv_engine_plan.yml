@@ -6,4 +6,4 @@ DOCUMENTATION:
   short_description: Internal to the roles
   description:
     - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
-    - Return the C(packages) to install, the text of new C(options) for daemon.json, and whether to C(start) Docker.
+    - Return the C(packages) to install, whether daemon.json needs new C(options), and whether to C(start) Docker.

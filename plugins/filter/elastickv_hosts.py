@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import ipaddress
-import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -106,7 +105,7 @@ def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Map
         )
     if seen.get("data", {}).get("state") == "locked":  # a recovery would overlook the data of this node
         problems.append(f"{host}: {locked_problem(node['data_path'])}")
-    return problems + missing_key_problems(variables, host, seen)
+    return problems
 
 
 @pass_context
@@ -143,10 +142,11 @@ def _is_loopback(address: str) -> bool:
 
 
 @pass_context
-def engine_plan(variables: Any, seen: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the `packages` to install, the text of new `options` for daemon.json, and whether to `start` Docker."""
-    from ansible.utils.vars import merge_hash
+def engine_plan(variables: Any, seen: Mapping[str, Any], compared: Mapping[str, Any] | None = None) -> dict[str, Any]:
+    """Return the `packages` to install, whether daemon.json needs new `options`, and whether to `start` Docker.
 
+    `compared` is the result of elastickv_docker_options in check mode.
+    """
     programs, packages = seen["programs"], []
     if not seen["docker_socket"] and not seen["docker_installed"]:
         packages += names(variables["elastickv_docker_engine_packages"])
@@ -156,14 +156,10 @@ def engine_plan(variables: Any, seen: Mapping[str, Any]) -> dict[str, Any]:
         packages += ["apparmor"]  # the same; without it, Docker starts no container
     if not seen["docker_modules"]:
         packages += names(variables["elastickv_docker_engine_python_packages"])
-    wanted, options = variables["elastickv_docker_engine_options"], ""
-    if wanted:
-        before = json.loads(seen["files"]["docker_options"] or "{}")
-        after = merge_hash(before, dict(wanted))
-        # A different order or indentation of the same options must not restart the engine.
-        options = json.dumps(after, indent=2, sort_keys=True) + "\n" if after != before else ""
+    wanted, file = variables["elastickv_docker_engine_options"], compared or {}
     start = not seen["docker_socket"] or (seen["systemd"] and seen["docker_installed"] and not seen["docker_enabled"])
-    plan = {"packages": list(dict.fromkeys(packages)), "options": options, "start": start}
+    plan = {"packages": list(dict.fromkeys(packages)), "options": bool(file.get("differs")), "start": start}
+    plan["exposed"] = bool(file.get("exposed"))
     plan["outdated"] = bool(wanted and seen["docker_outdated"])
     return plan | {"needed": any(plan.values())}
 

@@ -10,6 +10,7 @@ import socket
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import pairs, passwords
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import (
     DEFAULTS,
     placement,
@@ -19,6 +20,7 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology imp
 )
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import (
     old_ways,
+    secret_problems,
     secret_warnings,
     value_problems,
 )
@@ -46,7 +48,7 @@ def node_problems(
     for api in ("raft", "redis", "dynamo"):
         remedy = f"change ansible_host, elastickv_address or elastickv_{api}_port of one of them"
         found += _twice(nodes, api, "address", remedy)
-    found += _shared(nodes) + zone_problems(nodes, own)
+    found += _shared(nodes) + zone_problems(nodes, own) + _different_secrets(own)
     return found + [text for host in hosts for text in _maps(host, own[host], nodes)]
 
 
@@ -168,6 +170,29 @@ def _shared(nodes: Sequence[Node]) -> list[str]:
             if len(hosts) > 1
         ]
     return texts
+
+
+def _different_secrets(hostvars: Mapping[str, Any]) -> list[str]:
+    """Any node may serve any client. Only the metrics token and the encryption key belong to a single node."""
+    groups: dict[str, dict[str, list[str]]] = {}
+    for host, own in hostvars.items():
+        if secret_problems(own):  # these are reported with their cause
+            continue
+        secrets = {
+            "redis_password": passwords(own)[:1],
+            "redis_previous_passwords": sorted(passwords(own)[1:]),
+            "dynamo_credentials": sorted(pairs(own, "elastickv_dynamo_credentials").items()),
+            "grpc_tokens": sorted(pairs(own, "elastickv_grpc_tokens").items()),
+            "backup_password": str(own.get("elastickv_backup_password") or ""),
+        }
+        for name, value in secrets.items():
+            groups.setdefault(name, {}).setdefault(repr(value), []).append(host)
+    return [
+        f"inventory: elastickv_{name} differs between the hosts ({'; '.join(map(', '.join, hosts.values()))}); set it "
+        "once, for the group elastickv"
+        for name, hosts in groups.items()
+        if len(hosts) > 1
+    ]
 
 
 def _maps(host: str, own: Mapping[str, Any], nodes: Sequence[Node]) -> list[str]:

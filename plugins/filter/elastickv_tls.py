@@ -70,13 +70,6 @@ def tls_refusals(steps: Sequence[Mapping[str, str]], tls: bool, required: bool) 
             "clients that do not use TLS yet would be refused. Add -e elastickv_tls_required=false to this command. "
             "When all clients use TLS, run it again without this option"
         ]
-    # There are three steps from require to off, and two from prefer. With two, `required` shows whether the operator
-    # follows docs/tls.md, or has only forgotten elastickv_tls.
-    if not tls and len(steps) > (1 if required else 2):
-        return [
-            "the nodes use TLS, but elastickv_tls is false, so clients that use TLS would lose their connections. Set "
-            "elastickv_tls: true in the inventory. To turn TLS off, follow the steps in docs/tls.md"
-        ]
     return []
 
 

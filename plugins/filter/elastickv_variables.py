@@ -25,17 +25,16 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import
     size_in_bytes,
 )
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import FALSE, TRUE, is_one, mapping, names
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protections import PROTECTIONS
 from jinja2 import pass_context
 
 ROLES = os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "..", "roles")
 
 _OLD_WAYS = {
-    "metricsToken": "elastickv_metrics_token",
     "metricsTokenFile": "elastickv_metrics_token",
-    "ELASTICKV_METRICS_TOKEN": "elastickv_metrics_token",
     "dynamoCredentialsFile": "elastickv_dynamo_credentials",
 }
-"""Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
+"""Extra flags in inventories of earlier releases, and the variables that replace them."""
 _NEVER_EXTRA = ("raftRedisMap", "raftDynamoMap", "metricsAddress")
 _ONCE_EXTRA = {
     setting.flag: setting.variable for setting in SETTINGS if not setting.file and setting.flag not in _NEVER_EXTRA
@@ -59,6 +58,22 @@ _TRIMMED = ("dynamo_credentials", "grpc_tokens", "metrics_token", "backup_enviro
 
 _EXAMPLE = re.compile("change-(me|me-too|this-(token|too|password|id|key))")
 """The secrets in the files vault.yml.example."""
+_FORMER = {
+    "redis_password": "elastickv_redis_previous_passwords",
+    "backup_password": "elastickv_backup_previous_password",
+}
+
+_SHOWN = {
+    **dict.fromkeys(("redisRequirePass", "ELASTICKV_REDIS_REQUIRE_PASS"), "elastickv_redis_password"),
+    **dict.fromkeys(("metricsToken", "ELASTICKV_METRICS_TOKEN"), "elastickv_metrics_token"),
+}
+"""The flags and environment variables that have a secret of the node as their value, and what replaces them."""
+_OTHER_SECRET = re.compile("(^|_)(pass|password|secret|token|(secret|access|api)_key)$", re.IGNORECASE)
+_ON_COMMAND_LINES = (
+    *("extra_flags", "node_environment", "node_log_options", "backup_restic_options"),
+    *("backup_archive_path", "restore_archive", "undo_archive"),
+)
+_PASSWORD_IN_URL = re.compile(r"://[^/@\s:]*:[^@\s]+@")
 
 _NO_TOKEN = "elastickv_metrics_address {} is not on loopback, so the node needs elastickv_metrics_token; set it"
 
@@ -115,7 +130,7 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
     texts: list[str] = []
     for name in sorted(str(name) for name in used if str(name).startswith("elastickv_")):
         texts += _wrong_type(own, name, specs[name]) if name in specs else [_unknown(name, specs)]
-    texts += [*_networks(own), *_flags(own), *_archive(own), *secret_problems(own)]
+    texts += [*_networks(own), *_flags(own), *_archive(own), *_removed_protections(own), *secret_problems(own)]
     listener = str(own.get("elastickv_metrics_address") or "")
     has_token = own.get("elastickv_metrics_token") or any("token" in name.lower() for name in old_ways(own))
     if listener and ":" not in listener:
@@ -163,6 +178,12 @@ def _archive(own: Any) -> Iterator[str]:
         yield f"elastickv_backup_archive_path names the bucket {host[1]} at AWS; for a host, begin with s3:https://"
 
 
+def _removed_protections(own: Any) -> Iterator[str]:
+    for name in names(own.get("elastickv_remove_protection")):
+        if name not in PROTECTIONS:
+            yield f'elastickv_remove_protection has "{name}"; write some of {", ".join(PROTECTIONS)}'
+
+
 def _networks(own: Any) -> Iterator[str]:
     if str(own.get("elastickv_firewall_enabled")).lower() not in TRUE:
         return
@@ -177,10 +198,9 @@ def _networks(own: Any) -> Iterator[str]:
 def old_ways(own: Any) -> dict[str, str]:
     """Return the warning for each old way that a host uses. For a secret, both ways together are a mistake."""
     found = {
-        name: f"{name} in {place} is an old way, and `docker inspect` shows its value; use {new}"
-        for place in ("elastickv_extra_flags", "elastickv_node_environment")
+        name: f"{name} in elastickv_extra_flags is an old way; use {new}"
         for name, new in _OLD_WAYS.items()
-        if name in mapping(own, place) and not own.get(new)
+        if name in mapping(own, "elastickv_extra_flags") and not own.get(new)
     }
     for name in mapping(own, "elastickv_extra_flags"):
         if new := _ONCE_EXTRA.get(flag := str(name).lstrip("-")):
@@ -190,7 +210,7 @@ def old_ways(own: Any) -> dict[str, str]:
 
 def _flags(own: Any) -> Iterator[str]:
     for name in sorted(map(str, mapping(own, "elastickv_extra_flags"))):
-        if name.lstrip("-") in SET_BY_ROLE and name not in old_ways(own):
+        if name.lstrip("-") in SET_BY_ROLE and name not in old_ways(own) and name.lstrip("-") not in _SHOWN:
             yield f"elastickv_extra_flags contains {name}, which the roles set themselves; remove it"
 
 
@@ -201,13 +221,13 @@ def secret_findings(variables: Any, _host: str) -> dict[str, list[str]]:
 
 
 def secret_problems(own: Any) -> list[str]:
-    return [*_secrets(own), *_keys_and_tokens(own), *_encryption_keys(own)]
+    found = (_secrets, _shown_secrets, _copied_from_example, _keys_and_tokens, _encryption_keys)
+    return [text for find in found for text in find(own)]
 
 
 def secret_warnings(own: Any) -> list[str]:
-    """Find secrets that may not be what their owner has typed, or that everybody knows. Earlier releases accepted
-    them, so they still work."""
-    found = list(_copied_from_example(own))
+    """Find secrets that may not be what their owner has typed. Earlier releases accepted them, so they still work."""
+    found = []
     for name in (*_SECRETS, *_WITH_SECRETS):
         whole = own.get(f"elastickv_{name}")
         if name == "grpc_tokens" and isinstance(whole, Mapping):
@@ -221,12 +241,15 @@ def secret_warnings(own: Any) -> list[str]:
 
 
 def _copied_from_example(own: Any) -> Iterator[str]:
-    """A former password is left out, because a cluster needs it to get rid of the example."""
+    """A cluster gets rid of such a secret in steps. So it may be a former password, and for rotate.yml it may be an
+    access key or a token beside another one."""
     for name in ("redis_password", *_SECRETS, *_WITH_SECRETS):
-        whole = own.get(f"elastickv_{name}") or ""
-        texts = [text for entry in _entries(whole) for text in entry]
-        if "previous" not in name and any(_EXAMPLE.fullmatch(str(text).strip()) for text in texts):
-            yield f"elastickv_{name} has a secret from vault.yml.example, which everybody knows; replace it"
+        entries = _entries(own.get(f"elastickv_{name}") or "")
+        known = [any(_EXAMPLE.fullmatch(str(text).strip()) for text in entry) for entry in entries]
+        is_leaving = name in ("dynamo_credentials", "grpc_tokens") and own.get("_elastickv_rotates") and not all(known)
+        if any(known) and "previous" not in name and not is_leaving:
+            kept = f". If it is in use, keep it in {_FORMER[name]} for the change" if name in _FORMER else ""
+            yield f"elastickv_{name} has a secret from vault.yml.example, which everybody knows; replace it{kept}"
 
 
 def _entries(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
@@ -256,14 +279,25 @@ def flaw(secret: Any) -> str:
     return ""
 
 
+def _shown_secrets(own: Any) -> Iterator[str]:
+    """Find secrets in the settings that reach command lines, `docker inspect` and the journal."""
+    for place in ("elastickv_extra_flags", "elastickv_node_environment"):
+        for name in (str(name).lstrip("-") for name in mapping(own, place)):
+            if name in _SHOWN or _OTHER_SECRET.search(name):
+                remedy = f"use {_SHOWN[name]} instead" if name in _SHOWN else "the node needs none, so remove it"
+                yield f"{place} contains the secret {name}, which `docker inspect` shows; {remedy}"
+    shown = {f"elastickv_{name}": own.get(f"elastickv_{name}") or "" for name in _ON_COMMAND_LINES}
+    shown["AWS_ENDPOINT_URL"] = mapping(own, "elastickv_backup_environment").get("AWS_ENDPOINT_URL") or ""
+    for name, value in shown.items():
+        if any(_PASSWORD_IN_URL.search(str(text)) for _key, text in _entries(value)):
+            yield (
+                f"{name} has a URL with a password, which the process list or `docker inspect` would show; remove "
+                "the password. The credentials of a storage belong in elastickv_backup_environment"
+            )
+
+
 def _secrets(own: Any) -> Iterator[str]:
-    """Find secrets that others could see, or that the node would read differently."""
-    for name, variable in (
-        ("ELASTICKV_REDIS_REQUIRE_PASS", "elastickv_redis_password"),
-        ("ELASTICKV_METRICS_TOKEN", "elastickv_metrics_token"),
-    ):
-        if name in mapping(own, "elastickv_node_environment") and name not in old_ways(own):
-            yield f"elastickv_node_environment contains {name}, which `docker inspect` shows; use {variable} instead"
+    """Find secrets that the node would read differently."""
     if why := flaw(own.get("elastickv_redis_password", "")):
         yield f"elastickv_redis_password {why}"
     previous = own.get("elastickv_redis_previous_passwords") or []

@@ -278,7 +278,8 @@ class Node:
         changes = [paths.write(self.module, self.note, NOTE)]
         changes += [paths.remove(self.module, copying.draft_of(path)) for path in self.directories]
         for path in self.pending():
-            os.makedirs(path, 0o700, exist_ok=True)
+            if not os.path.isdir(path):
+                paths.make_directory(self.module, path, "0711" if path == self.scratch else "0700")
             if not os.listdir(path):
                 self._encrypt(path)
                 changes.append(True)
@@ -379,7 +380,7 @@ def main() -> None:
             "archive_path": {"type": "str", "default": ""},
             "key": {"type": "str", "default": "", "no_log": True},
             "previous_key": {"type": "str", "default": "", "no_log": True},
-            "key_command": {"type": "str", "default": "", "no_log": False},
+            "key_command": {"type": "str", "default": "", "no_log": True},
         },
         supports_check_mode=True,
     )

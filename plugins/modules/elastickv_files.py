@@ -21,8 +21,14 @@ options:
       path: {description: Absolute path., type: path, required: true}
       state: {description: What the path should be., type: str, choices: [file, directory, absent], default: file}
       content: {description: Text of the file., type: str}
-      mode: {description: Permissions. By default V(0644) for files and V(0755) for directories., type: str}
+      mode:
+        description:
+          - Permissions. By default V(0644) for files and V(0755) for directories.
+          - If the path exists, an octal mode gives its group and other users no permission that they lack now.
+        type: str
+      widen: {description: Give an existing directory its mode even if this is wider., type: bool, default: false}
       owner: {description: Name or ID of the user and the group. By default they are not set., type: str}
+      group: {description: Name or ID of another group., type: str}
 author: The Elastickv authors (!UNKNOWN)
 """
 
@@ -49,7 +55,9 @@ def main() -> None:
         "state": {"type": "str", "choices": ["file", "directory", "absent"], "default": "file"},
         "content": {"type": "str"},
         "mode": {"type": "str"},
+        "widen": {"type": "bool", "default": False},
         "owner": {"type": "str"},
+        "group": {"type": "str"},
     }
     files = {"type": "list", "elements": "dict", "required": True, "options": options}
     module = AnsibleModule(
@@ -61,9 +69,11 @@ def main() -> None:
         try:
             former = paths.read(path) if state == "file" else None
             if state == "file":
-                changed = paths.write(module, path, file["content"], file["mode"] or "0644", owner)
+                changed = paths.write(module, path, file["content"], file["mode"] or "0644", owner, file["group"])
             elif state == "directory":
-                changed = paths.make_directory(module, path, file["mode"] or "0755", owner)
+                changed = paths.make_directory(
+                    module, path, file["mode"] or "0755", owner, file["group"], file["widen"]
+                )
             else:
                 changed = paths.remove(module, path)
         except OSError as error:

@@ -7,7 +7,7 @@ import pytest
 
 from tests.ansible import role_docs
 from tests.ansible.inventories import nodes_of
-from tests.ansible.plugins import filters
+from tests.ansible.plugins import filters, run_module
 
 judge = filters("elastickv_hosts")
 
@@ -112,7 +112,7 @@ DEFAULTS = role_docs.load(role_docs.ROLES / "elastickv_docker_engine" / "default
 NEW = {
     "debian": 12, "systemd": True, "apparmor": False, "programs": {"docker": False, "apparmor_parser": False},
     "docker_socket": False, "docker_installed": False, "docker_enabled": False, "docker_modules": True,
-    "docker_outdated": False, "files": {"docker_options": None},
+    "docker_outdated": False,
 }  # fmt: skip
 READY = NEW | dict.fromkeys(("docker_socket", "docker_installed", "docker_enabled"), True)
 READY["programs"] = {"docker": True, "apparmor_parser": True}
@@ -146,15 +146,18 @@ def test_the_packages_of_another_source_are_not_mixed_with_those_of_debian():
     assert judge.engine_plan(variables, NEW | {"debian": 13})["packages"] == ["docker-ce", "docker-ce-cli"]
 
 
-def test_only_other_options_change_a_running_engine():
-    seen = READY | {"debian": 13, "files": {"docker_options": '{"b": {"x": 1, "y": 2}, "a": 1}'}}
+def test_only_other_options_change_a_running_engine(tmp_path):
+    file = tmp_path / "daemon.json"
+    file.write_text('{"b": {"x": 1, "y": 2}, "a": 1}')
 
     def plan(options):
-        return judge.engine_plan(DEFAULTS | {"elastickv_docker_engine_options": options}, seen)
+        compared = run_module("elastickv_docker_options", options=json.dumps(options), path=str(file))
+        return judge.engine_plan(DEFAULTS | {"elastickv_docker_engine_options": options}, READY, compared)
 
     assert not plan({})["needed"]
     assert not plan({"a": 1, "b": {"y": 2}})["needed"]
-    assert json.loads(plan({"b": {"y": 3}})["options"]) == {"a": 1, "b": {"x": 1, "y": 3}}
+    assert plan({"b": {"y": 3}})["needed"]
+    assert json.loads(file.read_text()) == {"a": 1, "b": {"x": 1, "y": 3}}
 
 
 @pytest.mark.parametrize(("search", "refused"), [("true", True), (False, False), (None, False)])

@@ -104,10 +104,8 @@ def test_modules_work_without_a_program_and_with_their_short_names(controller):
 @pytest.mark.parametrize(
     ("place", "name", "new", "value"),
     [
-        ("elastickv_extra_flags", "metricsToken", "elastickv_metrics_token", "t"),
         ("elastickv_extra_flags", "metricsTokenFile", "elastickv_metrics_token", "t"),
         ("elastickv_extra_flags", "dynamoCredentialsFile", "elastickv_dynamo_credentials", {"key": "secret"}),
-        ("elastickv_node_environment", "ELASTICKV_METRICS_TOKEN", "elastickv_metrics_token", "t"),
     ],
 )
 def test_an_old_way_to_a_secret_is_only_refused_beside_the_new_one(place: str, name: str, new: str, value: Any) -> None:

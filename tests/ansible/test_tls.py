@@ -45,10 +45,7 @@ def test_a_running_cluster_changes_to_tls_in_steps(present: str, wanted: str, st
         ("off", True, True, "Add -e elastickv_tls_required=false"),
         ("off", True, False, ""),
         ("prefer", True, True, ""),
-        ("require", False, True, "Set elastickv_tls: true"),
-        ("require", False, False, "Set elastickv_tls: true"),
-        ("prefer", False, True, "Set elastickv_tls: true"),
-        # The way back in docs/tls.md.
+        # The way back in docs/tls.md. test_protections.py tests that it needs a variable.
         ("require", True, False, ""),
         ("prefer", False, False, ""),
     ],

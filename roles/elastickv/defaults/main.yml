@@ -36,6 +36,7 @@ elastickv_extra_flags: {}
 elastickv_drain_seconds: 0
 elastickv_replace: []
 elastickv_remove: []
+elastickv_remove_protection: []
 elastickv_rejoin_host: ""
 elastickv_proof: false
 elastickv_unlock: false
@@ -51,6 +52,7 @@ _elastickv_restic_file: "{{ elastickv_config_path }}/backup.env"
 _elastickv_probe: false
 _elastickv_exclusive: false
 _elastickv_optional: false
+_elastickv_guarded: all
 _elastickv_seen: {}
 _elastickv_avoid: []
 _elastickv_gone: []

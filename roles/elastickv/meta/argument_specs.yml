@@ -193,6 +193,13 @@ argument_specs:
         type: raw
         default: []
         description: IDs of the members that playbooks/scale.yml removes from the cluster; as a list, or as text with commas.
+      elastickv_remove_protection:
+        type: raw
+        default: []
+        description: >-
+          What this run may take away from the cluster: V(redis_password), V(dynamo_credentials), V(grpc_tokens), V(metrics_token), V(tls),
+          V(required_tls), V(client_certificates), V(firewall), V(encryption); as a list, or as text with commas. Give it with C(-e), for
+          one run (docs/credentials.md).
       elastickv_rejoin_host:
         type: str
         default: ""
@@ -220,6 +227,11 @@ argument_specs:
     short_description: Check the secrets of the inventory
     description: For the playbooks that use a secret and do not run the role elastickv_preflight.
     options: {}
+  protections:
+    short_description: Fail if the inventory lacks a protection that the cluster has
+    description: It needs the results of C(gather).
+    options:
+      _elastickv_guarded: {type: str, description: "What to check: C(firewall), C(node) for all the rest, or C(all)."}
   variables:
     short_description: Check the names and values of the variables
     description: For the playbooks that have variables of their own and do not run the role elastickv_preflight.

@@ -4,11 +4,11 @@
     _elastickv_bundle_directory: "{{ elastickv_bundle_path | elastickv.cluster.elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%d-%H%M%S') }}"
   run_once: true
 
-- name: Create the directory
-  ansible.builtin.file:
-    path: "{{ _elastickv_bundle_directory }}"
-    state: directory
-    mode: "0700"
+- name: Create the directory, and keep it out of Git
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ _elastickv_bundle_directory }}", state: directory, mode: "0700"}
+      - {path: "{{ _elastickv_bundle_directory }}/.gitignore", content: "*\n"}
   delegate_to: localhost
   become: false
   vars: {ansible_become: false}

@@ -19,6 +19,22 @@
     - not elastickv_certificates_replace_authority | bool
   run_once: true
 
+- name: Keep the keys of the CA out of Git
+  elastickv.cluster.elastickv_authority:
+    path: "{{ item }}"
+    signs: "{{ item == _elastickv_authority }}"
+  loop: "{{ _elastickv_certificates_directories }}"
+  register: __elastickv_certificates_protected
+  run_once: true
+
+- name: Warn about keys that Git has
+  vars:
+    __elastickv_certificates_in_git: "{{ __elastickv_certificates_protected.results | map(attribute='in_git') | flatten }}"
+  ansible.builtin.debug:
+    msg: "WARNING: {{ __elastickv_certificates_in_git | join('. ') }}"
+  when: __elastickv_certificates_in_git | length > 0
+  run_once: true
+
 - name: Create missing CAs on the controller
   ansible.builtin.include_tasks: authority.yml
   loop: "{{ _elastickv_certificates_files | reject('exists') | map('dirname') | list }}"
@@ -82,6 +98,8 @@
 - name: Issue the certificate
   vars:
     ansible_become: false
+    # With pipelining, Ansible writes the arguments of a module, and so a decrypted key, into no temporary file.
+    ansible_pipelining: true
     __elastickv_certificates_lasts: >-
       {{ _elastickv_host.files.certificate is not none and
       (_elastickv_host.files.certificate | community.crypto.x509_certificate_info).not_after
@@ -92,7 +110,7 @@
     content: "{{ _elastickv_host.files.certificate if __elastickv_certificates_lasts else omit }}"
     csr_content: "{{ __elastickv_certificates_request.csr }}"
     ownca_path: "{{ _elastickv_authority }}/ca.crt"
-    ownca_privatekey_path: "{{ _elastickv_authority }}/ca.key"
+    ownca_privatekey_content: "{{ lookup('ansible.builtin.file', _elastickv_authority ~ '/ca.key') }}"
     # The clocks of clients may be slow.
     ownca_not_before: "-1d"
     ownca_not_after: "+{{ elastickv_certificates_days }}d"

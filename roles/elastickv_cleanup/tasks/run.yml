@@ -29,6 +29,7 @@
           - {path: "{{ _elastickv_former_members_file }}", state: absent}
           - {path: "{{ _elastickv_restore_record_file }}", state: absent}
           - {path: "{{ _elastickv_neighbors_record_file }}", state: absent}
+          - {path: "{{ elastickv_config_path }}/protections", state: absent}
           - {path: "{{ elastickv_config_path }}/secrets", state: absent}
           - {path: "{{ elastickv_config_path }}/archive", state: absent}
           - {path: "{{ _elastickv_tls_path }}", state: absent}

@@ -1,4 +1,4 @@
 ---
-elastickv_data_directory_mode: "0750"
+elastickv_data_directory_mode: "0700"
 _elastickv_data_directory_aside: ""
 _elastickv_data_directory_replacement: ""

@@ -6,7 +6,7 @@ argument_specs:
     options:
       elastickv_data_directory_mode:
         type: str
-        default: "0750"
+        default: "0700"
         description: Permissions of the data directory.
   set_aside:
     short_description: Move the data of a stopped node aside

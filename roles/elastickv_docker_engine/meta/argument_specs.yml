@@ -27,6 +27,7 @@ argument_specs:
           Options that are merged into /etc/docker/daemon.json; other options in this file are kept. When the file changes,
           the engine is restarted. If a node runs on it, the role elastickv_node does this, one node at a time. For example, with
           C(live-restore) containers keep running during such a restart, and C(default-ulimits) sets the limit for open files.
+          Only root may read a file that has a secret, such as the password of a proxy.
       elastickv_docker_engine_log:
         type: path
         default: /var/log/dockerd.log

@@ -4,15 +4,9 @@
   when: _elastickv_keeps_machine and _elastickv_docker_engine_plan.packages | length > 0
 
 - name: Write the merged options
-  elastickv.cluster.elastickv_files:
-    files: >-
-      {{ [{'path': '/etc/docker', 'state': 'directory'}]
-      + ([{'path': '/etc/docker/daemon.json.before-elastickv', 'content': _elastickv_host.files.docker_options}]
-      if _elastickv_host.files.docker_options else [])
-      + [{'path': '/etc/docker/daemon.json', 'content': _elastickv_docker_engine_plan.options}] }}
-  # The address of a proxy may contain its password.
-  diff: "{{ ansible_diff_mode and '@' not in _elastickv_docker_engine_plan.options ~ _elastickv_host.files.docker_options }}"
-  when: _elastickv_keeps_machine and _elastickv_docker_engine_plan.options | length > 0
+  elastickv.cluster.elastickv_docker_options:
+    options: "{{ elastickv_docker_engine_options | to_json }}"
+  when: _elastickv_keeps_machine and (_elastickv_docker_engine_plan.options or _elastickv_docker_engine_plan.exposed)
 
 - name: Start and enable the engine with systemd
   ansible.builtin.systemd_service:

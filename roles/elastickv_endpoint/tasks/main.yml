@@ -31,6 +31,7 @@
     scripts: "{{ _elastickv_endpoint_scripts }}"
     authorities: "{{ _elastickv_endpoint_authorities }}"
     certificate: "{{ _elastickv_endpoint_certificate }}"
+    remove_protection: "{{ _elastickv_endpoint_node.elastickv_remove_protection | default([]) | elastickv.cluster.elastickv_names }}"
 
 - name: Verify the endpoint
   ansible.builtin.include_tasks: requests.yml

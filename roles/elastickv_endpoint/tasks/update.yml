@@ -12,6 +12,7 @@
     scripts: "{{ _elastickv_endpoint_scripts }}"
     authorities: "{{ _elastickv_endpoint_authorities }}"
     certificate: "{{ _elastickv_endpoint_certificate }}"
+    remove_protection: "{{ _elastickv_endpoint_node.elastickv_remove_protection | default([]) | elastickv.cluster.elastickv_names }}"
     state: updated
   loop: "{{ groups['elastickv_endpoint'] }}"
   delegate_to: "{{ item }}"

@@ -9,7 +9,7 @@ argument_specs:
       - A service loads the rules after a reboot, and Docker does not start without them. The rules contain IP addresses, so
         run the playbook again after the address of a member has changed.
       - When the cluster was healthy before, but not with new rules, the previous rules are restored.
-      - When C(elastickv_firewall_enabled) is false, the table is removed.
+      - When C(elastickv_firewall_enabled) is false, the table is removed, if C(elastickv_remove_protection) names V(firewall).
     options:
       elastickv_firewall_enabled:
         type: bool

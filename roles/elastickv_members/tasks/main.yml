@@ -6,6 +6,14 @@
     rolespec_validate: false
   when: _elastickv_decision is not defined
 
+- name: Check that the cluster loses no protection
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: protections
+    rolespec_validate: false
+  vars:
+    _elastickv_guarded: node
+
 - name: Show what would change
   ansible.builtin.debug:
     msg: "{{ inventory_hostname }}: would be {{ 'replaced' if inventory_hostname in _elastickv_decision.replace else 'added to the cluster' }}"

@@ -12,29 +12,19 @@
     name: "{{ elastickv_monitoring_group }}"
     system: true
 
-- name: Create the directories
-  ansible.builtin.file:
-    path: "{{ item }}"
-    state: directory
-    group: "{{ elastickv_monitoring_group }}"
-    # The same mode as in the role prometheus.prometheus.prometheus.
-    mode: "0770"
-  loop: ["{{ elastickv_monitoring_path }}/rules", "{{ _elastickv_monitoring_files }}"]
-
-- name: Write the alerts
-  ansible.builtin.copy:
-    src: "{{ role_path }}/../../monitoring/alerts.yml"
-    dest: "{{ elastickv_monitoring_path }}/rules/elastickv.yml"
-    mode: "0644"
-
-# Each cluster has a job of its own, with its own token. The alerts and the dashboard expect the label job="elastickv" for all.
-- name: Write the targets
-  ansible.builtin.copy:
-    content: >-
-      {{ _elastickv_monitoring_nodes | elastickv.cluster.elastickv_monitoring_targets(hostvars, elastickv_monitoring_cluster,
-      'elastickv' if _elastickv_monitoring_suffix else '') | to_nice_json }}
-    dest: "{{ _elastickv_monitoring_files }}/targets.json"
-    mode: "0644"
+- name: Write the alerts and the targets
+  elastickv.cluster.elastickv_files:
+    files:
+      # The same mode as in the role prometheus.prometheus.prometheus.
+      - {path: "{{ elastickv_monitoring_path }}/rules", state: directory, group: "{{ elastickv_monitoring_group }}", mode: "0770"}
+      - {path: "{{ _elastickv_monitoring_files }}", state: directory, group: "{{ elastickv_monitoring_group }}", mode: "0770"}
+      - path: "{{ elastickv_monitoring_path }}/rules/elastickv.yml"
+        content: "{{ lookup('ansible.builtin.file', role_path ~ '/../../monitoring/alerts.yml', rstrip=false) }}"
+      # Each cluster has a job of its own, with its own token. The alerts and the dashboard expect the label job="elastickv" for all.
+      - path: "{{ _elastickv_monitoring_files }}/targets.json"
+        content: >-
+          {{ _elastickv_monitoring_nodes | elastickv.cluster.elastickv_monitoring_targets(hostvars, elastickv_monitoring_cluster,
+          'elastickv' if _elastickv_monitoring_suffix else '') | to_nice_json | string }}
 
 - name: Create a certificate for Prometheus
   ansible.builtin.include_tasks: certificate.yml
@@ -53,11 +43,9 @@
       | combine({'client.crt': lookup('ansible.builtin.file', __elastickv_monitoring_client ~ '.crt') ~ '\n',
       'client.key': lookup('ansible.builtin.file', __elastickv_monitoring_client ~ '.key') ~ '\n'}
       if _elastickv_monitoring_certificate | bool and not ansible_check_mode else {}) }}"
-  ansible.builtin.copy:
-    content: "{{ item.value }}"
-    dest: "{{ _elastickv_monitoring_files }}/{{ item.key }}"
-    group: "{{ elastickv_monitoring_group }}"
-    mode: "0640"
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ _elastickv_monitoring_files }}/{{ item.key }}", content: "{{ item.value }}", group: "{{ elastickv_monitoring_group }}", mode: "0640"}
   loop: "{{ __elastickv_monitoring_secrets | dict2items }}"
   loop_control:
     label: "{{ item.key }}"

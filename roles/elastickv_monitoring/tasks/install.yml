@@ -1,14 +1,12 @@
 ---
 # The packages start both programs at once, so their addresses must already be known. apt keeps existing settings.
 - name: Write the command lines
-  ansible.builtin.copy:
-    content: |
-      # Ansible writes this file.
-      ARGS="{{ item.value }}"
-    dest: "/etc/default/{{ item.key }}"
-    owner: root
-    group: root
-    mode: "0644"
+  elastickv.cluster.elastickv_files:
+    files:
+      - path: "/etc/default/{{ item.key }}"
+        content: |
+          # Ansible writes this file.
+          ARGS="{{ item.value }}"
   loop: "{{ __elastickv_monitoring_arguments | dict2items }}"
   loop_control:
     label: "{{ item.key }}"

@@ -10,7 +10,7 @@ argument_specs:
       elastickv_node_environment:
         type: dict
         default: {}
-        description: Environment variables of the container.
+        description: Environment variables of the container. Secrets are refused, because C(docker inspect) shows them.
       elastickv_node_nofile:
         type: int
         default: 0

@@ -1,4 +1,24 @@
 ---
+- name: Check that the cluster loses no protection
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: protections
+    rolespec_validate: false
+  vars:
+    _elastickv_guarded: node
+
+- name: Record the protections, for the time when the node has no container
+  vars:
+    __elastickv_node_protections: "{{ inventory_hostname | elastickv.cluster._elastickv_node_protections }}"
+    # The directory of a process is on the controller, and has its secrets and its data.
+    __elastickv_node_ignored: {path: "{{ elastickv_config_path }}/.gitignore", content: "*\n"}
+  elastickv.cluster.elastickv_files:
+    files: >-
+      {{ [{'path': elastickv_config_path, 'state': 'directory'},
+      {'path': elastickv_config_path ~ '/protections', 'content': __elastickv_node_protections | join(' ') ~ '%c' % 10}]
+      + ([__elastickv_node_ignored] if _elastickv_processes else []) }}
+  when: (__elastickv_node_protections + _elastickv_host.protections | default([])) | length > 0 or _elastickv_processes
+
 - name: Write the secrets
   vars:
     __elastickv_node_owner: {owner: "{{ _elastickv_owner }}"}

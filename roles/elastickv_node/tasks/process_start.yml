@@ -10,6 +10,13 @@
     msg: No node was started. The playbooks encrypt only nodes in containers; remove the encryption key, or install Docker
   when: _elastickv_encrypted
 
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+    rolespec_validate: false
+  when: not _elastickv_gathered
+
 - name: Start the process
   vars:
     _elastickv_processes: true

@@ -21,6 +21,7 @@
     __elastickv_preflight_own: >-
       {{ _elastickv_node | elastickv.cluster.elastickv_preflight(_elastickv_host, _elastickv_decision)
       + _elastickv_node | elastickv.cluster.elastickv_neighbor_problems(_elastickv_nodes, _elastickv_host)
+      + ([] if _elastickv_restore_step == 'join' else inventory_hostname | elastickv.cluster._elastickv_opening_problems(_elastickv_facts))
       + _elastickv_encryption_result.problems | default([]) | map('regex_replace', '^', inventory_hostname ~ ': ') | list }}
     __elastickv_preflight_tls: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
     __elastickv_preflight_cluster: >-

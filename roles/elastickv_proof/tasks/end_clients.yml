@@ -16,7 +16,7 @@
         flat: true
         fail_on_missing: false
       changed_when: false
-      loop: [report.html, report.json]
+      loop: [.gitignore, report.html, report.json]
 
     - name: Remove the directory from the host
       ansible.builtin.file:

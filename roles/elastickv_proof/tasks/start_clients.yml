@@ -6,6 +6,7 @@
       elastickv.cluster.elastickv_files:
         files:
           - {path: "{{ _elastickv_proof_directory }}", state: directory}
+          - {path: "{{ _elastickv_proof_directory }}/.gitignore", content: "*\n"}
           # The current password comes last, because it is not valid yet when rotate.yml begins.
           - {path: "{{ _elastickv_proof_directory }}/password", content: "{{ _elastickv_secrets.passwords_oldest_first }}", mode: "0600"}
       no_log: true

@@ -30,10 +30,10 @@
   run_once: true
 
 - name: Write the status to a file
-  ansible.builtin.copy:
-    content: "{{ _elastickv_status | to_nice_json(indent=2) }}\n"
-    dest: "{{ elastickv_report_file | elastickv.cluster.elastickv_local_path }}"
-    mode: "0644"
+  elastickv.cluster.elastickv_files:
+    files:
+      - path: "{{ elastickv_report_file | elastickv.cluster.elastickv_local_path }}"
+        content: "{{ _elastickv_status | to_nice_json(indent=2) }}\n"
   delegate_to: localhost
   become: false
   vars: {ansible_become: false}

@@ -13,6 +13,14 @@
     tasks_from: observe
   when: not _elastickv_gathered
 
+- name: Check that the cluster loses no protection
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: protections
+    rolespec_validate: false
+  vars:
+    _elastickv_guarded: node
+
 # Only -e overrides the variables of a task. Two of these belong to another role, so they lack the prefix of this one.
 - name: Find out what was given on the command line
   vars:

@@ -13,14 +13,15 @@
 - name: Create the directories, and remove what an interrupted run has left
   vars:
     __elastickv_restore_directory: {state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
+    __elastickv_restore_uploads: "{{ _elastickv_restore_chosen.kind == 'file' and _elastickv_scratch != '/var/tmp' }}"
     __elastickv_restore_paths: ["{{ elastickv_data_path }}/{{ _elastickv_restore_draft }}", "{{ _elastickv_restore_path }}"]
   elastickv.cluster.elastickv_files:
     files:
-      - {path: "{{ elastickv_data_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "{{ elastickv_data_directory_mode | default('0750') }}"}
+      - {path: "{{ elastickv_data_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "{{ elastickv_data_directory_mode | default('0700') }}"}
       - {path: "{{ __elastickv_restore_paths[0] }}", state: absent}
       - {path: "{{ __elastickv_restore_paths[1] }}", state: absent}
       - "{{ __elastickv_restore_directory | combine({'path': __elastickv_restore_paths[0]}) }}"
-      - "{{ __elastickv_restore_directory | combine({'path': __elastickv_restore_paths[1]}) }}"
+      - "{{ __elastickv_restore_directory | combine({'path': __elastickv_restore_paths[1], 'mode': '0711' if __elastickv_restore_uploads else '0700'}) }}"
 
 - name: Continue with a copy of the node's data
   when: _elastickv_restore_chosen.kind == 'node'
@@ -56,7 +57,6 @@
     - name: Let Ansible upload into the scratch space
       elastickv.cluster.elastickv_files:
         files:
-          - {path: "{{ _elastickv_restore_path }}", state: directory, mode: "0711"}
           - {path: "{{ _elastickv_restore_path }}/upload", state: directory, mode: "1733"}
       when: _elastickv_scratch != '/var/tmp'
 

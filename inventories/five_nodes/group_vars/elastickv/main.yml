@@ -22,8 +22,8 @@ elastickv_firewall_client_networks: [10.0.1.0/24]
 elastickv_docker_engine_options:
   live-restore: true
 
-# vault.yml contains the secrets.
-elastickv_redis_password: "{{ vault_elastickv_redis_password | default('') }}"
+# The secrets are in vault.yml. Without it, the playbooks stop with an error. For a cluster without credentials, delete these lines.
+elastickv_redis_password: "{{ vault_elastickv_redis_password }}"
 elastickv_redis_previous_passwords: "{{ vault_elastickv_redis_previous_passwords | default([]) }}"
-elastickv_dynamo_credentials: "{{ vault_elastickv_dynamo_credentials | default({}) }}"
-elastickv_grpc_tokens: "{{ vault_elastickv_grpc_tokens | default({}) }}"
+elastickv_dynamo_credentials: "{{ vault_elastickv_dynamo_credentials }}"
+elastickv_grpc_tokens: "{{ vault_elastickv_grpc_tokens }}"

@@ -8,5 +8,7 @@ elastickv_gate_seconds: 60
 elastickv_drill_seconds: 8
 elastickv_drill_before_seconds: 2
 
-# In production, this variable is in vault.yml.
+# In production, these variables are in vault.yml.
 vault_elastickv_redis_password: only-for-molecule
+vault_elastickv_dynamo_credentials: {}
+vault_elastickv_grpc_tokens: {}
