@@ -18,7 +18,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protec
 )
 from jinja2 import pass_context
 
-PARTS = {"all": set(PROTECTIONS), "firewall": {"firewall"}, "node": set(PROTECTIONS) - {"firewall"}}
+PARTS = {"all": set(PROTECTIONS), "firewall": {"firewall"}, "tls": {"tls"}, "node": set(PROTECTIONS) - {"firewall"}}
 """What each role can take away."""
 
 

@@ -177,3 +177,12 @@ def test_the_firewall_stays_without_the_preflight_checks(controller):
     ]
     output = controller.run(controller.hosts(), "site.yml", *words, "--check", fails=True)
     assert "add -e elastickv_remove_protection=firewall to this command" in output
+
+
+@pytest.mark.e2e
+def test_backups_do_not_stop_using_tls(controller, tmp_path):
+    controller.identities(1)
+    controller.write("config/n1/protections", "tls\n")
+    backups = {"elastickv_backup_repository": str(tmp_path / "repository"), "elastickv_backup_password": "password"}
+    output = controller.run(controller.hosts(n1=backups), "playbooks/backup.yml", "--check", fails=True)
+    assert "add -e elastickv_remove_protection=tls to this command" in output

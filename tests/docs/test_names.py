@@ -20,7 +20,7 @@ from tests.docs.generated import PAGES
 from tests.docs.pages import code, each_page, files, rows, section, spans, text
 
 OF_OTHER_PROGRAMS = {
-    *("check", "diff", "limit", "tags"),  # ansible-playbook
+    *("check", "diff", "limit", "skip-tags", "tags"),  # ansible-playbook
     *("cap-drop", "privileged", "read-only", "restart", "stop-timeout", "user"),  # docker run
     "cacert",  # curl
     "keep-within", "limit-download",  # restic

@@ -231,7 +231,7 @@ argument_specs:
     short_description: Fail if the inventory lacks a protection that the cluster has
     description: It needs the results of C(gather).
     options:
-      _elastickv_guarded: {type: str, description: "What to check: C(firewall), C(node) for all the rest, or C(all)."}
+      _elastickv_guarded: {type: str, description: "What to check: C(all), C(node) for all but the firewall, C(firewall) or C(tls)."}
   variables:
     short_description: Check the names and values of the variables
     description: For the playbooks that have variables of their own and do not run the role elastickv_preflight.

@@ -10,6 +10,15 @@
     tasks_from: gather
   when: not _elastickv_gathered
 
+# Nodes that do not require TLS would send their data to the backups and the archiver without it.
+- name: Check that the cluster loses no protection
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: protections
+    rolespec_validate: false
+  vars:
+    _elastickv_guarded: tls
+
 - name: Refuse the cluster of a rehearsal
   ansible.builtin.fail:
     msg: Nothing was changed. This cluster comes from a rehearsal, and must not write to the backup repository or the archive of the production cluster
