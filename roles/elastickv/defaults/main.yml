@@ -19,6 +19,7 @@ elastickv_redis_password: ""
 elastickv_redis_previous_passwords: []
 elastickv_dynamo_credentials: {}
 elastickv_grpc_tokens: {}
+elastickv_protected_mode: true
 elastickv_json_and_search: null
 elastickv_tls: false
 elastickv_tls_required: true

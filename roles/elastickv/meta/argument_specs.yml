@@ -120,6 +120,12 @@ argument_specs:
         description: >-
           Tokens of gRPC clients, each with its role, which is V(read), V(write) or V(admin); store them in a vault. When this is
           empty, everybody may use C(RawKV).
+      elastickv_protected_mode:
+        type: bool
+        default: true
+        description: >-
+          Whether an API without credentials refuses clients at public addresses, on the nodes and at the endpoint. With
+          V(false), everybody who reaches its port can read and write its data.
       elastickv_json_and_search:
         type: bool
         description: >-

@@ -35,6 +35,9 @@
       {{ _elastickv_preflight_found + (__elastickv_preflight_cluster if inventory_hostname == ansible_play_hosts | first else [])
       + __elastickv_preflight_own }}
 
+- name: Check which clients would be refused
+  ansible.builtin.import_tasks: exposure.yml
+
 - name: Warn about clusters that share machines without a memory limit
   vars:
     __elastickv_preflight_unlimited: "{{ _elastickv_facts | elastickv.cluster.elastickv_neighbor_warnings }}"
