@@ -24,6 +24,7 @@ options:
   scripts: {description: "The text of C(endpoint.lua) and of C(status), by these names.", type: dict, default: {}}
   authorities: {description: The CA certificates that the clients of the nodes trust., type: str, default: ""}
   certificate: {description: The client certificate and the key of the health checks., type: str, default: ""}
+  remove_protection: {description: The value of C(elastickv_remove_protection)., type: list, elements: str, default: []}
 author: The Elastickv authors (!UNKNOWN)
 """
 
@@ -56,6 +57,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_protected_mode as protected_mode
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_addresses import interfaces
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protections import endpoint_problem
 
 ETC = "/etc"
 UNITS = "/etc/systemd/system"
@@ -311,6 +313,8 @@ def configure(module: AnsibleModule, given: dict[str, Any], directory: str) -> d
     if not os.path.isdir("/run/systemd/system"):
         raise Refused("the endpoint needs systemd, which does not run on this machine")
     service = given["service"]
+    if why := endpoint_problem(paths.read(f"{directory}/haproxy.cfg") or "", given, module.params["remove_protection"]):
+        raise Refused(why)
     # In check mode, iproute2 may not be installed yet.
     if module.check_mode and not module.get_bin_path("ip"):
         return {"changed": True}
@@ -350,6 +354,7 @@ def main() -> None:
             "scripts": {"type": "dict", "default": {}},
             "authorities": {"type": "str", "default": ""},
             "certificate": {"type": "str", "default": "", "no_log": True},
+            "remove_protection": {"type": "list", "elements": "str", "default": []},
         },
         supports_check_mode=True,
     )

@@ -128,6 +128,7 @@ ports: {description: "By name: free, own, taken (and by whom), not_local or unre
 needs_credentials: {description: "By name in O(ask_credentials): true, false or null.", type: dict, returned: always}
 peers: {description: "By node ID: open, refused, or why it could not be reached.", type: dict, returned: always}
 disk: {description: "free_bytes, and fsync_ms when it was measured.", type: dict, returned: always}
+protections: {description: "The credentials and kinds of TLS that the node has.", type: list, returned: always}
 memory_bytes: {description: Memory of the host., type: int, returned: always}
 systemd: {description: Whether systemd runs the host., type: bool, returned: always}
 docker_socket: {description: Whether a Docker engine accepts connections., type: bool, returned: always}
@@ -157,6 +158,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_encryption_state as encryption
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_locks as locks
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_protections as protections
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_neighbors import (
     enclosing_data_directory,
     flag,
@@ -470,6 +472,7 @@ def main() -> None:
             for api, port in ports.items()
             if api in p["ask_credentials"] and port["state"] == "own"
         },
+        protections=protections.of_node(p["container"], os.path.dirname(p["marker"])),
         peers={name: peer_state(endpoint) for name, endpoint in p["peers"].items()},
         disk=disk_state(p["data_path"], p["measure_disk"]),
         memory_bytes=os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"),

@@ -11,8 +11,6 @@
       archive: "{{ elastickv_image_staging_path | default('/var/tmp/elastickv' ~ _elastickv_suffix ~ '-image') }}.sha256"
       authorities: "{{ _elastickv_tls_path }}/ca.crt"
       certificate: "{{ _elastickv_tls_path }}/node.crt"
-      # It may have the password of a proxy.
-      docker_options: "{{ '/etc/docker/daemon.json' if elastickv_docker_engine_options | default({}) else '/dev/null' }}"
       encrypted: "{{ elastickv_config_path }}/encrypted"
       firewall: "{{ _elastickv_firewall_file }}"
       former_members: "{{ _elastickv_former_members_file }}"
