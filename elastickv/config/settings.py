@@ -597,6 +597,13 @@ class NodeSettings:
         "configuration file whose keys are the names of flags. The extension .yaml, .yml, .toml or .json selects the "
         "format; any other file has lines of `name = value`",
     )
+    protected_mode: bool = flag(
+        "protectedMode",
+        BOOLEAN,
+        "true",
+        "an API that needs no credentials serves only clients at private, link-local and loopback addresses, on the "
+        "machines of the members, or with a certificate. With false, it serves everybody who reaches its port",
+    )
     request_timeout: float = flag(
         "requestTimeout",
         duration(least=0.05, most=3600),
