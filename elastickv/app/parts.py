@@ -14,7 +14,7 @@ from elastickv.app.integrity import IntegrityMonitor
 from elastickv.app.memory import MemoryShares
 from elastickv.app.readiness import Readiness
 from elastickv.clock import SystemClock
-from elastickv.config import Settings, TlsSettings
+from elastickv.config import Settings, TlsSettings, parse_address
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.grpc_api.calls import holding
 from elastickv.grpc_api.server import GrpcServer
@@ -22,6 +22,8 @@ from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
 from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.metadata.events import EVENTS_KEY, EventLog
+from elastickv.network.machines import Machines
+from elastickv.network.protected_mode import ProtectedMode
 from elastickv.network.tls import Tls, TlsFiles
 from elastickv.observability.memory import own_memory, total_memory
 from elastickv.observability.sources import GrpcCounts
@@ -64,6 +66,7 @@ class Parts:
         raft = settings.raft
         shares = MemoryShares(total_memory())
         self.tls = _tls(settings.tls, raft.id)
+        self.protected_mode = ProtectedMode(Machines(self._member_hosts) if settings.node.protected_mode else None)
         self.transport: TcpTransport
         self.group = self._open_group(_group_settings(settings, shares), loop, rng)
         self.replica = self.group.replica
@@ -105,6 +108,8 @@ class Parts:
             certificate=self.port.certificate,
             tls=self.tls,
             hold=holding(self.port.hold),
+            protected_mode=self.protected_mode,
+            other_credentials=self._has_credentials,
         )
         self.databases = Databases(self.replica.view, settings.redis.databases, random.Random(rng.getrandbits(64)))
         self.databases.trees.most_bytes = shares.trees
@@ -119,6 +124,7 @@ class Parts:
             config_file=str(settings.node.config or ""),
             log_retain=LOG_RETAIN if raft.log_retain is None else raft.log_retain,
             shutdown_timeout=settings.node.shutdown_timeout,
+            protected_mode=self.protected_mode,
             tls=self.tls,
         )
         redis = replace(settings.redis, script_memory=settings.redis.script_memory or shares.scripts)
@@ -136,6 +142,7 @@ class Parts:
             self.grpc.dynamodb,
             dynamo_map=raft.dynamo_map,
             unencrypted_members=encryption.unencrypted,
+            protected_mode=self.protected_mode,
             request_timeout=settings.node.request_timeout,
             tls=self.tls,
         )
@@ -156,13 +163,32 @@ class Parts:
             snapshot_reserve_bytes=reserve,
             tls=self.tls,
         )
-        self.transport = TcpTransport(data_dir.incoming_dir, rng, limits)
+        self.transport = TcpTransport(data_dir.incoming_dir, rng, limits, self.protected_mode)
         return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
 
     def _limit_memory(self, shares: MemoryShares) -> None:
         given = self.settings.node.maxmemory_clients
         self.budget.set_limit(shares.clients if given is None else given)
         self.budget.resident, self.budget.most_resident = own_memory(), shares.process
+
+    def _member_hosts(self) -> set[str]:
+        """Return the hosts of the other members. The flags count only until this node has a configuration, because they
+        may still name a machine that has left the cluster."""
+        members = [parse_address(member.address) for member in self.replica.peers.members.values() if member.address]
+        addresses = members or [address for _, address in self.settings.raft.named_members]
+        return {address.host for address in addresses if address != self.settings.grpc.address}
+
+    def _has_credentials(self) -> bool:
+        """Whether Redis, DynamoDB, the metrics or TLS ask clients for any credentials, as far as this node knows."""
+        users = self.redis.state.users
+        return (
+            users.is_behind
+            or not users.default.needs_no_password
+            or any(user.passwords for user in users.all.values())
+            or self.dynamo.context.router.verify is not None
+            or bool(self.settings.metrics.token)
+            or (self.tls is not None and self.tls.auth_clients == "yes")
+        )
 
     def _redis_secret(self) -> bytes:
         """The secret with which nodes authenticate to each other's Redis listener.

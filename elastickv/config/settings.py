@@ -234,8 +234,9 @@ class GrpcSettings:
         "grpcTrustMembers",
         BOOLEAN,
         "true",
-        "let clients on the machines of the members change the cluster without the cluster secret; set this to false "
-        "if a proxy on one of these machines forwards requests from other machines",
+        "while the cluster has no passwords, access keys, tokens or required client certificates, let clients on the "
+        "machines of the members change the cluster without the cluster secret; set this to false if a proxy on one "
+        "of these machines forwards requests from other machines",
     )
     tokens_file: Path | None = flag(
         "grpcTokensFile",

@@ -6,8 +6,11 @@ import asyncio
 import logging
 import math
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Final
+
+import orjson
 
 from elastickv.clock import Clock
 from elastickv.config import DynamoSettings
@@ -16,14 +19,18 @@ from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import ConnectionCounts, Context
 from elastickv.dynamodb_api.http.dispatch import Route, Router
 from elastickv.dynamodb_api.http.forwarding import Carrier, Forwarder
+from elastickv.dynamodb_api.http.http1 import http_response
 from elastickv.dynamodb_api.http.relaying import RelayService
 from elastickv.dynamodb_api.http.signing import Credentials, Verifier, read_credentials
+from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.registry import Members, this_node
 from elastickv.dynamodb_api.operations import OPERATIONS
+from elastickv.errors import KvError
 from elastickv.kv.ports import Store
 from elastickv.metadata.access_keys import RECORD, Keys, decode
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import TLS_REQUIRED, Listener
+from elastickv.network.protected_mode import CATCH_UP_SECONDS, OFF, Entrance, Gate, ProtectedMode
 from elastickv.network.tls import Port, Tls
 from elastickv.relay import Relay
 from elastickv.relay.frames import DYNAMODB
@@ -31,6 +38,11 @@ from elastickv.relay.frames import DYNAMODB
 log = logging.getLogger(__name__)
 
 CHECK_SECONDS: Final = 1.0
+
+
+def _access_denied(reason: str) -> bytes:
+    error = AccessDeniedException(reason)
+    return http_response(error.status, orjson.dumps(error.body()), keep_alive=False)
 
 
 class DynamoServer:
@@ -48,6 +60,7 @@ class DynamoServer:
         request_timeout: float,
         tls: Tls | None = None,
         unencrypted_members: Members = this_node,
+        protected_mode: ProtectedMode = OFF,
     ) -> None:
         """`dynamo_map` maps Raft addresses to DynamoDB addresses (--raftDynamoMap).
 
@@ -89,10 +102,24 @@ class DynamoServer:
         self.housekeeping = Housekeeping(store, long_requests.scheduler)
         self.scheduler = long_requests.scheduler
         store.hooks.on_serving.append(self.housekeeping.reset)
-        self._listener = Listener(partial(Connection, self.context), tls, Port.HTTP, TLS_REQUIRED)
+        # Once signatures are required, they stay so until the node stops. So open connections need no further check.
+        entrance = Entrance(
+            "DynamoDB",
+            "DynamoDB has no access keys",
+            "create one (elastickv access-key set, --dynamoCredentialsFile or elastickv_dynamo_credentials)",
+            lambda: router.verify is None,
+            self._catch_up,
+            lambda _: Connection(self.context),
+            _access_denied,
+        )
+        self._listener = Listener(partial(Gate, protected_mode, entrance), tls, Port.HTTP, TLS_REQUIRED)
         self._checks: asyncio.TimerHandle | None = None
         self.port = settings.address.port
         """Once the server has started, the port that it listens on, also if the settings say 0."""
+
+    async def _catch_up(self) -> None:
+        with suppress(KvError):
+            await self.context.store.read_barrier(timeout=CATCH_UP_SECONDS)
 
     def use_credentials(self, credentials: Mapping[str, Credentials]) -> None:
         """From now on, require that requests are signed with one of these credentials, or a stored access key."""

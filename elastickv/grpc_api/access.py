@@ -1,15 +1,17 @@
 """Access control of the gRPC API. Each method declares its callers (`calls.Rpc`), and nobody may call any other method.
 
-Methods that only return information are open to everybody. RawKV and TransactionalKV are, too, unless there is a file
-with the tokens of clients (--grpcTokensFile). Then they need such a token or a certificate for the role read or write.
+Methods that only return the state of the node are open to everybody. If there is a file with the tokens of clients
+(--grpcTokensFile), RawKV and TransactionalKV need such a token or a certificate for the role read or write. Otherwise
+they are open to all but outsiders (`network.protected_mode`).
 
 Methods that change the members or the leader, stop a node, create a snapshot or forward requests between nodes need one
 of these:
 
 - the metadata `authorization: Bearer <secret>` with the cluster secret from a member's identity.json. Nodes send a
   token that is derived from the secret and valid for one method;
-- a connection from the machine of this or another member (`--grpcTrustMembers`). Note that a proxy on such a machine
-  gives access to all its clients. This is not enough for methods that return all data;
+- while the cluster has no credentials at all (`trust`), a connection from the machine of this or another member
+  (`--grpcTrustMembers`). A proxy on such a machine gives access to all its clients. This is not enough for methods that
+  return all data;
 - a token or a certificate for the role admin.
 
 The connections between nodes have their own authentication (`transport.handshake`).
@@ -17,12 +19,8 @@ The connections between nodes have their own authentication (`transport.handshak
 
 from __future__ import annotations
 
-import asyncio
 import hmac
-import ipaddress
-import socket
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
@@ -38,18 +36,25 @@ from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.node_calls import NodeContext
 from elastickv.kv.ports import ClusterControl
+from elastickv.network.machines import Machines
+from elastickv.network.protected_mode import OFF, ProtectedMode, explanation
 from elastickv.network.tls import Certificate
 from elastickv.observability import audit
 from elastickv.problems import Code
 
 ROLES: Final = ("read", "write", "admin")
 """Each role includes the permissions of the roles before it."""
-_ROLE_OF_CLIENTS: Final = {Callers.EVERYBODY: "", Callers.READERS: "read", Callers.WRITERS: "write"}
+_ROLE_OF_CLIENTS: Final = {
+    Callers.EVERYBODY: "",
+    Callers.CLIENTS: "",
+    Callers.READERS: "read",
+    Callers.WRITERS: "write",
+}
 KEY: Final = "authorization"
-RESOLVED_SECONDS: Final = 10.0
-"""The resolved addresses of members' host names are cached for this time."""
-
-Address = ipaddress.IPv4Address | ipaddress.IPv6Address
+SEND_SECRET: Final = (
+    "send the metadata 'authorization: Bearer <secret>' with the cluster_secret from identity.json in a member's data "
+    "directory. The subcommands of elastickv do this with --raftDataDir DIRECTORY, if their user may read it"
+)
 
 Tokens = Mapping[bytes, str]
 """The role of each token, by the hash of the token."""
@@ -73,27 +78,32 @@ class Access:
         secret: Callable[[], bytes],
         control: ClusterControl,
         client: Callable[[str], str],
+        has_credentials: Callable[[Context], Awaitable[bool]],
         *,
         certificate: Callable[[str], Certificate] = lambda _: Certificate(),
         trust_members: bool = True,
         direct: bool = True,
+        protected_mode: ProtectedMode = OFF,
     ) -> None:
         """`direct` is False if all clients must use the port of `--address`, because it requires TLS. `certificate`
-        returns the certificate of a client, for the name that gRPC gives its connection."""
+        returns the certificate of a client, for the name that gRPC gives its connection. `has_credentials` says whether
+        the cluster has any."""
         self.tokens: Tokens | None = None
-        """The tokens of clients. With None, everybody may use RawKV and TransactionalKV."""
+        """The tokens of clients. With None, RawKV and TransactionalKV need none."""
         self.roles: dict[str, str] = {}
-        """The role that each method for clients needs, by path; "" if the method is open to everybody."""
+        """The role that each method for clients needs, by path; "" if the method needs none."""
+        self._for_everybody: set[str] = set()
+        """The methods that are also open to outsiders."""
         self._protected: dict[str, Rpc] = {}
         """The methods for members and administrators, by path."""
         self._certificate = certificate
         self._secret = secret
         self._client = client
-        self._control = control
+        self._machines = Machines(lambda: (parse_address(one.address).host for one in control.raft_status().members))
+        self._has_credentials = has_credentials
+        self._protected_mode = protected_mode
         self._trust_members = trust_members
         self._direct = direct
-        self._resolved: tuple[float, frozenset[Address]] = (0.0, frozenset())
-        self._resolving = asyncio.Lock()
 
     def declare(self, service: str, methods: Methods) -> None:
         """Admit the declared callers of a service's methods. Raises TypeError for a method that declares none."""
@@ -105,6 +115,8 @@ class Access:
                     f"Rpc(function, Callers.X), where X is one of {', '.join(Callers.__members__)} "
                     '(docs/recipes.md, "Add a gRPC call")'
                 )
+            if rpc.callers is Callers.EVERYBODY:
+                self._for_everybody.add(path)
             if rpc.callers in _ROLE_OF_CLIENTS:
                 self.roles[path] = _ROLE_OF_CLIENTS[rpc.callers]
             else:
@@ -113,7 +125,7 @@ class Access:
     def credentials(self, path: str) -> tuple[tuple[str, str], ...]:
         """Return the metadata that this node needs to call the method of another node."""
         secret = self._secret()
-        is_open = self.roles.get(path) == ""
+        is_open = path in self._for_everybody
         return ((KEY, f"Bearer {token(secret, path)}"),) if secret and not is_open else ()
 
     async def check(self, path: str, context: Context) -> None:
@@ -121,32 +133,60 @@ class Access:
         if not self._direct and not self._client_of(context):
             raise KvError(Fault.PERMISSION_DENIED, "connect to the port of --address, which requires TLS")
         role = self.roles.get(path)
-        if role is not None:
-            if self.tokens is None or not role or self._knows_secret(path, context):
-                return
-            if not self._has_role(role, context):
-                raise KvError(
-                    Fault.PERMISSION_DENIED,
-                    f"the role {role} is needed: send the metadata 'authorization: Bearer <token>' with a token "
-                    "from --grpcTokensFile, or use a certificate with this role",
-                )
-            return
+        if role is None:
+            await self._check_administrator(path, context)
+        elif self.tokens is None:
+            if path not in self._for_everybody:
+                await self._refuse_outsider(path, context)
+        elif role and not self._knows_secret(path, context) and not self._has_role(role, context):
+            raise KvError(
+                Fault.PERMISSION_DENIED,
+                f"the role {role} is needed: send the metadata 'authorization: Bearer <token>' with a token "
+                "from --grpcTokensFile, or use a certificate with this role",
+            )
+
+    async def _refuse_outsider(self, path: str, context: Context) -> None:
+        mode, ip = self._protected_mode, _ip_of(self._client_of(context))
+        certified = self._certificate_of(context).verified
+        if await mode.is_outsider(ip, certified=certified) and not self._knows_secret(path, context):
+            reason = explanation(ip, "gRPC has no tokens", "set some (--grpcTokensFile or elastickv_grpc_tokens)")
+            mode.report("gRPC", reason)
+            raise KvError(Fault.PERMISSION_DENIED, reason)
+
+    async def _check_administrator(self, path: str, context: Context) -> None:
         rpc = self._protected.get(path)
         if rpc is None:
             raise KvError(Fault.PERMISSION_DENIED, f"{path} does not declare who may call it")
-        is_for_members = rpc.callers is Callers.MEMBERS
         if self._knows_secret(path, context) or self._has_role("admin", context):
             return
-        if is_for_members and self._trust_members and await self._is_member(self._client_of(context)):
-            return
-        other_way = "call it from a member's machine, or " if is_for_members else ""
+        name, other_way = path.rpartition("/")[2], ""
+        if rpc.callers is Callers.MEMBERS and self._trust_members:
+            ip = _ip_of(self._client_of(context))
+            if not (ip and await self._machines.have(ip)):
+                other_way = "if the cluster has no credentials, call it from a member's machine. Otherwise, "
+            elif await self._may_trust(name, context):
+                return
+            else:
+                other_way = (
+                    "the cluster has credentials, so it is not enough to call from a member's machine. Instead, "
+                )
         raise KvError(
             Fault.PERMISSION_DENIED,
-            f"{path.rpartition('/')[2]} is refused to strangers: {other_way}send the metadata "
-            "'authorization: Bearer <secret>' with the cluster_secret from identity.json in a member's data directory. "
-            "The subcommands of elastickv do this with --raftDataDir DIRECTORY",
+            f"{name} is refused to strangers: {other_way}{SEND_SECRET}",
             code=Code.SECRET_NEEDED,
         )
+
+    async def _may_trust(self, name: str, context: Context) -> bool:
+        """Whether the cluster has no credentials. Raises KvError if that cannot be found out."""
+        try:
+            return not await self._has_credentials(context)
+        except KvError as error:
+            raise KvError(
+                error.fault,
+                f"{error.message} ({name} needs no credentials only if the leader confirms that the cluster has none. "
+                f"Otherwise, {SEND_SECRET})",
+                code=error.code,
+            ) from None
 
     def record(self, path: str, request: Message, context: Context, outcome: str = "") -> None:
         """Write an administration call to the audit log, without its secrets."""
@@ -190,31 +230,6 @@ class Access:
         known = {tokens.get(_hash(given), "") for given in _given(context)} | self._certificate_of(context).roles
         return not known.isdisjoint(ROLES[ROLES.index(role) :])
 
-    async def _is_member(self, client: str) -> bool:
-        """Report whether the client's machine is this one or another member's."""
-        if not client:
-            return False
-        address = _parse_ip(parse_address(client).host)
-        return address.is_loopback or is_own(address) or address in await self._members()
-
-    async def _members(self) -> frozenset[Address]:
-        """Return the addresses of all members. Host names are resolved, and the results are cached."""
-        async with self._resolving:
-            until, known = self._resolved
-            if time.monotonic() < until:
-                return known
-            hosts = {parse_address(member.address).host for member in self._control.raft_status().members}
-            loop = asyncio.get_running_loop()
-            found = await asyncio.gather(
-                *(loop.getaddrinfo(host, None, type=socket.SOCK_STREAM) for host in sorted(hosts)),
-                return_exceptions=True,
-            )
-            known = frozenset(
-                _parse_ip(str(entry[4][0])) for entries in found if isinstance(entries, list) for entry in entries
-            )
-            self._resolved = (time.monotonic() + RESOLVED_SECONDS, known)
-            return known
-
 
 def _given(context: Context) -> list[str]:
     """Return the tokens that the caller has sent."""
@@ -222,24 +237,10 @@ def _given(context: Context) -> list[str]:
     return [value.removeprefix("Bearer ") for key, value in metadata if key == KEY and isinstance(value, str)]
 
 
-def _parse_ip(text: str) -> Address:
-    """Parse an IP address without its zone. An IPv4 address that is mapped to IPv6 becomes IPv4 again."""
-    address = ipaddress.ip_address(text.partition("%")[0])
-    return getattr(address, "ipv4_mapped", None) or address
+def _ip_of(client: str) -> str:
+    return client.rpartition(":")[0].strip("[]")
 
 
 def client_of_grpc(peer: str) -> str:
     """Return the address of a client that is connected directly. gRPC calls it ipv4:10.0.0.1:4711, for example."""
     return unquote(peer).partition(":")[2]
-
-
-def is_own(address: Address) -> bool:
-    """Whether the address belongs to this machine, in which case the kernel chooses it as the source address of a
-    connection to that address."""
-    family = socket.AF_INET if address.version == 4 else socket.AF_INET6
-    with socket.socket(family, socket.SOCK_DGRAM) as probe:
-        try:
-            probe.connect((str(address), 9))  # sends nothing
-            return _parse_ip(probe.getsockname()[0]) == address
-        except OSError:
-            return False

@@ -43,13 +43,15 @@ class Callers(Enum):
     """Who may call an RPC. `access` checks this, and says how callers identify themselves."""
 
     EVERYBODY = auto()
-    """For an RPC that neither shows nor changes stored data."""
+    """For an RPC that only shows the state of the node. Subcommands and load balancers send no credentials for it."""
+    CLIENTS = auto()
+    """Everybody whom protected mode admits. For an RPC that shows no data, but makes the cluster work."""
     READERS = auto()
-    """Clients with the role read. Without --grpcTokensFile, everybody."""
+    """Clients with the role read. Without --grpcTokensFile, the callers of `CLIENTS`."""
     WRITERS = auto()
-    """Clients with the role write. Without --grpcTokensFile, everybody."""
+    """Clients with the role write. Without --grpcTokensFile, the callers of `CLIENTS`."""
     MEMBERS = auto()
-    """The callers of `ADMINS`, and with --grpcTrustMembers every caller on a member's machine."""
+    """The callers of `ADMINS`, and every caller on a member's machine while the cluster has no credentials."""
     ADMINS = auto()
     """Callers with the cluster secret or the role admin. For an RPC that returns all data or some keys, or gives access
     to them, because otherwise each user of a member's machine could read what passwords protect."""
@@ -63,7 +65,7 @@ class Rpc:
     callers: Callers
     _: KW_ONLY
     audited: bool = True
-    """Whether the audit log has the calls. The log never has the calls of EVERYBODY, READERS and WRITERS."""
+    """Whether the audit log has the calls. The log never has the calls of EVERYBODY, CLIENTS, READERS and WRITERS."""
 
 
 Methods = Mapping[str, Rpc]

@@ -39,9 +39,9 @@ class Distribution:
 
     def methods(self) -> Methods:
         return {
-            "GetTimestamp": Rpc(self._timestamp, Callers.EVERYBODY),
-            "GetRoute": Rpc(self.get_route, Callers.EVERYBODY),
-            "ListRoutes": Rpc(self.list_routes, Callers.EVERYBODY),
+            "GetTimestamp": Rpc(self._timestamp, Callers.CLIENTS),
+            "GetRoute": Rpc(self.get_route, Callers.CLIENTS),
+            "ListRoutes": Rpc(self.list_routes, Callers.CLIENTS),
         }
 
     async def get_route(self, request: pb.GetRouteRequest, _: Context) -> pb.GetRouteResponse:

@@ -28,7 +28,7 @@ from elastickv.config import GrpcSettings
 from elastickv.grpc_api import access_keys
 from elastickv.grpc_api.access import Access, Tokens, client_of_grpc, read_tokens
 from elastickv.grpc_api.admin import AdminLimits, RaftAdmin
-from elastickv.grpc_api.calls import CallLimit, Finished, Hold, Methods, ignore, service, unlimited
+from elastickv.grpc_api.calls import CallLimit, Finished, Hold, Methods, ignore, service, time_limit, unlimited
 from elastickv.grpc_api.console_carrier import ConsoleCarrier, Figures, no_figures
 from elastickv.grpc_api.distribution import Distribution
 from elastickv.grpc_api.dynamodb_carrier import DynamoDbCarrier, Serve, no_dynamodb
@@ -43,10 +43,12 @@ from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
 from elastickv.grpc_api.stats import with_readiness_and_links
 from elastickv.grpc_api.transactional_kv import TransactionalKv
+from elastickv.grpc_api.trust import HAS_CREDENTIALS, ClusterCredentials
 from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.nodes import Network
+from elastickv.network.protected_mode import OFF, ProtectedMode
 from elastickv.network.tls import Certificate, Tls
 from elastickv.observability import health
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
@@ -86,6 +88,8 @@ class GrpcServer:
         certificate: Callable[[str], Certificate] = lambda _: Certificate(),
         tls: Tls | None = None,
         hold: Hold = unlimited,
+        protected_mode: ProtectedMode = OFF,
+        other_credentials: Callable[[], bool] = lambda: False,
     ) -> None:
         """
         - `finished` is called after every call.
@@ -96,6 +100,7 @@ class GrpcServer:
         - `client` returns the address of a client, such as 10.0.0.1:4711, for the name that gRPC gives its connection,
           and `certificate` its certificate.
         - `hold` counts large requests and responses against their client.
+        - `other_credentials` returns whether this node knows of any credentials besides the tokens of gRPC.
         """
         self._settings = settings
         self._finished = finished
@@ -107,7 +112,14 @@ class GrpcServer:
         self._futures = Futures(clock or SystemClock())
         direct = tls is None or not tls.required
         self._access = Access(
-            secret, control, client, certificate=certificate, trust_members=settings.trust_members, direct=direct
+            secret,
+            control,
+            client,
+            lambda context: self._credentials.exist(min(request_timeout, time_limit(context, request_timeout))),
+            certificate=certificate,
+            trust_members=settings.trust_members,
+            direct=direct,
+            protected_mode=protected_mode,
         )
         self.use_tokens(self.read_tokens())
         self._forwarder = Forwarder(
@@ -117,6 +129,10 @@ class GrpcServer:
             credentials=self._access.credentials,
             tls=tls,
         )
+        self._credentials: ClusterCredentials = ClusterCredentials(
+            store, self._forwarder, lambda: self._access.tokens is not None or other_credentials()
+        )
+        self._node_calls.handlers[HAS_CREDENTIALS.path] = self._credentials.answer
         self.renew_connections = self._forwarder.renew_connections
         self.scheduler = Scheduler(store, Jobs(store, clock or SystemClock()))
         calls = LeaderCalls(store, relay, self._forwarder, request_timeout, self.scheduler)

@@ -5,6 +5,7 @@ They are part of the data, so every node knows them. Earlier releases ignore the
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 import orjson
@@ -17,6 +18,7 @@ FAILURES_KEY: Final = META + b"backup-failures"
 """A JSON object with the `cluster_id` and the `failures` by task. A restored cluster still has the record
 of the former cluster."""
 MAX_CHARACTERS: Final = 500
+_LOGIN: Final = re.compile(r"(://|\bsftp:(?!//))\S+@")
 
 
 def note(view: View, cluster_id: str, task: str, reason: str) -> None:
@@ -30,7 +32,9 @@ def note(view: View, cluster_id: str, task: str, reason: str) -> None:
 
 
 def short_line(text: str) -> str:
-    """Return the beginning of a text that another program has reported, as one printable line."""
+    """Return the beginning of a text that another program has reported, as one printable line. Everybody can read it
+    in the status, so the users and passwords of URLs are left out."""
+    text = _LOGIN.sub(r"\1***@", text[: 4 * MAX_CHARACTERS])
     return " ".join("".join(char if char.isprintable() else " " for char in text[:MAX_CHARACTERS]).split())
 
 

@@ -64,6 +64,8 @@ class Certificate:
     """The common name and the DNS names."""
     roles: frozenset[str] = frozenset()
     """Contains `admin` if one of the DNS names is admin.elastickv-node."""
+    verified: bool = False
+    """Whether the client has a certificate, which may have no names."""
 
 
 class Tls:
@@ -149,7 +151,7 @@ class Tls:
         names, suffix = _names(certificate), f".{self.node_name}"
         common = {value for part in certificate.get("subject", ()) for kind, value in part if kind == "commonName"}
         roles = frozenset(name.removesuffix(suffix) for name in names if name.endswith(suffix))
-        return Certificate(tuple(sorted(common | names)), roles)
+        return Certificate(tuple(sorted(common | names)), roles, bool(certificate))
 
     def connection_options(self) -> dict[str, Any]:
         """The parameters `ssl` and `server_hostname` for connections to other nodes."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -15,6 +16,7 @@ from elastickv.kv.ports import NodeControl, Store
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
 from elastickv.network.nodes import Network
+from elastickv.network.protected_mode import CATCH_UP_SECONDS, Entrance, Gate
 from elastickv.network.tls import Port
 from elastickv.problems import Code, Problem
 from elastickv.process.budget import Holder
@@ -102,7 +104,17 @@ class RedisServer:
 
     async def start(self) -> None:
         address = self.state.settings.address
-        self._listener = Listener(partial(Connection, self.hub), self.state.facts.tls, Port.REDIS, TLS_REQUIRED)
+        facts, users = self.state.facts, self.state.users
+        entrance = Entrance(
+            "Redis",
+            "the default user needs no password",
+            "set one (--redisRequirePassFile, elastickv_redis_password, or CONFIG SET requirepass at a member)",
+            lambda: users.default.needs_no_password,
+            self._catch_up,
+            self._new_connection,
+            lambda reason: b"-DENIED %b\r\n" % reason.encode(),
+        )
+        self._listener = Listener(partial(Gate, facts.protected_mode, entrance), facts.tls, Port.REDIS, TLS_REQUIRED)
         self.state.port = await self._listener.start(address.host, address.port)
         self._cron = self.hub.loop.call_later(CRON_SECONDS, self._check_clients)
         self.state.memory.start(self.hub.loop)
@@ -110,6 +122,16 @@ class RedisServer:
         self.index_upkeep.wake_all()
         self.state.scheduler.start()
         self._password.announce()
+
+    def _new_connection(self, is_outsider: bool) -> Connection:
+        connection = Connection(self.hub)
+        connection.session.is_outsider = is_outsider
+        return connection
+
+    async def _catch_up(self) -> None:
+        with suppress(KvError):
+            await self.state.store.read_barrier(timeout=CATCH_UP_SECONDS)
+        await self.state.users.wait_until_parsed()
 
     def obstacles(self) -> list[str]:
         """Return why messages or invalidations between this follower and its leader do not work now."""

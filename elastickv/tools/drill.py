@@ -64,9 +64,9 @@ Additional clients run transactions over several keys, including long transactio
 drill reports half transactions, lost updates and extra updates. Limits such as --maxFailed do not apply to these
 clients.
 
-The drill writes report.html and report.json to the directory --out. If it runs on the machine of a member, the web
-console shows the report, too. The exit code is 0 when the history is linearizable, no transaction was wrong and no
-limit is exceeded, otherwise 1.
+The drill writes report.html and report.json to the directory --out. If it can read the cluster secret (--raftDataDir),
+the web console shows the report, too. The exit code is 0 when the history is linearizable, no transaction was
+wrong and no limit is exceeded, otherwise 1.
 
 """
 

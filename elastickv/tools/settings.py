@@ -27,7 +27,10 @@ CREDENTIALS = (
     "data directory of any member, from which the command reads the cluster secret and nothing else; nothing is "
     "written. By default ELASTICKV_RAFT_DATA_DIR, or ./data if --address is a loopback address"
 )
-TRUSTED_CREDENTIALS = f"{CREDENTIALS}. On a member's machine, this flag is needed only with --grpcTrustMembers=false"
+TRUSTED_CREDENTIALS = (
+    f"{CREDENTIALS}. On a member's machine, the secret is needed only if the cluster has any credentials or "
+    "--grpcTrustMembers=false"
+)
 
 
 def secret_dir(given: Path | None, addresses: Iterable[Address]) -> Path | None:

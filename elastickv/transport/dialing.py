@@ -91,6 +91,8 @@ class Dialer:
     def __init__(self, settings: TransportSettings) -> None:
         self._settings = settings
         self._names: dict[str, _Name] = {}
+        self.joined: dict[NodeId, str] = {}
+        """The instance ID of each member that has proved to have the cluster secret."""
 
     async def call(self, inbox: Inbox, node_id: NodeId, address: str, purpose: bytes) -> tuple[PacketStream, Hello]:
         """Connect to a member, and do the handshake. Raises Unreachable."""
@@ -99,7 +101,8 @@ class Dialer:
         try:
             async with asyncio.timeout(self._settings.connect_seconds):
                 await stream.write(purpose)
-                peer = await handshake.shake_hands(stream, handshake.call(inbox, node_id, stream.is_node))
+                steps = handshake.call(inbox, node_id, stream.is_node, self.joined.get(node_id, ""))
+                peer = await handshake.shake_hands(stream, steps)
         except STREAM_ERRORS as error:
             stream.abort()
             ended = stream.closed.done()

@@ -68,8 +68,9 @@ IsNode = Callable[[NodeId], bool]
 """Returns whether the peer's certificate belongs to the node with this ID. Always true without TLS."""
 
 
-def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True) -> Steps:
-    """The handshake of the node that has connected to the member `callee`."""
+def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True, joined_instance: str = "") -> Steps:
+    """The handshake of the node that has connected to the member `callee`. `joined_instance` is the instance ID with
+    which the callee has proved before that it has the secret. Whoever asks for it with that ID is an impostor."""
     own, secret = inbox.hello(), inbox.cluster_secret()
     opening = wire.write_hello(own, callee, secrets.token_bytes(32))
     answer = yield opening
@@ -90,7 +91,7 @@ def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True) -> Step
         refusal = inbox.check_peer(peer, calling=True)
     if refusal is not None:
         return Outcome(wire.write_refusal(refusal), None)
-    if secret and peer.fresh and not peer.cluster_id:
+    if secret and peer.fresh and not peer.cluster_id and not (joined_instance and peer.instance == joined_instance):
         reply = wire.write_secret(secret)
     else:
         reply = wire.write_proof(_proof(secret, b"caller", opening, answer))

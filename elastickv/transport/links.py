@@ -124,6 +124,8 @@ class Links:
         self._members = {key: member for key, member in members.items() if key != self._own.node_id}
         for node_id in sorted(before.keys() | self._members.keys()):
             old, new = before.get(node_id), self._members.get(node_id)
+            if new is None:
+                self._dialer.joined.pop(node_id, None)
             moved = old is not None and (new is None or new.address != old.address)
             for pair in self._pairs_with(node_id).values():
                 if moved:
@@ -212,7 +214,8 @@ class Links:
             raise
 
     def met(self, peer: Hello) -> None:
-        """Note whether the peer's release is too old for pings and channels."""
+        """Note that the peer has the secret, and whether its release is too old for pings and channels."""
+        self._dialer.joined[peer.node_id] = peer.instance
         if peer.formats.newest < FORMAT_VERSION:
             self._older.add(peer.node_id)
         else:

@@ -234,6 +234,11 @@ class PacketStream(asyncio.Protocol):
         tls = self._settings.tls
         return tls is None or self._transport is None or tls.is_node(self._transport, node_id)
 
+    @property
+    def transport(self) -> asyncio.Transport:
+        assert self._transport is not None
+        return self._transport
+
     def is_unreachable(self, seconds: float) -> bool:
         """See `tcp_state.is_unreachable`."""
         return self._transport is not None and is_unreachable(self._transport, seconds)

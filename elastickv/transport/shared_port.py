@@ -161,8 +161,10 @@ class SharedPort:
 
 
 def _port(grpc_peer: str) -> int:
-    port = grpc_peer.rpartition(":")[2]
-    return int(port) if port.isdecimal() else 0
+    """Return the key in `SharedPort.clients`, or 0. Any program on this machine can connect to the gRPC server from
+    another loopback address with the same port, and must not get the address and the certificate of that client."""
+    host, _, port = grpc_peer.rpartition(":")
+    return int(port) if host == "ipv4:127.0.0.1" and port.isdecimal() else 0
 
 
 class _NewConnection(asyncio.Protocol):

@@ -25,11 +25,12 @@ from pathlib import Path
 from random import Random
 
 from elastickv.network.nodes import LinkFault
+from elastickv.network.protected_mode import OFF, ProtectedMode
 from elastickv.problems import NO_PROBLEM, Problem
 from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
-from elastickv.transport.base import Hello, Inbox, SnapshotSource
+from elastickv.transport.base import UNPROVEN, Hello, Inbox, Refusal, SnapshotSource
 from elastickv.transport.channels import UNSENT_BYTES, Channels
 from elastickv.transport.dialing import CHANNELS, MESSAGES, PROBE, PROMISE, RELAY, SNAPSHOT, Dialer
 from elastickv.transport.links import Carrier, Links
@@ -38,7 +39,7 @@ from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_receiver import SnapshotReceiver
 from elastickv.transport.snapshot_stream import SnapshotSender
-from elastickv.transport.wire import WireError, read_probe_answer, write_probe_answer
+from elastickv.transport.wire import WireError, read_probe_answer, write_probe_answer, write_refusal
 
 logger = logging.getLogger(__name__)
 
@@ -56,10 +57,17 @@ class _Running:
 
 
 class TcpTransport:
-    def __init__(self, incoming: Path, random: Random, settings: TransportSettings | None = None) -> None:
+    def __init__(
+        self,
+        incoming: Path,
+        random: Random,
+        settings: TransportSettings | None = None,
+        protected_mode: ProtectedMode = OFF,
+    ) -> None:
         """Snapshots are received in the directory `incoming`, which only the transport may use."""
         self.settings = settings or TransportSettings()
         self.settings.check()
+        self._protected_mode = protected_mode
         self._incoming = incoming
         self._random = random
         self._running: _Running | None = None
@@ -196,10 +204,14 @@ class TcpTransport:
             purpose = await stream.read()
         if purpose is None or (purpose in (CHANNELS, PROMISE) and running.links.is_older(running.own_id)):
             return
-        if purpose == SNAPSHOT:
-            await running.receiver.serve(stream)
-        elif purpose == PROBE:
+        if purpose == PROBE:
             await stream.write(write_probe_answer(running.inbox.hello()))
+        elif not running.inbox.cluster_secret() and (
+            reason := await self._protected_mode.refuses_founder(stream.transport)
+        ):
+            await self._refuse_founder(running.inbox, stream, purpose, reason)
+        elif purpose == SNAPSHOT:
+            await running.receiver.serve(stream)
         elif purpose == PROMISE:
             async with asyncio.timeout(self.settings.connect_seconds):
                 founder = read_probe_answer(await stream.read() or b"").node_id
@@ -216,6 +228,14 @@ class TcpTransport:
                 await running.links.accept(stream, peer, purpose)
         else:
             raise WireError(f"unknown purpose {purpose[:20]!r}")
+
+    async def _refuse_founder(self, inbox: Inbox, stream: PacketStream, purpose: bytes, reason: str) -> None:
+        """Give the caller no promise, and take no secret from it."""
+        async with asyncio.timeout(self.settings.connect_seconds):
+            await stream.read()
+            refusal = write_refusal(Refusal(UNPROVEN, reason))
+            await stream.write(write_probe_answer(inbox.hello()) if purpose == PROMISE else refusal)
+            await stream.finish()
 
     async def _serve_relay(self, node_id: NodeId, stream: PacketStream) -> None:
         if self.serve_relay is not None:

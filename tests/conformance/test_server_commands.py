@@ -49,7 +49,6 @@ OTHER_DEFAULTS = {
     "extended-redis-compatibility": "yes",
     "hide-user-data-from-log": "no",
     "jemalloc-bg-thread": "no",
-    "protected-mode": "no",
     "repl-backlog-size": "5000",
     "replica-read-only": "no",
     "replica-serve-stale-data": "no",

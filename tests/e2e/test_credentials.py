@@ -107,7 +107,7 @@ def test_the_audit_log_shows_who_has_changed_what(make_cluster: ClusterFactory, 
         shop.acl_deluser("shop")
     with node.redis(password="planted-password") as connection:
         connection.acl_deluser("shop")
-    with AdminClient(node.address, 10) as client:
+    with AdminClient(node.address, 10, node.secret) as client:
         client.change(pb.AddNonvoterRequest(id="n2", address="127.0.0.1:1"))
     lines = [json.loads(line) for line in file.read_text().splitlines()]
     assert [(line["message"], line.get("user")) for line in lines] == [

@@ -47,7 +47,7 @@ def store(cluster: LocalCluster, node: Node, key: str, value: bytes) -> None:
 
 
 def offer_leadership(cluster: LocalCluster, node: Node) -> bool:
-    with suppress(AdminError), AdminClient(cluster.wait_for_leader().address, 10.0) as client:
+    with suppress(AdminError), AdminClient(cluster.wait_for_leader().address, 10.0, node.secret) as client:
         client.change(pb.LeadershipTransferToServerRequest(id=node.id, address=node.address))
     return node.leads()
 
@@ -186,7 +186,7 @@ def test_a_single_node_keeps_its_file_until_an_operator_discards_the_damage(make
             return "the checksum of a record does not match" in node.status()["problem"]
         return False
 
-    with pytest.raises(AdminError, match="damaged"), AdminClient(node.address, 60.0) as client:
+    with pytest.raises(AdminError, match="damaged"), AdminClient(node.address, 60.0, node.secret) as client:
         client.call(pb.DigestRequest(), pb.DigestResponse)
     cluster.wait_until(names_the_cause, "the status names the cause")
     content = state_of(node).content

@@ -44,7 +44,7 @@ def start(cluster, data):
 
 
 def run(capsys, node, *words):
-    code = cli.main([*words, "--address", node.address])
+    code = cli.main([*words, "--address", node.address, "--raftDataDir", str(node.data_dir)])
     written = capsys.readouterr()
     assert code == 0, written.out + written.err
     return written.out

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ipaddress
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
@@ -17,9 +16,11 @@ from google.protobuf import descriptor_pool
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.config import UsageError
 from elastickv.errors import Fault, KvError
-from elastickv.grpc_api.access import Access, client_of_grpc, is_own, read_tokens
+from elastickv.grpc_api.access import Access, client_of_grpc, read_tokens
 from elastickv.grpc_api.calls import Rpc
 from elastickv.grpc_api.raw_kv import RawKv
+from elastickv.network.machines import Machines
+from elastickv.network.protected_mode import ProtectedMode
 from elastickv.network.tls import Certificate
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node
@@ -34,14 +35,15 @@ def paths_of(service: str, names: str) -> set[str]:
 
 
 # Who may call what, as docs/grpc.md promises it. These sets must not be derived from the declarations.
-OPEN = (
+FOR_OUTSIDERS = (
     paths_of("RaftAdmin", "Status State Stats Leader Configuration GetConfiguration AppliedIndex LastIndex LastContact")
-    | paths_of("RaftAdmin", "Barrier VerifyLeader Await Forget")
-    | paths_of("Distribution", "GetTimestamp GetRoute ListRoutes")
+    | paths_of("RaftAdmin", "Await Forget")
     | paths_of("grpc.health.v1.Health", "Check List Watch")
     | paths_of("grpc.reflection.v1.ServerReflection", "ServerReflectionInfo")
     | paths_of("grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo")
 )
+OPEN = FOR_OUTSIDERS | paths_of("RaftAdmin", "Barrier VerifyLeader")
+OPEN |= paths_of("Distribution", "GetTimestamp GetRoute ListRoutes")
 READS = paths_of("RawKV", "RawGet RawBatchGet RawScanAt RawLatestCommitTS") | paths_of("TransactionalKV", "Get Scan")
 WRITES = paths_of("RawKV", "RawPut RawDelete RawBatchWrite")
 WRITES |= paths_of("TransactionalKV", "Put Delete PreWrite Commit Rollback")
@@ -109,7 +111,7 @@ async def is_admitted(node: Node, path: str, token: str) -> bool:
         ("192.0.2.7:4711", "", OPEN),
         ("192.0.2.7:4711", "for-reading", OPEN | READS),
         ("192.0.2.7:4711", "for-writing", OPEN | READS | WRITES),
-        ("127.0.0.1:4711", "", OPEN | FOR_MEMBERS),
+        ("127.0.0.1:4711", "", OPEN),
         ("192.0.2.7:4711", "for-administration", OPEN | READS | WRITES | FOR_MEMBERS | FOR_ADMINS),
     ],
 )
@@ -120,9 +122,57 @@ async def test_each_kind_of_caller_may_call_exactly_its_methods(
     file = tmp_path / "tokens"
     file.write_text("for-reading read\nfor-writing write\nfor-administration admin\n")
     async with grpc_node(tokens_file=file, secret=SECRET.encode, client=lambda _: address) as node:
-        services = [descriptor for descriptor, _, _ in node.server._services]
-        paths = {f"{service.full_name}/{name}" for service in services for name in service.methods_by_name}
-        assert {path for path in paths - ALWAYS_REFUSED if await is_admitted(node, path, token)} == expected & paths
+        await assert_admitted_to(node, expected, token)
+
+
+async def assert_admitted_to(node: Node, expected: set[str], token: str = "") -> None:
+    services = [descriptor for descriptor, _, _ in node.server._services]
+    paths = {f"{service.full_name}/{name}" for service in services for name in service.methods_by_name}
+    assert {path for path in paths - ALWAYS_REFUSED if await is_admitted(node, path, token)} == expected & paths
+
+
+@pytest.mark.parametrize(
+    ("address", "token", "expected"),
+    [
+        ("192.0.2.7:4711", "", FOR_OUTSIDERS),
+        ("", "", FOR_OUTSIDERS),  # the client has left, so its address is not known any more
+        ("10.9.9.9:4711", "", OPEN | READS | WRITES),
+        ("127.0.0.1:4711", "", OPEN | READS | WRITES | FOR_MEMBERS),
+        ("192.0.2.7:4711", SECRET, OPEN | READS | WRITES | FOR_MEMBERS | FOR_ADMINS),
+    ],
+)
+async def test_without_tokens_the_address_decides(address: str, token: str, expected: set[str]) -> None:
+    mode = ProtectedMode(Machines(list))
+    async with grpc_node(secret=SECRET.encode, client=lambda _: address, protected_mode=mode) as node:
+        await assert_admitted_to(node, expected, token)
+
+
+async def test_the_credentials_of_another_api_end_the_trust_in_members() -> None:
+    async with grpc_node(secret=SECRET.encode, other_credentials=lambda: True) as node:
+        await assert_admitted_to(node, OPEN | READS | WRITES)
+        with pytest.raises(grpc.aio.AioRpcError, match=r"the cluster has credentials.*--raftDataDir"):
+            await node.call("RaftAdmin/AddLearner", id="n9", address="h:9")
+
+
+async def test_a_follower_that_lags_behind_does_not_trust_members(node: Node) -> None:
+    """The leader cannot be asked, like one of an earlier release."""
+    store, applied = follower_of(node), []
+
+    async def catch_up(*, timeout: float | None = None) -> None:
+        applied.append("password")
+
+    store.read_barrier = catch_up
+    async with grpc_node(store=store, secret=SECRET.encode, other_credentials=lambda: bool(applied)) as follower:
+        with pytest.raises(grpc.aio.AioRpcError, match="the cluster has credentials"):
+            await follower.call("RaftAdmin/AddVoter", id="n9", address="h:9")
+    assert node.control.calls == []
+
+
+async def test_a_node_without_a_leader_does_not_trust_members() -> None:
+    async with grpc_node(store=follower_of(None), secret=SECRET.encode, request_timeout=0.05) as node:
+        with pytest.raises(grpc.aio.AioRpcError, match=r"only if the leader confirms.*--raftDataDir"):
+            await node.call("RaftAdmin/Snapshot")
+        assert await code_of(node, "RaftAdmin/Snapshot", SECRET) is grpc.StatusCode.OK
 
 
 @pytest.mark.parametrize("declare", [lambda run: run, lambda run: Rpc(run, None)], ids=["function", "no callers"])
@@ -139,7 +189,7 @@ async def test_a_node_does_not_start_with_a_method_that_declares_no_callers(
 async def test_not_even_the_secret_admits_to_a_method_without_a_declaration() -> None:
     context = Mock(invocation_metadata=lambda: (("authorization", f"Bearer {SECRET}"),))
     with pytest.raises(KvError, match="does not declare who may call it"):
-        await Access(SECRET.encode, FakeControl(), lambda _: "127.0.0.1:4711").check("/RawKV/RawErase", context)
+        await Access(SECRET.encode, FakeControl(), lambda _: "127.0.0.1:4711", Mock()).check("/RawKV/RawErase", context)
 
 
 async def test_the_error_explains_how_to_authenticate(node: Node, caller: list[str]) -> None:
@@ -247,11 +297,6 @@ def test_addresses_of_clients_that_are_connected_directly(peer: str, client: str
     assert client_of_grpc(peer) == client
 
 
-def test_own_addresses() -> None:
-    assert is_own(ipaddress.ip_address("127.0.0.1"))
-    assert not is_own(ipaddress.ip_address("192.0.2.7"))
-
-
 @pytest.mark.parametrize("path", ["RaftAdmin/Backup", "RaftAdmin/Entries"])
 async def test_methods_that_return_all_data_need_the_secret_on_every_machine(
     node: Node, caller: list[str], path: str
@@ -304,7 +349,8 @@ async def test_the_audit_log_shows_who_has_called(
 ) -> None:
     file = tmp_path / "tokens"
     file.write_text("for-administration admin\n")
-    async with grpc_node(tokens_file=file, secret=SECRET.encode, certificate=lambda _: certificate) as node:
+    tokens = file if token else None
+    async with grpc_node(tokens_file=tokens, secret=SECRET.encode, certificate=lambda _: certificate) as node:
         assert await code_of(node, "RaftAdmin/Snapshot", token) is grpc.StatusCode.OK
     (line,) = [vars(one) for one in caplog.records if one.name == "elastickv.audit"]
     assert (line["role"], line.get("certificate")) == who

@@ -508,3 +508,14 @@ async def test_a_change_continues_when_the_client_disconnects(node: Node) -> Non
     node.control.gate.set()
     await eventually(lambda: ended)
     assert ended == ["end"]
+
+
+@pytest.mark.parametrize("place", ["rest:https://ann:p%40ss@host/x", "rest:http://ann:p@ss@host/x", "sftp:ann@host:/x"])
+async def test_a_reported_failure_keeps_no_login(node: Node, place: str) -> None:
+    """Everybody can read it in the status."""
+    await node.call("RaftAdmin/RecordBackupResult", task="create", failure=f"cannot open {place}: refused")
+    record = node.store.view.get(FAILURES_KEY)
+    assert b"***@host" in record
+    assert b"ann:" not in record
+    assert b"ann@" not in record
+    assert b"ss@" not in record

@@ -244,6 +244,16 @@ def test_a_drill_in_a_container_leaves_its_report_on_the_host(machines: list[Mac
     assert json.loads((report / "report.json").read_text())["passed"]
 
 
+def test_docker_exec_finds_the_secret_in_any_data_directory(machines: list[Machine]) -> None:
+    machine = machines[0]
+    run(
+        *("docker", "run", "-d", "--name", machine.name, "--network", "none", IMAGE),
+        *("--raftDataDir", "/var/lib/elastickv/n1", "--redisRequirePass", "sesame"),
+    )
+    digest = ("docker", "exec", machine.name, "/app", "status", "--digest", "--wait=60s", "--stable=0s")
+    wait_until(lambda: run(*digest, check=False).returncode == 0, "the node gives its digest")
+
+
 def test_a_wrong_flag_causes_exit_code_2(image: dict[str, Any]) -> None:
     done = container(IMAGE, "/app", "--adress", "127.0.0.1:1", check=False)
     assert done.returncode == 2

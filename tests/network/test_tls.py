@@ -139,7 +139,7 @@ async def test_the_certificate_of_a_client_has_names_and_roles(optional: tuple[T
     app.load_cert_chain(*authority.issue("app", "shop", f"read.{NODE_NAME}", "admin.other-cluster"))
     await ask(port, ssl=app)
     names = ("admin.other-cluster", f"read.{NODE_NAME}", "shop")
-    assert tls.certificate(Echo.connections[-1]) == Certificate(names, frozenset({"read"}))
+    assert tls.certificate(Echo.connections[-1]) == Certificate(names, frozenset({"read"}), verified=True)
 
 
 async def test_a_node_of_another_cluster_cannot_flood_the_log(

@@ -147,7 +147,9 @@ async def test_an_error_after_the_append_stops_the_node_and_refuses_nothing(tmp_
         pacing = node.group._pacing
         pacing._timer = FailingTimer(0, print, (), asyncio.get_running_loop())
         writing = asyncio.create_task(node.store.execute(increment))
-        await eventually(lambda: "planted" in node.group.replica.failure)
+        await eventually(lambda: "unexpected error" in node.group.replica.failure)
+        shows_text = isinstance(error, (OSError, KvError))  # the text of other exceptions may have data
+        assert node.group.replica.failure.endswith("planted" if shows_text else type(error).__name__)
         await nodes.stop("n1")
         (outcome,) = await asyncio.gather(writing, return_exceptions=True)
         assert outcome is None or outcome.fault is Fault.OUTCOME_UNKNOWN

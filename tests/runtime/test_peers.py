@@ -207,3 +207,10 @@ def test_a_new_disk_that_connected_before_this_node_knew_of_the_replacement_is_r
     node.peers.configure(ConfState(voters=("n1", "n3"), members=members))
     node.peers.configure(ConfState(voters=("n1", "n3"), learners=("n2",), members=(*members, Member("n2", "a2"))))
     assert [(step.node, step.instance) for step in node.peers.updates() if step.node == "n2"] == [("n2", "new")]
+
+
+def test_a_node_without_data_cannot_claim_a_newer_configuration(node: Node) -> None:
+    """It proves nothing, and would get the cluster secret."""
+    refusal = node.peers.check(replace(PEER, cluster_id="", fresh=True, instance="new", configuration_index=11))
+    assert refusal is not None
+    assert refusal.code == AMNESIAC

@@ -115,9 +115,11 @@ async def test_a_connection_that_was_accepted_immediately_before_the_port_closes
 async def test_the_address_of_a_grpc_client_is_known() -> None:
     shared = SharedPort(lambda: PacketStream(TransportSettings()))
     seen: list[tuple[str, str]] = []
+    same_port: list[str] = []
 
     async def look(request: bytes, context: grpc.aio.ServicerContext[bytes, bytes]) -> bytes:
         seen.append((shared.client(context.peer()), context.peer()))
+        same_port.append(shared.client(context.peer().replace("127.0.0.1", "127.0.0.2")))
         return b""
 
     server = grpc.aio.server()
@@ -133,6 +135,7 @@ async def test_the_address_of_a_grpc_client_is_known() -> None:
     assert through.startswith("127.0.0.")
     assert through != inside.removeprefix("ipv4:")
     assert direct == ""
+    assert same_port == ["", ""], "a program at another loopback address is not that client"
     await eventually(lambda: shared.client(inside) == "")  # the closed connection is forgotten
     shared.close()
     await server.stop(None)

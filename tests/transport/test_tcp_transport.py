@@ -21,7 +21,7 @@ from elastickv.transport.dialing import MESSAGES, PROBE, SNAPSHOT, Dialer, Unrea
 from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.tcp_transport import TcpTransport
-from tests.kit.clusters.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, until
+from tests.kit.clusters.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, connect, until
 from tests.kit.event_loop import until_idle
 
 STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False, formats=FormatRange(1, 2))
@@ -245,3 +245,18 @@ async def test_members_that_were_set_before_the_start_are_connected(world: TcpWo
 def test_invalid_settings(wrong: dict[str, float]) -> None:
     with pytest.raises(ValueError, match="must be"):
         replace(TransportSettings(), **wrong).check()
+
+
+async def test_a_member_that_has_joined_does_not_get_the_secret_again(world: TcpWorld) -> None:
+    """While a member is down, any program on its machine can take its port, and its instance ID is no secret."""
+    left, right = await world.add("n1"), await world.add("n2")
+    await connect(left, right)
+    await world.stop(right)
+    right.inbox.own, right.inbox.secret = replace(right.inbox.own, cluster_id="", fresh=True), b""
+    await world.restart(right)
+    await until(lambda: left.inbox.refusals or right.inbox.secret)
+    assert right.inbox.secret == b""
+
+    left.know()  # an operator removes the member, and adds it again
+    left.know(right)
+    await until(lambda: right.inbox.secret == left.inbox.secret)

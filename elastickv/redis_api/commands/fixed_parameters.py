@@ -180,7 +180,6 @@ _TABLE: Final = {
         pidfile
         prefetch-batch-max-size 16
         proc-title-template {title} {listen-addr} {server-mode}
-        protected-mode no
         rdb-version-check strict
         rdma-bind
         rdma-completion-vector -1

@@ -295,6 +295,11 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         _only("tls-cert-file", _tls_file("certificate"), _BY_FLAG.format("--tlsCertFile")),
         _only("tls-key-file", _tls_file("key"), _BY_FLAG.format("--tlsKeyFile")),
         _only("tls-ca-cert-file", _tls_file("authorities"), _BY_FLAG.format("--tlsCaFile")),
+        _only(
+            "protected-mode",
+            lambda state: "yes" if state.facts.protected_mode.enabled else "no",
+            _BY_FLAG.format("--protectedMode"),
+        ),
         _only("bind", lambda state: state.settings.address.host, _BY_FLAG.format("--redisAddress")),
         _only("repl-backlog-size", lambda state: state.facts.log_retain, _BY_FLAG.format("--raftLogRetain")),
         _only(

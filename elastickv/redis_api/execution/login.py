@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from elastickv.network.protected_mode import explanation
 from elastickv.redis_api.acl.permissions import Denial, may_subscribe
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.acl.users import DEFAULT
-from elastickv.redis_api.codecs.errors import WRONG_PASSWORD
+from elastickv.redis_api.codecs.errors import WRONG_PASSWORD, RedisError
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.pubsub import Kind
@@ -21,6 +22,9 @@ def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> No
         info = describe(session, [command]).rstrip()
         state.audit.add(b"auth", context, command, name, info, state.clock.wall_ms())
         raise WRONG_PASSWORD
+    if session.is_outsider and user.no_password:
+        ip = session.who()[0].rpartition(":")[0].strip("[]")
+        raise RedisError(b"DENIED " + explanation(ip, "this user needs no password", "give the user one").encode())
     session.authenticated = True
     session.user = user
     session.update_mode()
@@ -62,10 +66,15 @@ def log_denial(session: Session, found: Denial, context: bytes, argv: list[bytes
 
 def apply_user_changes(session: Session) -> None:
     """Apply a change of users to a session. As in Redis, the client is disconnected if its user was deleted, or if it
-    has subscribed to a channel that the user may not access any more."""
+    has subscribed to a channel that the user may not access any more. So is an outsider that would be served without a
+    password."""
     users = session.state.users
     user = users.get(session.user.name)
-    if user is None or (user is not session.user and not _may_keep_subscriptions(session, user)):
+    if (
+        user is None
+        or (user is not session.user and not _may_keep_subscriptions(session, user))
+        or (session.is_outsider and (user.needs_no_password or users.default.needs_no_password))
+    ):
         if session is users.acting:
             session.closing = True
         else:

@@ -341,6 +341,7 @@ class Session:
         "held_pushes",
         "id",
         "in_exec",
+        "is_outsider",
         "last_active_at",
         "last_command",
         "library_name",
@@ -392,6 +393,8 @@ class Session:
         self.id = clients.next_id()
         self.address = b""
         self.local_address = b""
+        self.is_outsider = False
+        """The client may only be a user with a password (`network.protected_mode`)."""
         self.closing = False
         """No more commands are executed, and the connection closes after all replies have been sent."""
 

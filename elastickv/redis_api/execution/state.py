@@ -16,6 +16,7 @@ from elastickv.kv.keyspace import SUSPENDED_EXPIRY_KEY
 from elastickv.kv.last_known import LastKnown
 from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.ports import Leader, NodeControl, Store
+from elastickv.network.protected_mode import OFF, ProtectedMode
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.acl.audit import AuditLog
@@ -60,6 +61,7 @@ class NodeFacts:
     shutdown_timeout: float = 0.0
     """Seconds."""
     tls: Tls | None = None
+    protected_mode: ProtectedMode = OFF
 
 
 class ScriptHost(Protocol):

@@ -187,7 +187,7 @@ class Peers:
         # A peer with a newer configuration may have been added or replaced by a change that this node has not received
         # yet. The peer may even be the leader that will send it, so it is accepted. A node that lost its disk has no
         # configuration, and a node that was removed or replaced has an older one.
-        if self.members and peer.configuration_index <= own.configuration_index:
+        if self.members and (peer.fresh or peer.configuration_index <= own.configuration_index):
             refusal = self._reason_in_configuration(peer)
             if refusal is not None:
                 return replace(refusal, configuration_index=own.configuration_index)

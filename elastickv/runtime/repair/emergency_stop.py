@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 import sys
 
+from elastickv.errors import KvError
 from elastickv.kv.replication.executor import Executor
 from elastickv.marks import reached
 from elastickv.runtime.replica import Replica
@@ -35,7 +36,9 @@ class EmergencyStop:
         self._executor.give_up_lease()
         replica.loop.call_soon(self._end_requests)
         _log.critical("this node must stop because of an unexpected error", exc_info=error)
-        replica.fatal(f"this node must stop because of an unexpected error: {str(error) or type(error).__name__}")
+        # Everybody can read the reason in the status, and the text of an arbitrary exception may have a key or a value.
+        reason = str(error) if isinstance(error, (OSError, KvError)) else ""
+        replica.fatal(f"this node must stop because of an unexpected error: {reason or type(error).__name__}")
 
     def _end_requests(self) -> None:
         self._executor.end()

@@ -117,7 +117,7 @@ def last_repair(node: Node) -> list[object]:
 
 def flush(node: Node) -> None:
     """Let a node write its state and truncate its log, so that it can only read its data from the file."""
-    with AdminClient(node.address, 60.0) as client:
+    with AdminClient(node.address, 60.0, node.secret) as client:
         client.change(pb.SnapshotRequest())
 
 
@@ -133,4 +133,4 @@ def restart_ended(cluster: LocalCluster) -> list[int]:
 def is_sound(cluster: LocalCluster) -> bool:
     """Whether all nodes are ready and have equal digests. For these, each node reads its whole state."""
     ready = all(node.ready() for node in cluster.nodes)
-    return ready and not compare_data({node.id: node.address for node in cluster.nodes})[1]
+    return ready and not compare_data({node.id: node.address for node in cluster.nodes}, cluster.nodes[0].secret)[1]

@@ -12,6 +12,7 @@ without configuration. The output of the nodes is written to files.
 from __future__ import annotations
 
 import ipaddress
+import json
 import os
 import shutil
 import signal
@@ -205,6 +206,11 @@ class Node:
         return f"--- log of {self.id}\n" + "\n".join(self.log_text().splitlines()[-lines:])
 
     # ---- requests ---------------------------------------------------------------------------------------------------
+
+    @property
+    def secret(self) -> str:
+        """The cluster secret, which changes need once the cluster has credentials."""
+        return json.loads((self.data_dir / "identity.json").read_bytes())["cluster_secret"]
 
     def status(self, timeout: float = 10.0) -> Report:
         """Return the status of the node. Raises AdminError."""
