@@ -32,6 +32,7 @@ from elastickv.storage.state.drafts import write_copy
 from elastickv.storage.state.lmdb_engine import LmdbEngine
 from elastickv.storage.state.rescue import Rescue
 from elastickv.thresholds import THRESHOLDS
+from tests.formats import released
 from tests.kit.compiled import IS_COMPILED
 from tests.kit.similar_documents import document
 
@@ -222,6 +223,46 @@ def test_a_dictionary_has_nothing_that_belongs_to_few_records(engine):
     contents = b"".join(raw(engine, b"mark").values())
     assert document(0)[:12] in contents
     assert [secret for secret in secrets if secret[:8] in contents or secret[8:] in contents] == []
+
+
+def orders(customers, items=1):
+    """Return an order for each of these customers, and the addresses of the customers."""
+    addresses = [Random(customer).randbytes(8).hex().encode() for customer in customers]
+    puts = {
+        b"r%06d" % number: b'{"email":"%b@example.com","items":[%b]}'
+        % (address, b",".join(document(number * items + item) for item in range(items)))
+        for number, address in enumerate(addresses)
+    }
+    return puts, set(addresses)
+
+
+@pytest.mark.parametrize(
+    ("customers", "items"),
+    [
+        ([number % 110 for number in range(1500)], 1),
+        ([number // 100 for number in range(1500)], 1),
+        ([number % 12 for number in range(200)], 9),
+    ],
+    ids=["ten orders each", "a hundred in a row", "a tenth of few samples"],
+)
+def test_a_dictionary_has_no_address_of_a_customer_with_many_orders(engine, customers, items):
+    THRESHOLDS.sampled_bytes, THRESHOLDS.training_pause_bytes = 512 << 10, 64 << 20
+    puts, addresses = orders(customers, items)
+    write(engine, puts)
+    contents = b"".join(raw(engine, b"mark").values())
+    assert document(0)[:12] in contents
+    assert [address for address in addresses if address[:8] in contents or address[8:] in contents] == []
+
+
+def test_a_dictionary_of_format_7_is_read_but_gets_no_further_records(tmp_path):
+    released.unpack(7, tmp_path)
+    with closing(LmdbEngine(tmp_path / "stopped/n1/state")) as engine:
+        old, records = catalog(engine).entries, dict(engine.scan(b"", b""))
+        assert old
+        write(engine, records)
+        assert dict(engine.scan(b"", b"")) == records
+        assert {entry.digest for entry in old}.isdisjoint(entry.digest for entry in catalog(engine).entries)
+        assert catalog(engine).entries
 
 
 def test_a_failed_commit_changes_no_count(tmp_path):

@@ -17,6 +17,8 @@ from elastickv.storage.codec import CannotDecompress, Corruption
 
 TRAILER_BYTES: Final = 5
 LEVEL: Final = 3
+COMMON_ONLY_ID: Final = 0x454B_0001
+"""The ID in the header of a dictionary (RFC 8878, section 5) that has only what `training` takes for common."""
 _TYPICAL_BYTES: Final = 16 << 10
 """zstd chooses the size of its tables for values of this size."""
 
@@ -28,6 +30,8 @@ class Dictionary:
         self.content = content
         self.digest: bytes = xxh3_64_digest(content) if content else bytes(8)
         self.number = self.digest[:2]
+        self.is_retired = int.from_bytes(content[4:8], "little") != COMMON_ONLY_ID
+        """Other dictionaries may have the data of single persons. They get no further records, so that they leave."""
         self._idle: list[zstandard.ZstdDecompressor] = []
         """A decompressor gives up the interpreter lock, and must not be used by two threads at once."""
 

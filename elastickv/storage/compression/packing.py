@@ -106,7 +106,11 @@ class Packing:
         self._records = {entry.digest[:2]: entry.records for entry in catalog.entries}
         self._families = {entry.digest[:2]: entry.family for entry in catalog.entries}
         """In the order of the catalog."""
-        self._current = {entry.family: self._dictionaries[entry.digest[:2]] for entry in catalog.entries}
+        self._current = {
+            entry.family: self._dictionaries[entry.digest[:2]]
+            for entry in catalog.entries
+            if not self._dictionaries[entry.digest[:2]].is_retired
+        }
 
     def stored(self, key: bytes, value: bytes) -> bytes:
         """Return the record for this value, with its checksum."""
@@ -144,7 +148,8 @@ class Packing:
         return packed
 
     def _changes_dictionary(self, name: bytes, samples: Samples) -> bool:
-        newest_first = [self._dictionaries[number] for number, of in self._families.items() if of == name][::-1]
+        of_family = [self._dictionaries[number] for number, of in self._families.items() if of == name]
+        newest_first = [dictionary for dictionary in reversed(of_family) if not dictionary.is_retired]
         may_train = len(self._families) < THRESHOLDS.dictionaries
         best = samples.best_dictionary(newest_first[:_COMPARED_DICTIONARIES] or [NO_DICTIONARY], may_train)
         number = best.number

@@ -1,8 +1,7 @@
 """Takes samples of the values that are written, and makes dictionaries from them.
 
 zstd copies whole passages of the samples into a dictionary, which may then outlive these records for years. So all
-that does not occur in several samples, such as a token or an address, is overwritten with zeros. That costs 2 % of
-space.
+that is not common throughout the samples, such as a token or the address of a customer, is overwritten with zeros.
 """
 
 from __future__ import annotations
@@ -15,11 +14,14 @@ from typing import Final
 import zstandard
 
 from elastickv.marks import reached
-from elastickv.storage.compression.frames import LEVEL, Dictionary
+from elastickv.storage.compression.frames import COMMON_ONLY_ID, LEVEL, Dictionary
 from elastickv.thresholds import THRESHOLDS
 
-SHARING_RECORDS: Final = 4
-"""A dictionary keeps only the pieces that this many records have in common."""
+_SHARING_RECORDS: Final = 16
+_SHARING_PERCENT: Final = 2
+"""A dictionary keeps only the pieces that this many samples, and this share of them, have in common."""
+_PERIODS: Final = 4
+"""A piece must also occur in each quarter of the samples, because the records of one person often come in a row."""
 _PIECE_BYTES: Final = 8
 _SAMPLES_PER_DICTIONARY: Final = 16
 """A dictionary is 1/16 as large as its samples."""
@@ -79,7 +81,15 @@ def _train(samples: list[bytes]) -> bytes:
     size = max(THRESHOLDS.sampled_bytes // _SAMPLES_PER_DICTIONARY, _LEAST_DICTIONARY_BYTES)
     try:
         content = zstandard.train_dictionary(
-            size, [*samples], k=min(1000, size // 4), d=_PIECE_BYTES, f=18, split_point=1.0, level=LEVEL, steps=1
+            size,
+            [*samples],
+            k=min(1000, size // 4),
+            d=_PIECE_BYTES,
+            f=18,
+            split_point=1.0,
+            dict_id=COMMON_ONLY_ID,
+            level=LEVEL,
+            steps=1,
         ).as_bytes()
     except zstandard.ZstdError:
         return b""
@@ -92,15 +102,24 @@ def _pieces(data: bytes) -> list[memoryview]:
     return [view[first : len(data) - (len(data) - first) % size].cast("Q") for first in range(size)]
 
 
+def _common(pieces: set[int], samples: list[bytes]) -> set[int]:
+    records: Counter[int] = Counter()
+    for period in range(_PERIODS):
+        in_period: Counter[int] = Counter()
+        for sample in samples[len(samples) * period // _PERIODS : len(samples) * (period + 1) // _PERIODS]:
+            in_period.update(set().union(*map(pieces.intersection, _pieces(sample))))
+        records.update(in_period)
+        pieces = set(in_period)
+    least = max(min(_SHARING_RECORDS, len(samples)), len(samples) * _SHARING_PERCENT // 100)
+    return {piece for piece in pieces if records[piece] >= least}
+
+
 def _without_rare_pieces(content: bytes, samples: list[bytes]) -> bytes:
     tables, end, text = content.partition(_END_OF_TABLES)
-    wanted: set[int] = set().union(*_pieces(text))
-    records: Counter[int] = Counter()
-    for sample in samples:
-        records.update(set().union(*map(wanted.intersection, _pieces(sample))))
+    common = _common(set().union(*_pieces(text)), samples)
     kept = bytearray(len(text))
     for first, pieces in enumerate(_pieces(text)):
         for at, piece in zip(range(first, len(text), _PIECE_BYTES), pieces, strict=False):
-            if records[piece] >= SHARING_RECORDS:
+            if piece in common:
                 kept[at : at + _PIECE_BYTES] = text[at : at + _PIECE_BYTES]
     return tables + end + kept
