@@ -31,7 +31,8 @@ class DefragSettings(ChangeSettings):
         "rewrite",
         BOOLEAN,
         "false",
-        "write all records anew, compressed and in full pages. This takes longer, and skips no node",
+        "write all records anew, compressed and in full pages, and begin a new log, so that no file of the node keeps "
+        "a deleted value. This takes longer, and skips no node",
     )
 
 

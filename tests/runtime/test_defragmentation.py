@@ -15,6 +15,7 @@ from elastickv.errors import KvError
 from elastickv.kv.replication.state_machine import merge_entries
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.merging import merged
+from elastickv.runtime.disk import old_log
 from elastickv.runtime.disk.defragmentation import _Defragmentation
 from elastickv.storage.state.copy import LmdbCopy
 from elastickv.storage.state.lmdb_engine import LmdbEngine
@@ -308,3 +309,25 @@ async def test_a_rewrite_notices_that_records_have_vanished(tmp_path):
         await eventually(lambda: node.group.replica.damage)
         with pytest.raises(KvError, match="damaged"):
             await node.control.defragment(rewrite=True)
+
+
+async def test_a_rewrite_fails_instead_of_taking_entries_from_an_archive(tmp_path, monkeypatch):
+    made = GroupCluster(tmp_path, size=1)
+    await made.start()
+    try:
+        await made.put(b"key", b"deleted value")
+        await made.put(b"key", b"")
+        node = await made.leader()
+        replica = node.group.replica
+        needed = [replica.log.first_index()]
+        monkeypatch.setattr(replica.archives, "needed", lambda _: needed)
+        with monkeypatch.context() as impatient:
+            impatient.setattr(old_log, "_ARCHIVE_SECONDS", 0.1 - replica.settings.slow_disk_seconds)
+            with pytest.raises(KvError, match="the log may still have deleted values"):
+                await node.control.defragment(rewrite=True)
+        assert [replica.log.first_index()] == needed
+        needed.clear()
+        await node.control.defragment(rewrite=True)
+        assert not any(b"deleted value" in file.read_bytes() for file in replica.data_dir.log_dir.iterdir())
+    finally:
+        await made.stop()

@@ -20,6 +20,7 @@ def test_the_seeds_pass_and_repair_states():
         "a dictionary is trained",
         "a dictionary leaves the file with its last record",
         "a defragmentation rewrites records",
+        "a rewrite removes the old files of the log",
         "the keys in a leaf prove that a key is missing",
         "a file that fits into the memory is read at once",
     }

@@ -488,3 +488,27 @@ def test_a_reader_never_sees_a_part_of_a_change(tmp_path: Path, cache_bytes: int
     assert answers > 50
     log.close()
     DiskLog(tmp_path).close()
+
+
+# -- erasing --------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("later", [0, 1, 200])
+def test_retired_files_leave_with_their_last_entry_and_are_never_used_again(tmp_path: Path, later: int) -> None:
+    log = DiskLog(tmp_path, segment_bytes=1024)
+    for index in range(1, 101):
+        log.persist(HardState(1, "n2", index), [Entry(1, index, b"deleted" * 10)])
+    log.compact(50)
+    log.retire_files()
+    for index in range(101, 101 + later):
+        log.persist(None, entries(index, index))
+    log.discard_unreadable(99)
+    assert log.last_retired_index() == 100
+    assert read(log)[0].data == b"deleted" * 10
+    log.discard_unreadable(100)
+    assert log.last_retired_index() is None
+    assert not any(b"deleted" in file.read_bytes() for file in files(tmp_path))
+    log.close()
+    log = DiskLog(tmp_path)
+    assert (log.damage, log.initial_state()[0], read(log)) == ("", HardState(1, "n2", 100), entries(101, 100 + later))
+    log.close()

@@ -136,6 +136,11 @@ class Truncation:
             self._truncated_to = index
             self._writer.compact(index)
 
+    def remove_retired_files(self, index: int, *, spares_members: bool) -> None:
+        """Truncate the log up to this flushed entry, unless it is needed, and remove the files that are then free."""
+        self.truncate_now(self._spare_for_members(index) if spares_members else index)
+        self._writer.discard_unreadable(0)
+
     def _needed_after_snapshots(self) -> int:
         """Return up to which entry the log may be truncated, so that the receivers of snapshots can continue.
 

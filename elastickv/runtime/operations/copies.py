@@ -10,6 +10,7 @@ from elastickv.kv.ports import Defragmented, Digest
 from elastickv.runtime.copies.backups import backup, entries_after
 from elastickv.runtime.copies.digests import digest_at
 from elastickv.runtime.disk.defragmentation import defragment
+from elastickv.runtime.disk.old_log import remove_old_log
 from elastickv.runtime.operations.base import Operations
 
 
@@ -23,8 +24,12 @@ class Copies(Operations):
         return index
 
     async def defragment(self, *, min_percent: int = 0, dry_run: bool = False, rewrite: bool = False) -> Defragmented:
-        with self._group.standing.occupied():
-            return await defragment(self._replica, self._group.flushing, min_percent, dry_run=dry_run, rewrite=rewrite)
+        group = self._group
+        with group.standing.occupied():
+            done = await defragment(self._replica, group.flushing, min_percent, dry_run=dry_run, rewrite=rewrite)
+        if rewrite and not dry_run:
+            await remove_old_log(self._replica, group.flushing, group.truncation)
+        return done
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         group, replica = self._group, self._replica

@@ -17,6 +17,9 @@ write looks the same. docs/decisions/0084-raft-log-in-files.md says when this is
 A record that cannot be read while the log is open is noted in `unreadable`. Its file gets no further records, and
 `discard_unreadable` removes the file once the state contains all its entries.
 
+**Erasing.** A file that is used again keeps its old bytes until they are overwritten. To be rid of them, `retire_files`
+treats all present files like that of an unreadable record.
+
 **Threads.** `persist`, `install_snapshot`, `compact`, `discard_unreadable`, `bootstrap`, `begin` and `clear` are called
 on the writer's thread. The other methods are called on the event loop's thread and never wait for a sync. `_lock`
 protects the fields that both threads use. The writer holds it only for microseconds, after a record is durable. The
@@ -30,7 +33,7 @@ from __future__ import annotations
 import logging
 import threading
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from operator import attrgetter, itemgetter
 from pathlib import Path
@@ -173,10 +176,20 @@ class DiskLog:
 
     def last_index_beside_unreadable(self) -> int:
         """Return the last entry in the file of the unreadable record; at least the last compacted entry."""
+        return self._last_index_in(self._is_unreadable)
+
+    def last_retired_index(self) -> int | None:
+        """Return up to which entry the log must be compacted to free the retired files, or None if they are gone."""
+        with self._lock:
+            if not any(segment.is_retired for segment in self._segments):
+                return None
+        return self._last_index_in(attrgetter("is_retired"))
+
+    def _last_index_in(self, is_meant: Callable[[Segment], bool]) -> int:
         with self._lock:
             last = self._last
             for place in reversed(self._places):
-                if self._is_unreadable(place.segment):
+                if is_meant(place.segment):
                     return last
                 last = place.first - 1
             return self._compacted_index
@@ -235,6 +248,12 @@ class DiskLog:
         """Keep further files small while there is little disk space, because only whole files are freed. None restores
         the usual size."""
         self._segment_bytes = self._usual_segment_bytes if size is None else min(size, self._usual_segment_bytes)
+
+    def retire_files(self) -> None:
+        """Write no further records to the present files. `discard_unreadable` removes them after a compaction."""
+        with self._lock:
+            for segment in self._segments:
+                segment.is_retired = True
 
     # -- settings for the Raft core, on the event loop's thread -------------------------------------------------------
 
@@ -329,9 +348,9 @@ class DiskLog:
         return min(to_index, index) if self._compacted_index < index < self._last else to_index
 
     def discard_unreadable(self, to_index: int) -> None:
-        """Compact the log, and remove the file of the unreadable record unless it has later entries. On a full disk
-        the file may stay."""
-        if self._newest is not None and self._is_unreadable(self._newest):
+        """Compact the log, and remove the file of the unreadable record and the retired files, unless they have later
+        entries. On a full disk a file may stay."""
+        if self._newest is not None and self._must_go(self._newest):
             with suppress(KvError):
                 self.persist(self._hard_state)  # begins another file
         self.compact(min(to_index, self._last))
@@ -404,7 +423,7 @@ class DiskLog:
         # that the failed one has written.
         segment, offset = self._newest, self._end
         try:
-            if segment is None or offset >= self._segment_bytes or self._is_unreadable(segment):
+            if segment is None or offset >= self._segment_bytes or self._must_go(segment):
                 segment, offset = self._next_segment(), 0
             end = segment.write(offset, record)
         except OSError as error:
@@ -416,6 +435,8 @@ class DiskLog:
 
     def _next_segment(self) -> Segment:
         """Return the file for the next record when the newest file is full: the oldest one, or a new one."""
+        if self._segments and self._segments[0].is_retired:
+            self._remove_unneeded(0)
         if self._unneeded():
             self._segments[0].discard_records()
             self._forget_unreadable(self._segments[0])
@@ -425,6 +446,9 @@ class DiskLog:
                 self._segments.insert(0, segment)
         sync_path(self._directory)
         return self._segments[0]
+
+    def _must_go(self, segment: Segment) -> bool:
+        return segment.is_retired or self._is_unreadable(segment)
 
     def _is_unreadable(self, segment: Segment) -> bool:
         unreadable = self.unreadable
@@ -440,8 +464,10 @@ class DiskLog:
         return self._segments.index(needed) if needed is not None else len(self._segments)
 
     def _remove_unneeded(self, keep_bytes: int) -> None:
-        """Remove the oldest unneeded files until the others have at most `keep_bytes`."""
-        while _size_of(self._segments[: self._unneeded()]) > keep_bytes:
+        """Remove the oldest unneeded files until the others have at most `keep_bytes`, and none is retired."""
+        while self._unneeded() and (
+            self._segments[0].is_retired or _size_of(self._segments[: self._unneeded()]) > keep_bytes
+        ):
             oldest = self._segments[0]
             try:
                 oldest.path.unlink()

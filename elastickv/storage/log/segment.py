@@ -152,7 +152,9 @@ class Segment:
         self.path = path
         self._marker = bytes.fromhex(path.stem)
         self._step_bytes = step_bytes
-        self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+        self.is_retired = False
+        """The file gets no further records, and is removed instead of being used again."""
+        self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         self.size = os.fstat(self._descriptor).st_size
 
     def discard_records(self) -> None:
