@@ -15,6 +15,8 @@ from typing import Final, NamedTuple
 
 from elastickv.config import UsageError, read_command_line
 from elastickv.config.flags import nearest
+from elastickv.config.redaction import secrets_in, shown
+from elastickv.process import command_line
 from elastickv.tools.frame import FAILED, OK, Show, version
 
 USAGE_ERROR = 2
@@ -68,11 +70,13 @@ SUBCOMMANDS: Final = {
 
 
 def main(argv: Sequence[str] | None = None) -> int:
+    command_line.overwrite(secrets_in)
     # Imports and nodes create many long-lived objects and little cyclic garbage, so the collector can run less often.
     gc.set_threshold(50_000, 20, 50)
     # Otherwise, Python collects all modules and classes at its end, which is a noticeable part of a short subcommand.
     atexit.register(gc.freeze)
     arguments = list(sys.argv[1:] if argv is None else argv)
+    former_umask = os.umask(0o077)  # this also covers the files of libraries and of child processes
     try:
         return _run(arguments)
     except UsageError as error:
@@ -82,6 +86,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         # `elastickv --help | head` closes the pipe early. Python would report another error when it closes stdout.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return FAILED
+    finally:
+        os.umask(former_umask)
 
 
 def _run(arguments: list[str]) -> int:
@@ -98,7 +104,7 @@ def _run(arguments: list[str]) -> int:
     if command not in SUBCOMMANDS:
         similar = nearest(command, [*SUBCOMMANDS, "version", "help"], prefix="")
         known = f"the subcommands are {', '.join(SUBCOMMANDS)}, version and help"
-        raise UsageError(f'unexpected argument "{command}"{similar}; {known}')
+        raise UsageError(f'unexpected argument "{shown(command)}"{similar}; {known}')
     return SUBCOMMANDS[command].load()(arguments, os.environ, _print)
 
 

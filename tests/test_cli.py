@@ -94,7 +94,7 @@ def test_version(argument: str) -> None:
         (["access-key", "set", "a", "--secretFile=/dev/null"], "--secretFile: the file contains no secret"),
         (
             ["export", "out.rdb", "--redisPassFile=nope"],
-            '"nope" for --redisRequirePassFile: the file cannot be read: No',
+            '"***" for --redisRequirePassFile: the file cannot be read: No',
         ),
         (["member", "join"], 'unexpected argument "join"; the actions of member are'),
         (["member", "add", "n4"], "HOST:PORT is missing; --help shows the arguments"),

@@ -2,7 +2,8 @@
 
 settings.py declares every flag, kinds.py, quantities.py and groups.py parse the values, flags.py parses the command
 line, merging.py merges and checks the settings, and reference.py generates --help and docs/flags.md. text_files.py
-reads all files for config_file.py and secret_files.py. Each package only receives its own dataclass.
+reads all files for config_file.py and secret_files.py. redaction.py keeps secrets out of messages. Each package only
+receives its own dataclass.
 """
 
 from importlib import import_module

@@ -13,7 +13,10 @@ import yaml
 
 from elastickv.config.flags import Flag
 from elastickv.config.kinds import Shape
+from elastickv.config.redaction import HIDDEN
 from elastickv.config.text_files import content_lines, read_text, unquoted
+
+_QUOTES_HINT = "; a value with special characters needs single quotes"
 
 
 def read_settings(path: Path, flags: Iterable[Flag]) -> Mapping[Any, object]:
@@ -113,7 +116,9 @@ def _yaml(text: str) -> object:
         content = yaml.load(text, _Loader)  # derived from SafeLoader
     except yaml.MarkedYAMLError as error:
         line = f"line {error.problem_mark.line + 1}: " if error.problem_mark else ""
-        raise ValueError(f"{line}{error.problem}") from None
+        # PyYAML quotes what it has found, such as a password that begins with * or !.
+        problem = re.sub(r"""(alias|tag|handle|character|found|got) ['"](?!<).*""", rf"\1 {HIDDEN}", str(error.problem))
+        raise ValueError(f"{line}{problem}{_QUOTES_HINT if problem != error.problem else ''}") from None
     except yaml.YAMLError as error:
         raise ValueError(" ".join(str(error).split())) from None
     return {} if content is None else content

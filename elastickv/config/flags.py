@@ -13,13 +13,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
+from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 from elastickv.config.kinds import FALSE_WORDS, TRUE_WORDS, Kind
+from elastickv.config.redaction import HIDDEN, may_precede_secret, path_of_secret, shown, shown_name, shown_reason
 
 T = TypeVar("T")
 
 ENVIRONMENT_PREFIX = "ELASTICKV_"
+_NOT_SHOWN = "which is not shown because it may be a secret"
 
 
 class UsageError(Exception):
@@ -41,6 +44,14 @@ class Flag:
     @property
     def environment(self) -> str:
         return ENVIRONMENT_PREFIX + re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", self.name).upper()
+
+    @property
+    def names_secret_file(self) -> bool:
+        return bool(re.search("(Pass|Tokens?|Credentials|Key|secret)File$", self.name))
+
+    def without_secret(self, value: T) -> T | Path:
+        """Return the parsed value, unless it may be a secret that was given instead of the path of its file."""
+        return path_of_secret(value) if self.names_secret_file and isinstance(value, Path) else value
 
 
 def flag(name: str, kind: Kind[T], default: str, help: str, *, secret: bool = False, old_name: str = "") -> T:
@@ -68,10 +79,11 @@ class CommandLine:
 
 
 def read_command_line(  # noqa: C901
-    arguments: Sequence[str], flags: Iterable[Flag], operands: Sequence[str] = (), instead: str = ""
+    arguments: Sequence[str], flags: Iterable[Flag], operands: Sequence[str] = (), instead: str = "", command: str = ""
 ) -> CommandLine:
     """Parse a command line. It must contain an argument for each of the `operands`, before, between or after the
-    flags, unless one of the flags in `instead` is set, whose names are separated by spaces."""
+    flags, unless one of the flags in `instead` is set, whose names are separated by spaces. `command` is the name of
+    the subcommand, which shows whether a surplus argument may be a secret."""
     known = {name: f for f in flags for name in (f.name, f.old_name) if name}
     texts: dict[str, str] = {}
     found: list[str] = []
@@ -90,14 +102,18 @@ def read_command_line(  # noqa: C901
             found, rest, last = found + rest[:missing], rest[missing:], None
             break
         name, equals, text = word[2 if word.startswith("--") else 1 :].partition("=")
+        before = arguments[: -len(rest) - 1]
         if not name or name[0] == "-":
-            raise UsageError(f"bad flag syntax: {word}")
+            raise UsageError(f"bad flag syntax: {HIDDEN if may_precede_secret(before[-2:]) else shown(word)}")
         if name not in known:
             if name in ("h", "help"):
                 return CommandLine(texts, "help")
             if name == "version":
                 return CommandLine(texts, "version")
-            raise UsageError(f"unknown flag --{name}{nearest(name, known)}; --help lists all flags")
+            similar = nearest(name, known)
+            if not similar and may_precede_secret(before[-2:]):
+                raise UsageError(f"unknown flag{_place(last)}, {_NOT_SHOWN}; --help lists all flags")
+            raise UsageError(f"unknown flag --{shown_name(name)}{similar}; --help lists all flags")
         last = known[name]
         if not equals:
             if last.kind.boolean:
@@ -110,13 +126,22 @@ def read_command_line(  # noqa: C901
     if any(name in texts and parse_value(known[name].kind, texts[name], f"--{name}") for name in instead.split()):
         operands, rest = (), found + rest
     if rest:
-        hint = ""
-        if last is not None and last.kind.boolean and rest[0].lower() in TRUE_WORDS | FALSE_WORDS:
-            hint = f"; the value of a boolean needs an equals sign: --{last.name}={rest[0]}"
-        raise UsageError(f'unexpected argument "{rest[0]}"{hint}')
+        raise UsageError(_unexpected(rest[0], last, [command, *arguments[: -len(rest)], *found]))
     if len(found) < len(operands):
         raise UsageError(f"{operands[len(found)]} is missing; --help shows the arguments")
     return CommandLine(texts, operands=found)
+
+
+def _place(last: Flag | None) -> str:
+    return f" after --{last.name}" if last else ""
+
+
+def _unexpected(word: str, last: Flag | None, before: Sequence[str]) -> str:
+    if last is not None and last.kind.boolean and word.lower() in TRUE_WORDS | FALSE_WORDS:
+        return f'unexpected argument "{word}"; the value of a boolean needs an equals sign: --{last.name}={word}'
+    if may_precede_secret(before) or "@" in word:
+        return f"unexpected argument{_place(last)}, {_NOT_SHOWN}; a value with spaces needs quotes"
+    return f'unexpected argument "{shown(word)}"'
 
 
 def settings_of(section: type[T], texts: Mapping[str, str], environment: Mapping[str, str]) -> T:
@@ -128,7 +153,7 @@ def settings_of(section: type[T], texts: Mapping[str, str], environment: Mapping
         text, place = texts.get(f.name, f.default), f"--{f.name}"
         if is_shared and f.name not in texts and environment.get(f.environment):
             text, place = environment[f.environment], f"environment variable {f.environment}"
-        values[f.field] = parse_value(f.kind, text, place)
+        values[f.field] = f.without_secret(parse_value(f.kind, text, place))
     return section(**values)
 
 
@@ -137,7 +162,7 @@ def parse_value(kind: Kind[T], text: str, name: str) -> T:
     try:
         return kind.parse(text)
     except ValueError as error:
-        raise UsageError(f'invalid value "{text}" for {name}: {error}') from None
+        raise UsageError(f'invalid value "{shown(text)}" for {name}: {shown_reason(text, error)}') from None
 
 
 def nearest(name: str, known: Iterable[str], *, prefix: str = "--") -> str:

@@ -16,6 +16,7 @@ from typing import Any, NoReturn
 from elastickv.config.flags import ENVIRONMENT_PREFIX, Flag, UsageError, flags_of, nearest
 from elastickv.config.kinds import Address
 from elastickv.config.quantities import show_duration, show_size
+from elastickv.config.redaction import HIDDEN, shown, shown_name, shown_reason
 from elastickv.config.secret_files import passwords
 from elastickv.config.settings import (
     SINGLE_NODE_ID,
@@ -115,18 +116,22 @@ def _add_file(written: dict[str, RawSetting], path: Path, merged: _Merged) -> li
         content = read_settings(path, FLAGS.values())
     except ValueError as error:
         merged.refuse("config", str(error))
-    for name, value in content.items():
+    # A file without any setting may be that of a password. What follows a secret may be the rest of it.
+    may_be_secret = not content.keys() & FLAGS.keys()
+    for number, (name, value) in enumerate(content.items(), 1):
         if name not in FLAGS:
             hint = nearest(str(name), FLAGS, prefix="")
-            raise UsageError(f'unknown setting "{name}" in {path}{hint}; keys are the names of flags')
+            which = f"number {number}" if may_be_secret and not hint else f'"{shown_name(str(name))}"'
+            raise UsageError(f"unknown setting {which} in {path}{hint}; keys are the names of flags")
+        may_be_secret = FLAGS[name].secret
         if name == "config":
             raise UsageError(f"{path} cannot name another configuration file; remove its config key")
         place = f"{name} in {path}"
         try:
             written.setdefault(name, RawSetting(text_of(FLAGS[name], value), FILE, place))
         except ValueError as error:
-            shown = _shown(FLAGS[name], "" if value is None else str(value))
-            raise UsageError(f'invalid value "{shown}" for {place}: {error}') from None
+            text = _shown(FLAGS[name], "" if value is None else str(value))
+            raise UsageError(f'invalid value "{text}" for {place}: {error}') from None
     return [] if content else [f"{path} ({merged.place('config')}) contains no settings"]
 
 
@@ -151,22 +156,22 @@ class _Merged:
 
     def value(self, name: str) -> Any:
         try:
-            return FLAGS[name].kind.parse(self.text(name))
+            return FLAGS[name].without_secret(FLAGS[name].kind.parse(self.text(name)))
         except ValueError as error:
-            self.refuse(name, str(error))
+            self.refuse(name, shown_reason(self.text(name), error))
 
     def place(self, name: str) -> str:
         return self._written[name].place if name in self._written else f"--{name} (its default)"
 
     def refuse(self, name: str, reason: str) -> NoReturn:
-        shown = _shown(FLAGS[name], self.text(name))
-        raise UsageError(f'invalid value "{shown}" for {self.place(name)}: {reason}')
+        raise UsageError(f'invalid value "{_shown(FLAGS[name], self.text(name))}" for {self.place(name)}: {reason}')
 
 
 def _shown(flag: Flag, text: str) -> str:
     """Return the value of a flag for a message: at most one line, shortened, and without secrets."""
-    if flag.secret:
-        return "***"
+    if flag.secret or (flag.names_secret_file and text and flag.without_secret(Path(text)) == Path(HIDDEN)):
+        return HIDDEN
+    text = shown(text)
     line = text.encode("unicode_escape").decode() if not text.isprintable() else text
     return line if len(line) <= 200 else line[:197] + "..."
 

@@ -101,7 +101,7 @@ def access_keys(path: Path) -> dict[str, tuple[str, str]]:
     for number, key_id, secret, token in keys:
         # Several profiles may have the same key.
         if key_id in found and not (is_of_aws and found[key_id] == (secret, token)):
-            raise ValueError(f"line {number} names {key_id} again")
+            raise ValueError(f"line {number} names an access key ID again")
         found[key_id] = secret, token
     if not found:
         raise ValueError("the file contains no credentials")

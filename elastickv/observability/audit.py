@@ -7,7 +7,9 @@ no passwords and no keys.
 from __future__ import annotations
 
 import logging
+import stat
 from collections.abc import Mapping
+from contextlib import suppress
 from logging.handlers import WatchedFileHandler
 from pathlib import Path
 
@@ -26,6 +28,10 @@ def record(action: str, details: Mapping[str, object], **who: str) -> None:
 def open_file(path: Path, node: str) -> None:
     """Write the following lines to this file. It is opened again after logrotate has moved it. Raises OSError."""
     handler = WatchedFileHandler(path, encoding="utf-8")
+    mode = path.stat().st_mode
+    if stat.S_ISREG(mode) and mode & stat.S_IRWXO:  # the group may be that of a log collector
+        with suppress(PermissionError):  # its owner has chosen the mode
+            path.chmod(stat.S_IMODE(mode) & ~stat.S_IRWXO)
     handler.setFormatter(JsonFormatter(node))
     log.addHandler(handler)
     log.propagate = False

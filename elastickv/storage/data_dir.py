@@ -1,7 +1,7 @@
 """The data directory of a node: its lock, its identity and its structure.
 
     LOCK             locked with flock by the process that uses the directory; has the report of a crash (`damage`)
-    identity.json    node ID, instance ID, cluster ID and secret, format version; readable only for the node's user
+    identity.json    node ID, instance ID, cluster ID and secret, format version
     cluster-secret   optional, from the operator: replaces the cluster secret at the next start, and is deleted then
     playbooks.json   optional, from the playbooks: how they were run (`admin.playbooks`)
     log/             the Raft log
@@ -10,6 +10,9 @@
 
 log/ and state/ may be mount points or symbolic links. When state/ is on another file system, incoming/ is inside of
 it, because it needs as much space as the state.
+
+All of these are private. The directory itself stays as readable as it is, because `sudo rm -rf directory/*` removes
+nothing if the shell of the operator cannot list it.
 
 The identity is written first. It reveals a lost disk: a new directory has a new random instance ID, but the cluster
 knows the old one. When a part of the data was lost (see `storage.losses`), the directory also gets a new instance ID,
@@ -35,6 +38,7 @@ from elastickv.formats import SUPPORTED, FormatRange, newer
 from elastickv.problems import Code, CodedError
 from elastickv.storage.io.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
 from elastickv.storage.io.file_systems import same_mount, space
+from elastickv.storage.io.private import make_private, stop_others_writing
 from elastickv.storage.snapshot_file import repair_install
 
 logger = logging.getLogger(__name__)
@@ -241,7 +245,15 @@ class DataDirectory:
             os.close(self._lock)
             self._lock = None
 
+    def _make_private(self) -> None:
+        """Earlier releases and copies leave files that everybody can read. Unknown files are not this node's."""
+        stop_others_writing(self.path)
+        for pattern in ("LOCK", IDENTITY, SECRET_FILE, "log", "state", "incoming", "snapshots", "aside-*", "*.draft"):
+            for path in self.path.glob(pattern):
+                make_private(path)
+
     def _prepare(self) -> None:
+        self._make_private()
         repair_install(self.state_dir)
         devices = {self.path.stat().st_dev: self.path}
         for place in (self.state_dir, self.log_dir):
@@ -322,7 +334,7 @@ def needs_migration(identity: object) -> bool:
 
 def _locked(path: Path, flags: int) -> int:
     try:
-        descriptor = os.open(path / "LOCK", flags | os.O_CLOEXEC, 0o644)
+        descriptor = os.open(path / "LOCK", flags | os.O_CLOEXEC, 0o600)
     except OSError as error:
         _raise_if_key_is_missing(path, error)
         raise

@@ -56,7 +56,7 @@ Usage: elastickv compare TARGET [flags]
 
 Compares a cluster with a copy on Redis or Valkey 7.0 or newer: every Redis key with its value and expiry time, all
 functions, and the definitions of the search indexes. TARGET is the URL of the copy, such as
-redis://user:password@new.example.com:6379, or rediss://… for TLS. No client may write to either side meanwhile. The
+redis://user@new.example.com:6379, or rediss://… for TLS. No client may write to either side meanwhile. The
 exit code is 0 only if both sides have the same data, apart from the kinds in --acceptLoss. Without --cleanUp, nothing
 is changed.
 

@@ -13,6 +13,7 @@ from typing import Any, Generic, TypeAlias, TypeVar
 from elastickv import __version__, is_compiled
 from elastickv.config import Flag, TlsClientSettings, UsageError, flags_of, read_command_line, settings_of
 from elastickv.config.flags import nearest
+from elastickv.config.redaction import shown
 from elastickv.problems import Code, CodedError
 
 OK, FAILED = 0, 1
@@ -131,13 +132,14 @@ class Tool:
             name = words.pop(0)
             if name not in self.actions:
                 similar = nearest(name, self.actions, prefix="")
-                raise UsageError(f'unexpected argument "{name}"{similar}; {known}')
+                raise UsageError(f'unexpected argument "{shown(name)}"{similar}; {known}')
         # Without an action, the help has the flags of the one that has most.
         action = self.actions.get(name) or max(
             self.actions.values(), key=lambda candidate: len(flags_of(candidate.settings))
         )
         flags = flags_of(action.settings)
-        line = read_command_line(words, flags, action.operands if name in self.actions else (), action.instead)
+        operands = action.operands if name in self.actions else ()
+        line = read_command_line(words, flags, operands, action.instead, self.name)
         if line.wanted:
             show(self.usage + action.help() if line.wanted == "help" else version())
             return OK
@@ -187,7 +189,7 @@ def error_text(error: Exception) -> str:
         return f"{error.address}: {error}"
     if not isinstance(error, OSError) or not error.strerror:
         return str(error)
-    return f'"{error.filename}": {error.strerror}' if error.filename else error.strerror
+    return f'"{shown(str(error.filename))}": {error.strerror}' if error.filename else error.strerror
 
 
 def to_stderr(text: str) -> None:

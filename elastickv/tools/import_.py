@@ -69,7 +69,7 @@ Usage: elastickv import SOURCE [flags]
        elastickv import --finish [flags]
 
 Copies all keys and functions of Redis or Valkey into a cluster. SOURCE is an RDB file, "-" for an RDB file on standard
-input, or the URL of a running server, such as redis://user:password@old.example.com:6379, or rediss://… for TLS. If the
+input, or the URL of a running server, such as redis://user@old.example.com:6379, or rediss://… for TLS. If the
 URL names any node of a Redis Cluster, all shards are copied. Search indexes are copied only from a running server.
 
 From a running server, the command first copies all data, and then every change, until you stop it. To move an

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import partial
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -15,13 +16,20 @@ from elastickv.tools.settings import passwords_in
 
 def server_at(url: str, role: str, password_file: Path | None, tls: Tls) -> Server:
     """Return the server at a URL. `role`, such as "source", is the prefix of the flags that messages name."""
+    if re.search(r"://.*[/?#\[\]].*@", url, re.DOTALL):
+        raise UsageError(
+            f"the user or the password in {role.upper()} has one of the characters / ? # [ ]; put the password into a "
+            f"file for --{role}PassFile, or write them as %2F %3F %23 %5B %5D"
+        )
+    # Neither the URL nor the error of the parser is quoted, because any part of a broken URL may be the password.
+    refusal = f"{role.upper()} is not the URL of a server, such as redis://old.example.com:6379"
     try:
         parts = urlsplit(url)
         port = parts.port or 6379
-    except ValueError as error:
-        raise UsageError(f"{role.upper()} is not the URL of a server: {error}") from None
+    except ValueError:
+        raise UsageError(f"{refusal}: its host or port is invalid; a password belongs in --{role}PassFile") from None
     if parts.scheme not in ("redis", "rediss", "valkey", "valkeys") or not parts.hostname:
-        raise UsageError(f'"{url}" is not the URL of a server, such as redis://old.example.com:6379')
+        raise UsageError(refusal)
     if parts.path.strip("/") or parts.query:
         to_stderr("elastickv: warning: the database and the options in the URL have no effect; all databases are used")
     checked = _checked(tls, role, wanted=parts.scheme in ("rediss", "valkeys"))

@@ -89,6 +89,9 @@ def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
         return run(settings, load_again)
     except KeyboardInterrupt:
         return FAILED
+    except UsageError as error:  # such as a broken --grpcTokensFile
+        log.error("%s", error)
+        return FAILED
     except Exception:
         log.exception("the node failed")
         return FAILED

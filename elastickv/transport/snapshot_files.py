@@ -293,7 +293,7 @@ class IncomingFiles:
     def _begin_file(self, offset: int, resume: bool) -> None:
         path = self.directory / self._files[self._file].name
         flags = os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC | (0 if resume else os.O_TRUNC)
-        self._descriptor = os.open(path, flags, 0o644)
+        self._descriptor = os.open(path, flags, 0o600)
         self._offset = offset
         self._digest = self._hash(path, offset if self._files[self._file].digest else 0)
         if offset:

@@ -51,6 +51,7 @@ def test_move_an_application_over(shell, tmp_path):
     """One node with TLS and a password stands for the endpoint of a cluster."""
     page = {number: "".join(found).replace("10.0.0.10", shell.host) for number, found in steps("docs/move.md").items()}
     (tmp_path / "redis.password").write_text("new-password\n")
+    (tmp_path / "old.password").write_text("old-password\n")
     tls = Authority(tmp_path).flags("n1", shell.host)
     shell.start(f"elastickv {shlex.join(tls)} --redisRequirePassFile redis.password")
     new = redis.Redis(shell.host, password="new-password", ssl=True, ssl_ca_certs=tmp_path / "ca.crt")

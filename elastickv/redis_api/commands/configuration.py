@@ -9,6 +9,7 @@ from typing import Final
 
 from elastickv.config import parse_size
 from elastickv.formats import needs_finalize
+from elastickv.redis_api.acl.users import DEFAULT
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.patterns import Patterns
@@ -72,9 +73,14 @@ def config_get(call: Call) -> Reply:
         found = [name for matched in names.values() for name in matched]
     # A name without wildcards is returned as the client has spelled it, so that the client finds it in the reply.
     spellings = {pattern.lower(): pattern for pattern in reversed(call.argv[2:])}
-    return {
-        spellings.get(name.encode(), name.encode()): str(PARAMETERS[name].show(call.state)).encode() for name in found
-    }
+    return {spellings.get(name.encode(), name.encode()): _shown(call, name) for name in found}
+
+
+def _shown(call: Call, name: str) -> bytes:
+    """Unlike in Valkey, the permission to read settings does not reveal the password of the default user."""
+    if name == "requirepass" and call.session.user.name != DEFAULT:
+        return b""
+    return str(PARAMETERS[name].show(call.state)).encode()
 
 
 def _is_for_leader(argv: Sequence[bytes]) -> bool:
@@ -127,7 +133,9 @@ def _value(call: Call, parameter: Parameter, text: bytes) -> object:
 
 
 def _secrets_of_set(argv: Sequence[bytes]) -> list[int]:
-    return [at + 1 for at, word in enumerate(argv) if word.lower() in (b"requirepass", b"masterauth", b"primaryauth")]
+    """All after a name such as requirepass or masterauth: it may be misspelt, and the password may have a space."""
+    names = [at for at, word in enumerate(argv) if b"pas" in word.lower() or b"auth" in word.lower()]
+    return list(range(names[0] + 1, len(argv))) if names else []
 
 
 @manual("""

@@ -1,6 +1,7 @@
 """Files, threads and the page cache, whatever they hold.
 
 durable       file operations that survive a power failure, and the errors of disks
+private       closes existing files to other users
 file_systems  what differs between file systems
 bulk          large reads and writes for work on all data, and their throttle
 sorting       sorts more records than fit in memory

@@ -53,19 +53,19 @@ def disk_faults(what: str) -> Iterator[None]:
 
 
 def make_directory(path: Path) -> None:
-    """Create a directory and its missing parents, and sync them."""
+    """Create a private directory and its missing parents, and sync them."""
     missing = []
     while not path.exists():
         missing.append(path)
         path = path.parent
     for directory in reversed(missing):
-        directory.mkdir(exist_ok=True)
+        directory.mkdir(mode=0o700, exist_ok=True)
         sync_path(directory.parent)
     if not path.is_dir():
         raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), str(path))
 
 
-def write_file(path: Path, data: bytes, mode: int = 0o644) -> None:
+def write_file(path: Path, data: bytes, mode: int = 0o600) -> None:
     """Create or replace a file atomically: after a crash it has either the old or the new content."""
     with writing(path, mode) as file:
         file.write(data)

@@ -316,7 +316,7 @@ class LmdbEnvironment:
     # -- opening and replacing ----------------------------------------------------------------------------------------
 
     def _allocate_reader_table(self) -> None:
-        descriptor = os.open(self.directory / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+        descriptor = os.open(self.directory / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             if "fallocate" not in system_calls.forbidden():
                 os.posix_fallocate(descriptor, 0, READER_TABLE_BYTES)
@@ -356,7 +356,7 @@ class LmdbEnvironment:
                 max_readers=READER_TABLE_BYTES // 64,
                 max_spare_txns=1,
                 readahead=False,  # most reads are of single, random keys
-                mode=0o644,
+                mode=0o600,
                 **version,
             )
         except lmdb.MemoryError:

@@ -191,14 +191,28 @@ class DirectoryStore:
 
     def prepare(self) -> str:
         self._directory.mkdir(parents=True, exist_ok=True)
-        (self._directory / "lock").open("ab").close()
+        self._create_shared("lock").open("ab").close()
         path = self._directory / "id"
         if not path.exists():
-            with (self._directory / "id.lock").open("ab") as lock:
+            with self._create_shared("id.lock").open("ab") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
                 if not path.exists():
-                    write_file(path, f"{secrets.token_hex(8)}\n".encode())
+                    with writing(path) as file:
+                        self._share(file.fileno())
+                        file.write(f"{secrets.token_hex(8)}\n".encode())
         return path.read_text(errors="replace").strip() or "unnamed"
+
+    def _create_shared(self, name: str) -> Path:
+        path = self._directory / name
+        with suppress(FileExistsError), path.open("xb") as file:
+            self._share(file.fileno())
+        return path
+
+    def _share(self, descriptor: int) -> None:
+        """Open a file without data to all who may write to the directory, because they may archive other clusters."""
+        writers = self._directory.stat().st_mode & 0o022
+        with suppress(OSError):  # some network file systems have no modes
+            os.fchmod(descriptor, 0o600 | writers | writers << 1)
 
     def examine(self) -> tuple[dict[str, Any], list[str]]:
         return {}, []

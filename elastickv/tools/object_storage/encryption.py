@@ -22,6 +22,7 @@ from typing import Final, TypeVar
 import pyrage
 
 from elastickv.config import UsageError, secret_files
+from elastickv.config.redaction import path_of_secret
 from elastickv.config.text_files import unquoted
 from elastickv.process import retrying
 from elastickv.storage.codec import Corruption
@@ -53,10 +54,11 @@ def passwords_in(environment: Mapping[str, str]) -> list[str]:
     text, file = environment.get(_PASSWORD, "").strip(), environment.get(f"{_PASSWORD}_FILE", "")
     if bool(text) == bool(file):
         raise UsageError(f"an archive in object storage is encrypted: set either {_PASSWORD}_FILE or {_PASSWORD}")
+    path = path_of_secret(Path(file))
     try:
-        return [text] if text else secret_files.passwords(Path(file))[0]
+        return [text] if text else secret_files.passwords(path)[0]
     except ValueError as error:
-        raise UsageError(f'invalid value "{file}" for {_PASSWORD}_FILE: {error}') from None
+        raise UsageError(f'invalid value "{path}" for {_PASSWORD}_FILE: {error}') from None
 
 
 def create_key(objects: Objects, password: str) -> None:

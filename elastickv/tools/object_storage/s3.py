@@ -21,6 +21,7 @@ from botocore.parsers import ResponseParserError
 from urllib3.exceptions import HTTPError
 
 from elastickv.config import UsageError
+from elastickv.config.redaction import shown
 from elastickv.tools.archives.archive import InColdStorage
 from elastickv.tools.object_storage.s3_credentials import connect
 
@@ -28,6 +29,7 @@ T = TypeVar("T")
 
 CONNECTIONS: Final = 16
 _FORM: Final = "write s3:https://HOST[:PORT]/BUCKET/PREFIX, or s3://BUCKET/PREFIX for AWS"
+_ENCODING: Final = "in a password, write / ? # as %2F %3F %23"
 _VERBS: Final = {"GetObject": "read", "PutObject": "write", "DeleteObject": "delete"}
 _NO_KEYS: Final = "NoCredentials"
 _CREDENTIAL_ERRORS: Final = (
@@ -121,9 +123,9 @@ class Location:
             or not names
             or not re.fullmatch(r"[\w.-]+", names[0], re.ASCII)
         ):
-            raise UsageError(f'"{text}" is not a location in a bucket: {_FORM}')
+            raise UsageError(f'"{shown(text)}" is not a location in a bucket: {_FORM}')
         if {".", ".."} & set(names):
-            raise UsageError(f'"{text}" must not have . or .. as a part of its path')
+            raise UsageError(f'"{shown(text)}" must not have . or .. as a part of its path')
         return cls(host and f"{scheme}//{host}", names[0], "".join(f"{name}/" for name in names[1:]))
 
 
@@ -156,7 +158,7 @@ class Objects:
             self._client = self._connect()
         except (exceptions.BotoCoreError, ValueError) as error:
             # The message about a file may quote its lines.
-            raise UsageError(f"{text} cannot be used: {str(error).splitlines()[0]}") from None
+            raise UsageError(f"{text} cannot be used: {shown(str(error).splitlines()[0])}") from None
         self.endpoint = str(self._client.meta.endpoint_url)
 
     def get(self, name: str, version_id: str = "") -> tuple[bytes, str]:
@@ -297,7 +299,9 @@ class Objects:
                 raise ConnectionError(f"{what}: {cause}") from None
             raise PermissionError(f"{what}: {cause}; AWS_CA_BUNDLE can name the file of a private CA") from None
         except (exceptions.BotoCoreError, ResponseParserError, HTTPError) as error:  # the last while a body is read
-            without_url = str(error).partition(': "')[0]
+            if "Failed to parse" in str(error):  # this quotes a part of the URL, which may be the password
+                raise PermissionError(f"{what}: its URL or that of the proxy is invalid; {_ENCODING}") from None
+            without_url = shown(re.split(""": "| b['"]""", str(error))[0])  # or without a header with a token
             raise ConnectionError(f"{what}: {without_url}") from None
 
     def _error_of(self, response: Mapping[str, Any], what: str, name: str) -> Exception:
