@@ -3,6 +3,7 @@
 import itertools
 import socket
 import subprocess
+import threading
 from contextlib import ExitStack, closing
 
 import boto3
@@ -260,3 +261,26 @@ def test_a_file_that_only_the_leader_has_ends_the_trust_in_members(make_cluster,
     wait_until(n2.ready, "n2 is ready")
     with AdminClient(n2.address, 30) as client, pytest.raises(AdminError, match="the cluster has credentials"):
         client.change(AddNonvoterRequest(id="n3", address=f"{n1.ip}1:50051"))
+
+
+def test_a_leader_without_access_keys_does_not_serve_a_client_that_a_follower_has_refused(internet, tmp_path):
+    """The nodes get their first file with keys one after the other. A follower forwards what it cannot confirm."""
+    (tmp_path / "keys").write_text("shop its-secret\n")
+    cluster = internet.cluster(1)
+    (n1,) = cluster.nodes
+    n2 = Node(cluster, 2, "192.0.2.12")
+    cluster.nodes.append(n2)
+    internet.place(n2)
+    n2.own_flags.append(f"--dynamoCredentialsFile={tmp_path / 'keys'}")
+    cluster.start()
+    wait_until_served(n1.machine, n1)
+    n1.machine.elastickv("member", "add", "n2", n2.address, "--learner", "--address", n1.address)
+    wait_until_served(n1.machine, n2)
+    outsider, url = internet.machine("198.51.100.7"), f"http://{n2.dynamo_address}"
+    assert outsider.list_tables(url, "its-secret") == []
+    n1.pause()
+    resuming = threading.Timer(0.6, n1.resume)  # longer than a follower waits for a confirmation
+    resuming.start()
+    answer = outsider.list_tables(url, "wrong")
+    resuming.join()
+    assert "UnrecognizedClientException" in answer or "InvalidSignatureException" in answer

@@ -18,7 +18,8 @@ from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_error_response, to_api_error
 from elastickv.dynamodb_api.http.http1 import ok_response
 from elastickv.dynamodb_api.http.long_requests import LongRequests
-from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.http.signing import REFUSED
+from elastickv.dynamodb_api.model.errors import UnrecognizedClientException, ValidationException
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.relay import client as relay
@@ -108,6 +109,8 @@ class RelayService:
         exchange = Exchange(request)
         result: bytes | Exception | None
         try:
+            if request.signer == REFUSED and self._router.verify is None:
+                raise UnrecognizedClientException()  # only the follower has keys, and so it admits outsiders
             result = self._long_requests.execute(exchange, self._router.parse(exchange))
         except Exception as error:
             result = error

@@ -36,6 +36,8 @@ from elastickv.metadata.access_keys import AccessKey
 
 MAX_PRESIGNED_SECONDS: Final = 7 * 24 * 3600
 SERVICES: Final = frozenset({"dynamodb"})
+REFUSED: Final = b"refused"
+"""The `Request.signer` of a request whose signature a node has refused."""
 
 _DATE: Final = re.compile(r"\d{8}T\d{6}Z")
 
@@ -89,6 +91,7 @@ class Verifier:
         """Return the key of the client, or None if the client may do everything. Raise the exception of AWS if the
         signature is missing or invalid. It is not checked again if a node has done so with the same credentials."""
         if request.signer not in self._by_mark:
+            request.signer = REFUSED  # if the check raises
             signer = self.signers.find(request, self._clock.wall_ms())
             request.signer = signer.mark if signer is not None else self._check(request)
         return self._by_mark[request.signer].access_key
