@@ -89,7 +89,11 @@ def is_name(name: bytes) -> bool:
 
 
 def _secrets_of_hello(argv: Sequence[bytes]) -> tuple[int, ...]:
-    return next(((at + 1, at + 2) for at in range(1, len(argv) - 2) if argv[at].lower() == b"auth"), ())
+    """All after AUTH but SETNAME and its name, because the user may be missing, or the password may have a space."""
+    words = [word.lower() for word in argv]
+    first = words.index(b"auth") + 1 if b"auth" in words else len(words)
+    has_name = len(words) == first + 4 and words[-2] == b"setname"
+    return tuple(range(first, first + 2 if has_name else len(words)))
 
 
 @manual("""
