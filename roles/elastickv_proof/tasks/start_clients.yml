@@ -28,6 +28,8 @@
           + (['--transactions=' ~ _elastickv_proof_transactions] if '--transactions' in __elastickv_proof_help.stdout else [])
           + (['--redisEndpoint=' ~ _elastickv_proof_endpoint] if elastickv_proof_endpoint | bool else [])
           + (_elastickv_proof_local_flags if _elastickv_proof_local else []) }}
+      # With the secret of a node on the controller, the report can be stored in the cluster.
+      environment: "{{ {'ELASTICKV_RAFT_DATA_DIR': _elastickv_nodes[0].data_path} if _elastickv_processes else {} }}"
       async: "{{ elastickv_proof_most_seconds | int + 300 }}"
       poll: 0
       register: __elastickv_proof_job
