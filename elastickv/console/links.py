@@ -106,6 +106,7 @@ class RedisLink:
         self._connection.abort()
         self._connect()
         self.session.user, self.session.authenticated = old.user, old.authenticated
+        self.session.provisional = old.provisional
         self.session.update_mode()
         self._connection.authentication_changed()
 

@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 from botocore.exceptions import ClientError
@@ -11,6 +12,7 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.http.signing import Credentials
 from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.registry import OPERATIONS, Call, no_table
+from elastickv.errors import Fault, KvError
 from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import AccessKey, Permission, change, delete
 from tests.kit.clients.dynamo_store import DynamoStore
@@ -261,6 +263,16 @@ def test_a_follower_learns_of_changes_before_it_answers(node: DynamoNode, monkey
     changes.append(lambda view: delete(view, "shop"))
     assert code(shop.get_item, TableName="shop-orders", Key=KEY) == "UnrecognizedClientException"
     assert node.server.context.forwarder.forwarded == 0
+
+
+def test_a_leader_refuses_a_key_only_after_it_has_confirmed_its_leadership(node: DynamoNode) -> None:
+    """A newer leader may have created the key."""
+    set_key(node, "other")
+    ticket = Mock(wait=lambda waiter: node.loop.call_soon(waiter.fail, ticket, KvError(Fault.NO_QUORUM)))
+    shop = node.client(aws_access_key_id="shop", aws_secret_access_key="s")
+    with patch.object(node.store, "settle", lambda: ticket):
+        assert code(shop.list_tables) == "InternalServerError"
+    assert code(shop.list_tables) == "UnrecognizedClientException"
 
 
 def test_errors_do_not_contain_secrets(node: DynamoNode) -> None:

@@ -281,6 +281,7 @@ async def test_nothing_is_executed_after_notleader(client: DirectClient, node: R
     node.store.change(serving=True, leader=Leader("n1", "127.0.0.1:50051"))
     assert client.send("SET c 1") == b"-NOTLEADER word\r\n"
     assert client.send("SET c 1") == b""
+    node.store.hold = False
     assert DirectClient(node).send("EXISTS b c") == b":0\r\n"
 
 
@@ -335,10 +336,10 @@ async def test_commands_before_authentication_are_refused(locked: DirectClient) 
     assert locked.send("AUTH other secret").startswith(b"-WRONGPASS ")
 
 
-async def test_a_node_without_a_leader_refuses_a_wrong_password_itself(locked):
+async def test_a_node_without_a_leader_cannot_tell_whether_a_password_is_wrong(locked):
     locked.store.change(serving=False, leader=None)
     locked.send("AUTH wrong")
-    assert (await locked.later()).startswith(b"-WRONGPASS ")
+    assert (await locked.later()).startswith(b"-CLUSTERDOWN ")
 
 
 async def test_commands_after_auth_in_the_same_pipeline_are_executed(locked: DirectClient) -> None:

@@ -10,6 +10,7 @@ from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.redis_api.acl.users import hash_passwords
 from elastickv.redis_api.cluster import required_password
+from elastickv.redis_api.cluster.line_service import Line
 from elastickv.redis_api.messages import streams
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.thresholds import THRESHOLDS
@@ -81,7 +82,7 @@ async def test_the_newest_passwords_are_sent_again_when_the_leader_has_refused_t
 
 
 async def test_a_part_of_the_passwords_has_no_effect(cluster):
-    line = required_password._Line()
+    line = Line()
     cluster.nodes["n2"].network.open("n1", required_password.SERVICE, line)
     line.transport.write(hash_passwords(b"first"))
     await until_idle()

@@ -31,8 +31,9 @@ async def cluster() -> AsyncIterator[RedisCluster]:
     await cluster.stop()
 
 
-def ask(cluster: RedisCluster, name: str, command: str) -> object:
-    return decode(DirectClient(cluster.nodes[name]).send(command))
+async def ask(cluster: RedisCluster, name: str, command: str) -> object:
+    client = DirectClient(cluster.nodes[name])
+    return decode(client.send(command) or await client.later())
 
 
 def address(cluster: RedisCluster, name: str) -> list[bytes]:
@@ -48,23 +49,25 @@ def fields(flat: object) -> dict[bytes, bytes]:
 async def test_every_node_knows_the_leader(cluster: RedisCluster, leader: str) -> None:
     cluster.lead(leader)
     for name in ALL:
-        assert ask(cluster, name, ADDRESS) == address(cluster, leader)
-        master = fields(ask(cluster, name, "SENTINEL MASTER mymaster"))
+        assert await ask(cluster, name, ADDRESS) == address(cluster, leader)
+        master = fields(await ask(cluster, name, "SENTINEL MASTER mymaster"))
         assert [master[b"ip"], master[b"port"]] == address(cluster, leader)
         assert (master[b"flags"], master[b"num-slaves"], master[b"quorum"]) == (b"master", b"2", b"2")
-        replicas = ask(cluster, name, "SENTINEL REPLICAS mymaster")
+        replicas = await ask(cluster, name, "SENTINEL REPLICAS mymaster")
         assert isinstance(replicas, list)
         assert {int(fields(one)[b"port"]) for one in replicas} == {cluster.ports[one] for one in ALL if one != leader}
-        sentinels = ask(cluster, name, "SENTINEL SENTINELS mymaster")
+        sentinels = await ask(cluster, name, "SENTINEL SENTINELS mymaster")
         assert isinstance(sentinels, list)
         assert {int(fields(one)[b"port"]) for one in sentinels} == {cluster.ports[one] for one in ALL if one != name}
 
-        slots = ask(cluster, name, SLOTS)
+        slots = await ask(cluster, name, SLOTS)
         assert isinstance(slots, list)
         [[first, last, master_node, *replica_nodes]] = slots
         assert (first, last, master_node[1]) == (0, 16383, cluster.ports[leader])
         assert {one[1] for one in replica_nodes} == {cluster.ports[one] for one in ALL if one != leader}
-        assert master_node[2] == ask(cluster, leader, "CLUSTER MYID") == ask(cluster, leader, "SENTINEL MYID")
+        assert (
+            master_node[2] == await ask(cluster, leader, "CLUSTER MYID") == await ask(cluster, leader, "SENTINEL MYID")
+        )
 
 
 async def test_a_client_that_asks_during_an_election_gets_the_new_leader(cluster: RedisCluster) -> None:
@@ -113,7 +116,7 @@ async def test_subscribers_of_every_node_learn_of_a_new_leader(cluster: RedisClu
 
 async def test_a_stopped_node_is_down_until_it_is_back(cluster: RedisCluster) -> None:
     port = cluster.ports["n3"]
-    id = ask(cluster, "n3", "SENTINEL MYID")
+    id = await ask(cluster, "n3", "SENTINEL MYID")
     assert isinstance(id, bytes)
     master = f"@ mymaster 127.0.0.1 {cluster.ports['n1']}"
     messages = [
@@ -132,34 +135,35 @@ async def test_a_stopped_node_is_down_until_it_is_back(cluster: RedisCluster) ->
         await cluster.stop("n3")
         await expect_messages(client, "+sdown")
 
-        replicas = ask(cluster, "n1", "SENTINEL REPLICAS mymaster")
+        replicas = await ask(cluster, "n1", "SENTINEL REPLICAS mymaster")
         assert isinstance(replicas, list)
         assert [int(one[b"port"]) for one in map(fields, replicas) if b"s_down" in one[b"flags"]] == [port]
-        slots = ask(cluster, "n1", SLOTS)
+        slots = await ask(cluster, "n1", SLOTS)
         assert isinstance(slots, list)
         assert len(slots[0]) == 4, "one master and one replica"
-        nodes = str(ask(cluster, "n1", "CLUSTER NODES"))
+        nodes = str(await ask(cluster, "n1", "CLUSTER NODES"))
         assert nodes.count("@") == 2
         assert f":{port}@" not in nodes, "Lettuce would wait for this node"
-        assert ",fail " in str(ask(cluster, "n1", f"CLUSTER REPLICAS {slots[0][2][2].decode()}"))
+        assert ",fail " in str(await ask(cluster, "n1", f"CLUSTER REPLICAS {slots[0][2][2].decode()}"))
 
         await cluster.restart("n3")
         await expect_messages(client, "-sdown")
 
 
 async def test_a_majority_is_needed(cluster: RedisCluster) -> None:
-    assert str(ask(cluster, "n1", "SENTINEL CKQUORUM mymaster")).startswith("b'OK 3 usable Sentinels.")
+    assert str(await ask(cluster, "n1", "SENTINEL CKQUORUM mymaster")).startswith("b'OK 3 usable Sentinels.")
     await cluster.stop("n2", "n3")
-    await eventually(lambda: isinstance(ask(cluster, "n1", "SENTINEL CKQUORUM mymaster"), ErrorLine))
+    client = DirectClient(cluster.nodes["n1"])
+    await eventually(lambda: isinstance(decode(client.send("SENTINEL CKQUORUM mymaster")), ErrorLine))
 
 
 async def test_names_of_masters() -> None:
     cluster = await started(RedisSettings(sentinel_masters=("orders", "cache-1")))
     try:
         for name in "orders", "cache-1":
-            assert ask(cluster, "n2", f"SENTINEL GET-MASTER-ADDR-BY-NAME {name}") == address(cluster, "n1")
-        assert ask(cluster, "n2", ADDRESS) is None
-        masters = ask(cluster, "n2", "SENTINEL MASTERS")
+            assert await ask(cluster, "n2", f"SENTINEL GET-MASTER-ADDR-BY-NAME {name}") == address(cluster, "n1")
+        assert await ask(cluster, "n2", ADDRESS) is None
+        masters = await ask(cluster, "n2", "SENTINEL MASTERS")
         assert isinstance(masters, list)
         assert [fields(one)[b"name"] for one in masters] == [b"orders", b"cache-1"]
         async with cluster.client("n2") as client:
@@ -189,8 +193,8 @@ async def test_without_cluster_mode_redis_cluster_is_refused() -> None:
     cluster = await started(RedisSettings())
     try:
         for command in (SLOTS, "CLUSTER INFO", "ASKING", "CLUSTER MEET a 1"):
-            assert ask(cluster, "n2", command) == ErrorLine(b"ERR This instance has cluster support disabled")
-        assert [ask(cluster, "n2", one) for one in ("READONLY", "READWRITE", "CLUSTER KEYSLOT 1")] == [
+            assert await ask(cluster, "n2", command) == ErrorLine(b"ERR This instance has cluster support disabled")
+        assert [await ask(cluster, "n2", one) for one in ("READONLY", "READWRITE", "CLUSTER KEYSLOT 1")] == [
             b"OK",
             b"OK",
             9842,

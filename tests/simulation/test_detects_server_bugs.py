@@ -14,6 +14,7 @@ from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.replication.executor import Executor
 from elastickv.kv.views.view import Reader, View
 from elastickv.redis_api.client import pauses
+from elastickv.redis_api.client.access import Access
 from elastickv.redis_api.client.relay_service import RemoteClient
 from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.execution.jobs import Suspended
@@ -197,6 +198,17 @@ def a_refused_command_has_already_written_parts_of_its_document(monkeypatch):
             parts.write()
 
     monkeypatch.setattr(Parts, "put", put)
+
+
+@inject(8, "users")
+def a_node_logs_clients_in_without_a_confirmation(monkeypatch):
+    original = Access.admits
+
+    def admits(access, argv):
+        user = access._session.state.users.get(argv[1]) if argv[0] == b"AUTH" else None
+        return (user is not None and user.accepts_password(argv[2])) or original(access, argv)
+
+    monkeypatch.setattr(Access, "admits", admits)
 
 
 # -- the test ---------------------------------------------------------------------------------------------------------

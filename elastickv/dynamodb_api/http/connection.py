@@ -416,9 +416,12 @@ class Connection(asyncio.Protocol):
         exchange = Exchange(request)
         self._outbox.append(exchange)
         parsed = context.router.find(exchange)
-        if parsed is None and (context.store.serving or exchange.outcome not in REFUSED_KEYS):
+        if parsed is None and exchange.outcome not in REFUSED_KEYS:
             return
-        if parsed is not None and context.store.serving:
+        if context.store.serving:
+            if parsed is None:
+                executed.append(exchange)  # it waits like a read, because a newer leader may know the access key
+                return
             if self.refuses_outlived(exchange):
                 return
             view = context.view

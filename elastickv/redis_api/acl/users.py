@@ -15,6 +15,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from hashlib import sha256
 from typing import Final
 
 from elastickv.kv.keyspace import USERS_KEY
@@ -60,6 +61,8 @@ class Users:
         self._on_change: Callable[[], None] = lambda: None
         self.acting: object = None
         """The session that executes ACL SETUSER or DELUSER. It gets its reply before it may be disconnected."""
+        self._digest = b"", b""
+        """The last committed record for which `digest` was read, and its result."""
         self._record = SharedRecord(store, USERS_KEY, self._changed)
 
     def start(self, on_change: Callable[[], None], on_behind: Callable[[], None]) -> None:
@@ -176,6 +179,14 @@ class Users:
         self._record.reload()
         if self._store.serving:
             self._work()
+
+    @property
+    def digest(self) -> bytes:
+        """A hash of the committed users, by which nodes compare them. It is empty if there has been no change."""
+        raw = self._record.last_committed
+        if raw is not self._digest[0]:
+            self._digest = raw, sha256(raw).hexdigest().encode() if raw else b""
+        return self._digest[1]
 
     @property
     def is_behind(self) -> bool:

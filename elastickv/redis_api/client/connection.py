@@ -11,8 +11,8 @@ A command is executed in one of three places:
   executed here after a ReadIndex request.
 
 Commands that cannot be executed yet wait in `backlog`: the client has used up its turn, an earlier command takes time,
-or there is no leader. Commands are forwarded only when `outbox` is empty, and executed here only when the leader has
-answered everything. So replies stay in order without sequence numbers.
+there is no leader, or the users must be confirmed (`Access`). Commands are forwarded only when `outbox` is empty, and
+executed here only when the leader has answered everything. So replies stay in order without sequence numbers.
 """
 
 from __future__ import annotations
@@ -98,6 +98,7 @@ class Connection(asyncio.Protocol):
         self._commits = commits = Commits(self, output)
         announcements = Announcements(hub.state, partial(hub.state.tracking.origin, session))
         self._general_loop = GeneralLoop(hub, self, output, commits, announcements)
+        self._access = self._general_loop.access
         self._rules = ForwardingRules(hub.router, session)
         self.forwarder: Forwarder = RelayForwarder(hub, self, output, self._rules, self._general_loop)
         self.input = Input(hub, self, output, self.forwarder)
@@ -141,6 +142,7 @@ class Connection(asyncio.Protocol):
         if raw_socket is not None:
             self._keepalive_seconds = state.limits.keepalive_seconds
             set_socket_options(raw_socket, self._keepalive_seconds)
+        self._access.connected()
         self.authentication_changed()
         self._own_bytes = connection_bytes(transport)
         state.budget.note(self._own_bytes)
@@ -202,6 +204,7 @@ class Connection(asyncio.Protocol):
         if session.peer is not None:
             session.peer.close()
         self.backlog.clear()
+        self._access.rest()
         self.output.discard()
         self._commits.close()
         self.forwarder.close()
@@ -357,6 +360,7 @@ class Connection(asyncio.Protocol):
             self.output.flush()  # closes the connection after the last reply
         elif not backlog:
             self.hub.forget(self)
+            self._access.rest()
             self._rest()
         idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
         self._fast_path = idle and self.session.plain and self.forwarder.leave()
@@ -443,16 +447,27 @@ class Connection(asyncio.Protocol):
             for _ in range(done):
                 self.backlog.popleft()
         if not done:
+            if not self._access.admits(argv):
+                return self._was_refused(argv)
             self._general_loop.run(argv)
         return True
 
     def _follow(self, argv: Words) -> bool:
-        if self._rules.is_for_leader(argv):
+        session = self.session
+        is_for_leader = self._rules.is_for_leader(argv)
+        if is_for_leader and session.provisional is None and session.queue is None:
             return self._forward()
         if self.forwarder.unanswered:
             return False
-        self._general_loop.run_on_follower(argv)
+        if not self._access.admits(argv):
+            return self._was_refused(argv)
+        if is_for_leader:
+            return self._forward()
+        self._general_loop.run(argv)
         return True
+
+    def _was_refused(self, argv: Words) -> bool:
+        return bool(self.backlog) and self.backlog[0] is not argv
 
     def _forward(self) -> bool:
         forwarder = self.forwarder

@@ -6,12 +6,11 @@ the last one. MULTI and the commands that it queues are answered for good; the r
 
 from __future__ import annotations
 
-import logging
 from functools import partial
 from typing import Final
 
-from elastickv.errors import KvError
 from elastickv.kv.ports import Ticket
+from elastickv.redis_api.client.access import Access
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -25,16 +24,11 @@ from elastickv.redis_api.execution.blocking import ROLE_CHANGED, BlockedClient
 from elastickv.redis_api.execution.cold_keys import add_later_keys
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
-from elastickv.redis_api.execution.login import would_refuse
 from elastickv.redis_api.execution.requester import Requester
 from elastickv.redis_api.execution.session import AwaitsDisk, AwaitsWork, Block, Unfinished
 from elastickv.redis_api.execution.transaction import PartialReplies
 from elastickv.thresholds import THRESHOLDS
 
-log = logging.getLogger(__name__)
-
-REFRESH_SECONDS: Final = 1.0
-"""How long to wait for the newest users before a command is refused."""
 MAX_REFUSED_BYTES: Final = 16 * 1024
 """Error replies to a client that has not authenticated, before it is disconnected."""
 
@@ -54,8 +48,7 @@ class GeneralLoop(Requester):
         self._transaction: Transaction | None = None
         """The present request, if that is EXEC."""
         self._resumed = False
-        self._refreshed_for: Words | None = None
-        """The command for which this node has just fetched the newest users."""
+        self.access = Access(hub, owner)
         self.refused_bytes = 0
         """Bytes of replies since the last read, while the client has not authenticated."""
 
@@ -133,14 +126,16 @@ class GeneralLoop(Requester):
             return None
         if state.some_wait or state.view.batch_is_large or not state.store.serving or state.stopwatch_ns() > turn_end:
             return None
-        return None if (session.plain and self._hub.router.is_plain(argv)) or self.is_irreversible(argv) else argv
+        if (session.plain and self._hub.router.is_plain(argv)) or self.is_irreversible(argv):
+            return None
+        return argv if self.access.admits(argv) else None
 
     def held_bytes(self) -> int:
         """Return the memory of the transaction that is being executed."""
         return 0 if self._transaction is None or self.session.blocked is None else self._transaction.held_bytes()
 
     def forget_request(self) -> None:
-        self._transaction = self._refreshed_for = None
+        self._transaction = None
 
     def is_irreversible(self, argv: Words) -> bool:
         """Whether the command must wait until all earlier requests are committed."""
@@ -243,23 +238,6 @@ class GeneralLoop(Requester):
         else:
             self.blocking.remove(blocked)
             self.repeat(blocked.to_repeat())
-
-    def run_on_follower(self, argv: Words) -> None:
-        """Like `run`. But before a command is refused for lack of permissions, fetch the newest users."""
-        if argv is not self._refreshed_for and would_refuse(self.session, argv):
-            self._output.reply_owed = True
-            self.task = self._hub.loop.create_task(self._refresh_users(argv))
-        else:
-            self._refreshed_for = None
-            self.run(argv)
-
-    async def _refresh_users(self, argv: Words) -> None:
-        try:
-            await self.state.store.read_barrier(timeout=REFRESH_SECONDS)
-        except KvError:
-            log.debug("the permissions of client %d could not be refreshed", self.session.id)
-        self._refreshed_for, self._output.reply_owed = argv, False
-        self._owner.resume()
 
     def close(self) -> None:
         """The client has disconnected. As in Redis, a request that has begun to write goes on."""

@@ -6,18 +6,21 @@ from collections import deque
 from typing import Protocol
 
 from elastickv.redis_api.client.pending import Entry
+from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.link import Link
 from elastickv.redis_api.execution.session import Session
 
 
 class Forwarded(Protocol):
-    """What the output must know about forwarded commands (`Forwarder`)."""
+    """What the other parts need of `Forwarder`."""
 
     @property
     def unanswered(self) -> bool: ...
 
     @property
     def between_replies(self) -> bool: ...
+
+    def refuse(self, place: int, error: RedisError) -> None: ...
 
 
 class Waiter(Protocol):

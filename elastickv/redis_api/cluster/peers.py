@@ -19,6 +19,7 @@ from typing import Final
 from elastickv.kv.ports import Leader
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
+from elastickv.redis_api.acl.confirmations import Withheld
 from elastickv.redis_api.cluster.older_nodes import OlderNodes
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
@@ -37,7 +38,16 @@ class Peers:
         self._id = state.facts.id
         self._clients = clients
         self._network = network
-        self._streams = Streams(state.pubsub, self._review, self._messages_lost, self._slow_publishers_down)
+        withheld = Withheld(state.confirmations, self._users_are_unknown)
+        self._streams = Streams(
+            state.pubsub,
+            state.users,
+            state.view,
+            withheld,
+            self._review,
+            self._messages_lost,
+            self._slow_publishers_down,
+        )
         state.budget.sources.append(lambda: [state.pubsub.waiting, *self._streams.outgoing.values()])
         state.pubsub.waiting.on_lost = self._waiting_messages_lost
         self.older = OlderNodes(state, self._streams)
@@ -208,10 +218,14 @@ class Peers:
         reason = self._why_cut_off()
         self._cut_off = bool(reason)
         if reason:
-            redirects = {
-                session.tracking.redirect for session in self._state.tracking.sessions.values() if session.tracking
-            }
-            self._disconnect(reason, redirects)
+            self._disconnect(reason, self._redirects())
+
+    def _redirects(self) -> set[int]:
+        return {session.tracking.redirect for session in self._state.tracking.sessions.values() if session.tracking}
+
+    def _users_are_unknown(self) -> None:
+        tracking = {client.id for client in self._clients.values() if client.tracking is not None}
+        self._disconnect("this node lacks the newest users", tracking | self._redirects())
 
     def _time_is_up(self) -> None:
         self._missed_long = True

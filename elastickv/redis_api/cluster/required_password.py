@@ -11,13 +11,14 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import Final, cast
+from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.kv.ports import Leader
 from elastickv.network.nodes import Network
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.cluster import older_nodes
+from elastickv.redis_api.cluster.line_service import LineService
 from elastickv.redis_api.execution.state import ServerState
 
 log = logging.getLogger(__name__)
@@ -26,39 +27,12 @@ SERVICE: Final = "redis passwords"
 RETRY_SECONDS: Final = 0.2
 
 
-class _Line(asyncio.Protocol):
-    """One end of a channel that carries a single line in each direction."""
-
-    def __init__(self) -> None:
-        self.transport: asyncio.Transport
-        self._data = b""
-        self._ended = asyncio.Event()
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self.transport = cast(asyncio.Transport, transport)
-
-    def data_received(self, data: bytes) -> None:
-        self._data += data
-        if data.endswith(b"\n"):
-            self._ended.set()
-
-    def connection_lost(self, error: Exception | None) -> None:
-        self._ended.set()
-
-    async def read(self) -> bytes:
-        await self._ended.wait()
-        if not self._data.endswith(b"\n"):
-            raise ConnectionResetError("the channel has ended")
-        return self._data[:-1]
-
-
 class RequiredPassword:
     def __init__(self, state: ServerState, network: Network) -> None:
         self._state = state
         self._network = network
         self._announcing: asyncio.Task[None] | None = None
-        self._answering: dict[asyncio.Task[None], None] = {}
-        network.listen(SERVICE, self._accept)
+        self._service = LineService(network, SERVICE, self._apply)
 
     def announce(self) -> None:
         """Send the passwords of this node's flag to the leader, and retry until the leader has them."""
@@ -66,7 +40,8 @@ class RequiredPassword:
             self._announcing = asyncio.create_task(self._announce(), name="announce the passwords")
 
     async def stop(self) -> None:
-        await cancel(self._announcing, *self._answering)
+        await cancel(self._announcing)
+        await self._service.stop()
 
     async def _announce(self) -> None:
         state, store = self._state, self._state.store
@@ -96,32 +71,10 @@ class RequiredPassword:
     async def _send(self, leader: Leader, digests: bytes) -> bytes:
         if self._network.is_older(leader.id):
             return await older_nodes.send_passwords(self._state, leader, digests)
-        line = _Line()
-        self._network.open(leader.id, SERVICE, line)
-        try:
-            line.transport.write(digests + b"\n")
-            return await line.read()
-        finally:
-            line.transport.abort()
+        return await self._service.ask(leader.id, digests)
 
-    # on the leader
-
-    def _accept(self, node: str) -> _Line:
-        line = _Line()
-        task = asyncio.create_task(self._answer(line, node), name=f"passwords of {node}")
-        self._answering[task] = None
-        task.add_done_callback(self._answering.pop)
-        return line
-
-    async def _answer(self, line: _Line, node: str) -> None:
-        try:
-            await self._apply(await line.read(), node)
-            line.transport.write(b"+OK\n")
-        except (KvError, OSError) as error:
-            line.transport.write(f"{error}\n".encode())
-        finally:
-            line.transport.close()
-
-    async def _apply(self, digests: bytes, node: str) -> None:
+    async def _apply(self, digests: bytes, node: str) -> bytes:
+        """Runs on the leader."""
         state = self._state
         await state.scheduler.execute(lambda _: state.users.require_passwords(digests, node))
+        return b"+OK"

@@ -78,7 +78,7 @@ def auth(call: Call) -> Reply:
     if len(argv) > 3:
         raise errors.SYNTAX
     if len(argv) == 2 and call.state.users.default.no_password:
-        raise _NO_PASSWORD
+        raise errors.NO_LEADER if call.session.is_unconfirmed else _NO_PASSWORD
     log_in(call.session, argv[1] if len(argv) == 3 else DEFAULT, argv[-1], argv[0])
     return OK
 

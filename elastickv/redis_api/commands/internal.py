@@ -71,7 +71,7 @@ def elastickv_session(call: Call) -> Reply:
     session.user = user
     session.origin = origin
     session.name = name
-    session.authenticated = True
+    session.authenticated, session.provisional = True, None
     session.link.authentication_changed()
     session.update_mode()
     call.db = call.databases.numbered[number]
@@ -94,7 +94,7 @@ def elastickv_peer(call: Call) -> Reply:
     node = call.argv[1].decode("utf-8", "replace")
     if node == state.facts.id:
         raise RedisError(b"SELF this is the node itself")
-    session.authenticated = True
+    session.authenticated, session.provisional = True, None
     session.link.authentication_changed()
     assert isinstance(state.pubsub.nodes, Peers)
     state.pubsub.nodes.older.accept(session, node)

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
+from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.table.registry import Flag
 
 _SAMPLED_PER_PIPELINE: Final = 20
@@ -77,7 +79,7 @@ def feed(session: Session, commands: Sequence[list[bytes]]) -> None:
             if clients:
                 lines.append(head + b" ".join(shown_words(route, argv)) + b"\r\n")
     if lines:
-        _push(clients, b"".join(lines))
+        _push(session.state, clients, b"".join(lines))
 
 
 def show(call: Call, route: Route, argv: Sequence[bytes], source: bytes | None) -> None:
@@ -94,7 +96,7 @@ def show(call: Call, route: Route, argv: Sequence[bytes], source: bytes | None) 
             sample.see(session, route, argv)
     if clients:
         line = _head(session, call.db.number, source) + b" ".join(shown_words(route, argv)) + b"\r\n"
-        _push(clients, line)
+        _push(session.state, clients, line)
 
 
 def _watchers(session: Session) -> tuple[list[KeySample], list[Session]]:
@@ -113,6 +115,17 @@ def _head(session: Session, database: int, source: bytes) -> bytes:
     return b"+%d.%06d [%d %b] " % (seconds, microseconds, database, source)
 
 
-def _push(clients: Sequence[Session], lines: bytes) -> None:
+def _push(state: ServerState, clients: Sequence[Session], lines: bytes) -> None:
+    """The user of a client in MONITOR may have been deleted before these commands were sent."""
+    state.monitor_lines.add(partial(_deliver, clients, lines), len(lines), confirm=True)
+
+
+def _deliver(clients: Sequence[Session], lines: bytes) -> None:
     for client in clients:
-        client.link.push_out(lines)
+        if client in client.state.monitors:
+            client.link.push_out(lines)
+
+
+def disconnect_monitors(state: ServerState) -> None:
+    for client in [monitor for monitor in state.monitors if isinstance(monitor, Session)]:
+        client.link.abort()

@@ -5,9 +5,12 @@
     M channel message    a message for subscribers to a channel
     S channel message    a message for subscribers to a shard channel
     T key message        a changed key, for clients that track keys
+    U digest             the following messages were sent when the sender had these users (`Users.digest`)
     A number             the reply is :number, after all earlier commands were handled
 
 The first A follows the complete list of subscriptions. Nothing is sent twice, so what is in a stream ends with it.
+A receiver with other users may not know yet that one of its subscribers has lost a permission. So what follows U then
+waits for a confirmation.
 
 Decision: docs/decisions/0031-pubsub.md
 """
@@ -18,12 +21,17 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import islice, starmap
 from typing import Final, cast
 
+from elastickv.formats import Since
+from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.network.nodes import MonitoredLink
 from elastickv.network.writing import write_or_abort
+from elastickv.redis_api.acl.confirmations import Withheld
+from elastickv.redis_api.acl.users import Users
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
 from elastickv.thresholds import THRESHOLDS
@@ -45,9 +53,19 @@ class Streams:
     """The open streams of this node, by the ID of the node at the other end."""
 
     def __init__(
-        self, pubsub: PubSub, changed: Callable[[], None], lost: Callable[[str], None], congested: Callable[[], None]
+        self,
+        pubsub: PubSub,
+        users: Users,
+        view: View,
+        withheld: Withheld,
+        changed: Callable[[], None],
+        lost: Callable[[str], None],
+        congested: Callable[[], None],
     ) -> None:
         self.pubsub = pubsub
+        self.users = users
+        self.view = view
+        self.withheld = withheld
         self.changed = changed
         """Called when a stream from another node begins, and when any stream is confirmed or ends."""
         self.lost = lost
@@ -96,7 +114,7 @@ class OutgoingStream(_Stream):
         self._counts: deque[bytes] = deque()
         """The commands I and A that are sent after that initial list."""
         self._count_bytes = self._largest_write = 0
-        self._invalidations: list[bytes] = []
+        self._invalidations: deque[bytes] = deque()
         self._messages: deque[bytes] = deque()
         """The commands M and S. They wait here and not in the transport, so that invalidations can overtake them."""
         self._held_bytes = self._new_bytes = 0
@@ -104,6 +122,8 @@ class OutgoingStream(_Stream):
         `_write`."""
         self._input = b""
         self._paused = self._scheduled = False
+        self._told_users = b""
+        """The digest in the last command U."""
 
     def begin(self) -> None:
         self.streams.outgoing[self.node] = self
@@ -188,8 +208,15 @@ class OutgoingStream(_Stream):
 
     def send(self, event: Event) -> None:
         kind, channel, message = event
+        digest = self.streams.users.digest
+        if digest != self._told_users and self.streams.view.format_version >= Since.USERS_IN_STREAMS:
+            self._told_users = digest
+            self._queue(self._invalidations, encode_command([b"U", digest]))  # so that nothing overtakes it
         command = encode_command([_OPS[kind], channel, message])
-        (self._invalidations if kind is Kind.TRACKING else self._messages).append(command)
+        self._queue(self._invalidations if kind is Kind.TRACKING else self._messages, command)
+
+    def _queue(self, queue: deque[bytes], command: bytes) -> None:
+        queue.append(command)
         self._held_bytes += len(command)
         self._new_bytes += len(command)
         self._write_soon()
@@ -220,7 +247,8 @@ class OutgoingStream(_Stream):
 
     def _write(self) -> None:
         """Write the invalidations of this turn, and one step of the messages and of the subscriptions."""
-        parts, self._invalidations, self._scheduled = self._invalidations, [], False
+        parts, self._scheduled = list(self._invalidations), False
+        self._invalidations.clear()
         transport = self.transport
         if transport.is_closing():
             return
@@ -292,14 +320,18 @@ class IncomingStream(_Stream):
         write_or_abort(self.transport, data)
 
     def handle(self, commands: list[Words]) -> None:
-        pubsub, arrived, node = self.streams.pubsub, self.streams.arrived, self.node
+        pubsub, arrived, node, users = self.streams.pubsub, self.streams.arrived, self.node, self.streams.users
+        events: list[Event] = []
+        confirm = False
         for argv in commands:
             match argv:
                 case [b"M" | b"S" as op, channel, message]:
                     arrived[node] = arrived.get(node, 0) + 1
-                    pubsub.deliver((Kind.CHANNEL if op == b"M" else Kind.SHARD, channel, message))
+                    events.append((Kind.CHANNEL if op == b"M" else Kind.SHARD, channel, message))
                 case [b"T", key, message]:
-                    pubsub.deliver((Kind.TRACKING, key, message))
+                    events.append((Kind.TRACKING, key, message))
+                case [b"U", digest]:
+                    confirm = confirm or digest != users.digest or users.is_behind
                 case [b"I", kind, name, count]:
                     self.subscribers.note(KINDS[kind], name, int(count))
                     if kind == Kind.TRACKING.value:
@@ -314,4 +346,11 @@ class IncomingStream(_Stream):
                     arrived[node] = int(number)
                 case _:
                     log.error("node %s has sent the unknown command %r", node, argv[0][:32])
-        pubsub.settle()
+        if events or confirm:
+            size = sum(len(channel) + len(message) for _, channel, message in events)
+            self.streams.withheld.add(partial(self._deliver, events), size, confirm=confirm)
+
+    def _deliver(self, events: list[Event]) -> None:
+        for event in events:
+            self.streams.pubsub.deliver(event)
+        self.streams.pubsub.settle()

@@ -28,13 +28,13 @@ class SharedRecord:
         self._store = store
         self._key = key
         self._changed = changed
-        self._last_committed = b""
+        self.last_committed = b""
         store.observe(key, self._committed, early=True)
 
     def _committed(self, raw: bytes | None) -> None:
-        self._last_committed = raw or b""
+        self.last_committed = raw or b""
         if not self._store.serving:
-            self._take(self._last_committed)
+            self._take(self.last_committed)
 
     def write(self, raw: bytes) -> None:
         """Change the record. Only the serving leader may call this, within a command."""
@@ -44,7 +44,7 @@ class SharedRecord:
 
     def reload(self) -> None:
         """This node gained or lost leadership, or proposals were dropped: read the record again."""
-        self._take((self._store.view.get(self._key) or b"") if self._store.serving else self._last_committed)
+        self._take((self._store.view.get(self._key) or b"") if self._store.serving else self.last_committed)
 
     def _take(self, raw: bytes) -> None:
         if raw != self.raw:
