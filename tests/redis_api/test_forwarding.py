@@ -138,6 +138,12 @@ async def test_transactions_with_commands_that_the_follower_answers(peer: Socket
     )
 
 
+@pytest.mark.parametrize("format_version", [1, 7])
+async def test_a_client_returns_from_the_database_that_its_transaction_has_selected(peer: SocketClient) -> None:
+    peer.send("SET a zero", "MULTI", "SELECT 1", "SET a one", "EXEC", "SELECT 0", "GET a")
+    await peer.expect("+OK +OK +QUEUED +QUEUED *2 +OK +OK +OK $4 zero")
+
+
 async def test_watch(cluster: RedisCluster, peer: SocketClient) -> None:
     direct = redis.asyncio.Redis(port=cluster.ports["n1"])
     peer.send("SET k 1", "WATCH k", "MULTI", "INCR k")

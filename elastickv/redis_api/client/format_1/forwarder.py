@@ -275,6 +275,8 @@ class Format1Forwarder(Forwarder):
     def _release(self, argv: Words, data: bytes) -> None:
         """Pass on the reply `data` to the command that was held."""
         data = b"".join(self.completed(argv, [data]))
+        if type(argv) is PackedTransaction and argv.selects and self.upstream is not None:
+            self.upstream.forget_settings()
         self._held_command = None
         self._pass_on(data)
         self.general_loop.announce()

@@ -131,6 +131,10 @@ class Upstream(asyncio.Protocol):
         must_unwatch = self.watching and not session.remote_watch
         return not (self.syncing or must_unwatch) and self._settings == _settings_of(session)
 
+    def forget_settings(self) -> None:
+        """A command has changed the session at the leader, so it must be sent again."""
+        self._settings = []
+
     def sync(self, session: Session) -> None:
         """Give the leader the state of the client's session."""
         state = session.state
