@@ -427,7 +427,7 @@ async def test_pcall_cannot_catch_a_full_disk(cluster, other):
 @pytest.mark.parametrize("name", ["n1", "n2"])
 async def test_a_paused_write_does_not_follow_a_read_through(cluster, name):
     client = DirectClient(cluster.nodes[name])
-    assert client.send("CLIENT PAUSE 10000 WRITE") == b"+OK\r\n"
+    assert (client.send("CLIENT PAUSE 10000 WRITE") or await client.later()) == b"+OK\r\n"
     assert (client.send("GET a", "SET a 1") or await client.later()) == b"$-1\r\n"
 
 
@@ -468,6 +468,7 @@ async def test_commands_for_the_node_do_not_see_later_ones(other, commands, end)
 async def test_a_client_that_has_gone_before_its_commit_is_not_subscribed(client, node, is_aborted):
     node.store.hold = True
     client.send("MULTI", "SET a 1", "CONFIG SET timeout 9", "SUBSCRIBE a", "EXEC")
+    await until_idle()
     if is_aborted:
         client.connection.abort()
     client.connection.connection_lost(None)

@@ -281,7 +281,6 @@ async def test_nothing_is_executed_after_notleader(client: DirectClient, node: R
     node.store.change(serving=True, leader=Leader("n1", "127.0.0.1:50051"))
     assert client.send("SET c 1") == b"-NOTLEADER word\r\n"
     assert client.send("SET c 1") == b""
-    node.store.hold = False
     assert DirectClient(node).send("EXISTS b c") == b":0\r\n"
 
 

@@ -114,9 +114,10 @@ async def test_a_forwarded_command_counts_once(cluster: RedisCluster) -> None:
 async def test_commands_that_fail_without_a_leader_count(cluster: RedisCluster) -> None:
     clock = stopped_clock(cluster.nodes["n2"])
     stats = cluster.nodes["n2"].server.state.stats
-    stats.reset()
-    cluster.lead(None)
     async with cluster.client("n2") as client:
+        await client.ask("PING", "+PONG")
+        stats.reset()
+        cluster.lead(None)
         client.send("SET a 1", "GET a")
         await eventually(lambda: cluster.nodes["n2"].relay.client._waiting, pause=0)
         clock.advance(1)

@@ -36,6 +36,7 @@ def node_with(*, lease: bool) -> tuple[CountingStore, list[DirectClient]]:
     store = CountingStore()
     store.has_lease = lease
     node = RedisNode(store=store)
+    node.server.state.confirmations._store = FakeStore()  # so that local commands take the same time on both paths
     clients = [DirectClient(node) for _ in range(4)]
     clients[0].send("SADD queues q")
     store.entries = 0

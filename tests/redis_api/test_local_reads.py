@@ -48,8 +48,6 @@ async def test_reads_are_answered_once_if_the_node_becomes_the_leader(node, clie
 
 async def test_a_client_whose_reads_fail_does_not_affect_others(node, client, questions):
     first, other = DirectClient(node), DirectClient(node)
-    while questions:  # for their logins
-        questions.pop()(True)
     for one in (first, client, other):
         one.send("GET a")
     questions.pop()(True)  # the other two share the next question

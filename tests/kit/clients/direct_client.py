@@ -34,7 +34,13 @@ class DirectClient:
         self.state, self.router = node.server.state, node.server.router
         self.wire = Wire()
         self.connection = Connection(node.server.hub)
+        # An implicit login counts as confirmed, so that the first command need not wait for a turn of the event loop.
+        session = self.connection.session
+        is_logged_in, session.authenticated = session.authenticated, False
         self.connection.connection_made(self.wire)
+        session.authenticated = is_logged_in
+        session.update_mode()
+        self.connection.authentication_changed()
         self.call = self.connection.session.call
         self._batch = batch
         self._executed = 0

@@ -230,6 +230,8 @@ async def test_a_follower_gets_the_newest_users_before_it_refuses(cluster: Redis
 
     follower.read_barrier = barrier
     async with cluster.client("n1") as admin, cluster.client("n2") as client:
+        await client.ask("PING", "+PONG")
+        asked = 0
         await admin.ask("ACL SETUSER u on >pw +ping &*", "+OK")
         await client.ask("AUTH u pw", "+OK")
         assert asked == 1
@@ -252,6 +254,8 @@ async def test_a_client_sees_its_changes_of_users_at_once(cluster: RedisCluster)
 
     follower.read_barrier = barrier
     async with cluster.client("n2") as client:
+        await client.ask("PING", "+PONG")
+        asked = 0
         await client.ask("ACL SETUSER u on >pw", "+OK")
         assert asked == 1
         client.send("ACL SETUSER u off", "SET a 1", "ACL GETUSER nobody", "GET a")
@@ -260,6 +264,7 @@ async def test_a_client_sees_its_changes_of_users_at_once(cluster: RedisCluster)
 
 async def test_a_client_without_the_secret_cannot_act_for_others(cluster: RedisCluster) -> None:
     async with cluster.client("n1") as admin, cluster.client("n1") as stranger, cluster.client("n2") as client:
+        await client.ask("PING", "+PONG")
         await admin.ask("ACL SETUSER default on >pw", "+OK")
         for command in (
             "ELASTICKV.SESSION n9 0 2 x 0 default o word pw",

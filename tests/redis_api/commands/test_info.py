@@ -96,11 +96,11 @@ def test_average_time_to_live(client: DirectClient) -> None:
     assert shown(client)["db0"].endswith(",keys_with_volatile_items=1")
 
 
-def test_a_follower_has_the_same_fields(client: DirectClient, node: RedisNode) -> None:
+async def test_a_follower_has_the_same_fields(client: DirectClient, node: RedisNode) -> None:
     at_leader = set(shown(client))
     node.store.change(serving=False, leader=Leader("n2", "127.0.0.1:50052"))
     node.server.on_not_serving()
-    at_follower = set(shown(client))
+    at_follower = set(dict(pairs((client.ask("INFO", "everything") + await client.later()).decode())))
     assert at_leader - at_follower == set()
     assert at_follower - at_leader >= {"master_host", "master_port", "master_link_status", "slave_repl_offset"}
 
