@@ -175,9 +175,11 @@ async def read(cluster, name, id):
         return await client.call("FT.CURSOR", "READ", "index", id, "COUNT", 2)
 
 
-async def test_every_node_reads_the_next_page_also_without_a_leader(cluster, id):
+async def test_every_node_reads_the_next_page_also_under_another_leader(cluster, id):
     pages = [await read(cluster, "n2", id), await read(cluster, "n3", id)]
     cluster.lead(None)
+    assert str(await read(cluster, "n1", id)).startswith("CLUSTERDOWN"), "the permissions cannot be confirmed"
+    cluster.lead("n3")
     pages += [await read(cluster, "n1", id), await read(cluster, "n2", id)]
     assert [(numbers(page), page[1]) for page in pages] == [([5, 6], id), ([7, 8], id), ([9, 10], id), ([11], 0)]
     assert "Cursor not found" in str(await read(cluster, "n3", id))
