@@ -194,6 +194,8 @@ class Since:
     """A leader of an earlier release would not update the number of tables."""
     DYNAMODB_EQUAL_REQUESTS: Final = 8
     """For ClientRequestToken, a leader of an earlier release would tell apart the spellings of numbers and tables."""
+    USERS_IN_STREAMS: Final = 8
+    """A node of an earlier release does not know the command U of `redis_api.messages.streams`."""
 
 
 def needs_finalize(what: str, version: int) -> str:

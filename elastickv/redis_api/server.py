@@ -20,10 +20,12 @@ from elastickv.network.protected_mode import CATCH_UP_SECONDS, Entrance, Gate
 from elastickv.network.tls import Port
 from elastickv.problems import Code, Problem
 from elastickv.process.budget import Holder
+from elastickv.redis_api.acl.confirmations import Withheld
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.relay_service import RelayService
 from elastickv.redis_api.client.stopping import close_between_commands
+from elastickv.redis_api.cluster.line_service import LineService
 from elastickv.redis_api.cluster.member_questions import MemberQuestions
 from elastickv.redis_api.cluster.peers import Peers
 from elastickv.redis_api.cluster.required_password import RequiredPassword
@@ -34,6 +36,7 @@ from elastickv.redis_api.commands.parameters import apply_shared, shared_default
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.login import apply_user_changes
+from elastickv.redis_api.execution.monitor import disconnect_monitors
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
@@ -74,6 +77,10 @@ class RedisServer:
         answer = partial(answer_member, self.state, self.hub.clients)
         self.state.members = MemberQuestions(network, control, answer, facts.request_timeout)
         self._password = RequiredPassword(self.state, network)
+        confirmations = self.state.confirmations
+        self._digests = LineService(network, "redis users", lambda _, __: confirmations.confirmed_digest())
+        confirmations.digest_of = self._digests.ask
+        self.state.monitor_lines = Withheld(confirmations, partial(disconnect_monitors, self.state))
         relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)
         self.index_upkeep = IndexUpkeep(self.state)
@@ -183,6 +190,8 @@ class RedisServer:
         for session in list(self.hub.clients.values()):
             session.link.abort()
         self.hub.stop()
+        await self.state.confirmations.stop()
+        await self._digests.stop()
         if self._listener is not None:
             await self._listener.wait_closed()
 

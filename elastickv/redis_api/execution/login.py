@@ -4,57 +4,42 @@ from __future__ import annotations
 
 from elastickv.network.protected_mode import explanation
 from elastickv.redis_api.acl.permissions import Denial, may_subscribe
-from elastickv.redis_api.acl.rules import User
+from elastickv.redis_api.acl.rules import User, hash_password
 from elastickv.redis_api.acl.users import DEFAULT
-from elastickv.redis_api.codecs.errors import WRONG_PASSWORD, RedisError
+from elastickv.redis_api.codecs.errors import NO_LEADER, WRONG_PASSWORD, RedisError
 from elastickv.redis_api.execution.client_info import describe
+from elastickv.redis_api.execution.provisional import ProvisionalLogin
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.pubsub import Kind
 
 
 def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> None:
     """Authenticate the session as this user. Otherwise add an entry to ACL LOG, with the command, and raise
-    WRONGPASS."""
+    WRONGPASS, or CLUSTERDOWN if the password may be newer than this node's users."""
     state = session.state
     user = state.users.get(name)
     if user is None or not user.accepts_password(password):
         context = b"multi" if session.in_exec else b"toplevel"
         info = describe(session, [command]).rstrip()
         state.audit.add(b"auth", context, command, name, info, state.clock.wall_ms())
-        raise WRONG_PASSWORD
+        raise NO_LEADER if session.is_unconfirmed else WRONG_PASSWORD
     if session.is_outsider and user.no_password:
         ip = session.who()[0].rpartition(":")[0].strip("[]")
         raise RedisError(b"DENIED " + explanation(ip, "this user needs no password", "give the user one").encode())
+    session.provisional = ProvisionalLogin(hash_password(password)) if session.is_unconfirmed else None
     session.authenticated = True
     session.user = user
     session.update_mode()
     session.link.authentication_changed()
 
 
-def would_refuse(session: Session, argv: list[bytes]) -> bool:
-    """Return whether this node would refuse the command for lack of permissions, or the password of AUTH and HELLO.
-    A follower asks this because it may not have the newest users yet."""
-    route = session.state.routes.get(argv)
-    if route is None or not route.accepts(len(argv)):
-        return False
-    if route.name in ("auth", "hello"):
-        login = _login(argv)
-        if login is None:
-            return False
-        user = session.state.users.get(login[0])
-        return user is None or not user.accepts_password(login[1])
-    if session.permits is None or route.internal or not session.authenticated:
-        return False
-    return session.call.denial(route.command, argv) is not None
-
-
-def _login(argv: list[bytes]) -> tuple[bytes, bytes] | None:
-    """Return the user and password of AUTH or HELLO."""
-    if argv[0].lower() == b"auth":
-        return (argv[1], argv[2]) if len(argv) == 3 else (DEFAULT, argv[1])
-    words = [word.lower() for word in argv]
-    at = words.index(b"auth") if b"auth" in words else len(argv)
-    return (argv[at + 1], argv[at + 2]) if at + 2 < len(argv) else None
+def confirm_login(session: Session, login: ProvisionalLogin) -> None:
+    """This node has all changes of users that were acknowledged before the login: let it last, if it is valid."""
+    if session.provisional is login:
+        apply_user_changes(session)
+    if session.provisional is login and login.is_valid_for(session.user):
+        session.provisional = None
+        session.update_mode()
 
 
 def log_denial(session: Session, found: Denial, context: bytes, argv: list[bytes]) -> None:
@@ -81,8 +66,14 @@ def apply_user_changes(session: Session) -> None:
             session.link.abort()
         return
     session.user = user
-    if not session.authenticated:
-        session.authenticated = user.needs_no_password
+    login = session.provisional
+    if login is not None and not login.is_valid_for(user):
+        if login.password_hash:
+            session.link.abort()  # the client has got OK for its password, so it would not send another one
+            return
+        session.authenticated, session.provisional = False, None
+    elif not session.authenticated and user.needs_no_password:
+        session.authenticated, session.provisional = True, ProvisionalLogin()
     session.update_mode()
     session.link.authentication_changed()
 

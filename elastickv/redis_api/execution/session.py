@@ -28,6 +28,7 @@ from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.link import Link
 from elastickv.redis_api.execution.older_follower import OlderFollower
 from elastickv.redis_api.execution.policy import Policy
+from elastickv.redis_api.execution.provisional import ProvisionalLogin
 from elastickv.redis_api.execution.rdb_request import NO_REQUEST
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
@@ -269,7 +270,7 @@ class AwaitsDisk(Unfinished):
         """See `Reader.prepare`."""
 
 
-Settings = tuple[Database, int, bytes, bool, bytes, bytes, bytes, bool, bool]
+Settings = tuple[Database, int, bytes, bool, ProvisionalLogin | None, bytes, bytes, bytes, bool, bool]
 
 
 class SavedSession:
@@ -342,6 +343,7 @@ class Session:
         "id",
         "in_exec",
         "is_outsider",
+        "is_unconfirmed",
         "last_active_at",
         "last_command",
         "library_name",
@@ -361,6 +363,7 @@ class Session:
         "permits",
         "plain",
         "postponed_words",
+        "provisional",
         "queue",
         "queue_bytes",
         "queue_failed",
@@ -410,6 +413,10 @@ class Session:
         self._user_name = self._user.name
         self.permits: Permits | None = state.users.permits_of(self._user)
         """None if the user may do everything."""
+        self.provisional: ProvisionalLogin | None = None
+        """Set while it is not known whether the newest users allow the login."""
+        self.is_unconfirmed = False
+        """The current command runs although this node may not have the newest users (`client.access`)."""
 
         # The current command
         self.call = Call(self, state.databases, state.view)
@@ -507,6 +514,7 @@ class Session:
         # The user
         self.user = self.state.users.default
         self.authenticated = self.user.needs_no_password
+        self.provisional = ProvisionalLogin() if self.authenticated and self.is_unconfirmed else None
 
         # What the server has registered for the client
         self.unwatch()
@@ -522,6 +530,7 @@ class Session:
             self.call.protocol,
             self._user_name,
             self.authenticated,
+            self.provisional,
             self.name,
             self.library_name,
             self.library_version,
@@ -546,6 +555,7 @@ class Session:
             self.call.protocol,
             user_name,
             self.authenticated,
+            self.provisional,
             self.name,
             self.library_name,
             self.library_version,
@@ -566,6 +576,7 @@ class Session:
         caching, with NO-TOUCH and for an import."""
         self.ordinary = (
             self.authenticated
+            and self.provisional is None
             and self.queue is None
             and self.peer is None
             and not (self.muted or self.skip_next or self.skipping)

@@ -20,6 +20,7 @@ from elastickv.network.protected_mode import OFF, ProtectedMode
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.acl.audit import AuditLog
+from elastickv.redis_api.acl.confirmations import Confirmations, Withheld
 from elastickv.redis_api.acl.users import Users
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.execution.memory_limit import OUT_OF_MEMORY, MemoryLimit
@@ -214,6 +215,9 @@ class ServerState:
         self.require_pass = settings.require_pass.encode().partition(b"\n")[0]
         """The default user's password for CONFIG GET, if it was set on this node; only its hash is replicated."""
         self.users = Users(store, settings.require_pass.encode())
+        self.confirmations = Confirmations(store, self.users, clock)
+        self.monitor_lines: Withheld
+        """Set by the server."""
         self.audit = AuditLog()
         self.log_level = ""
         """The log level from CONFIG SET; empty if the node still has the level with which it started."""
