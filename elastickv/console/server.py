@@ -66,6 +66,9 @@ ADMINISTRATION: Final = "failover"
 """Users who may run this Redis command may transfer the leadership, start drills, and see the tables of a DynamoDB API
 that has no access keys."""
 STAMP_HEADER: Final = "elastickv-session"
+WITHOUT_MAJORITY: Final = frozenset(("login", "logout", "session", "state"))
+"""The requests of the page Cluster, which works during an outage. They show no keys, values or commands."""
+_UNCONFIRMED: Final = "Only the page Cluster works now, because this node cannot reach a majority to check the login."
 
 _HEADERS: Final = {
     "cache-control": "no-cache",
@@ -142,6 +145,8 @@ class Console:
         if request.method not in ("GET", "HEAD"):
             return _error("method not allowed", HTTPStatus.METHOD_NOT_ALLOWED)
         if name.startswith("reports/"):
+            if not await self._sessions.confirm_users():
+                return Answer(HTTPStatus.SERVICE_UNAVAILABLE, f"{_UNCONFIRMED}\n".encode())
             return self._report(request, name.removeprefix("reports/"))
         file = _files().get(name or "index.html") if request.path.startswith(PATH) else None
         if file is None:
@@ -178,6 +183,7 @@ class Console:
             return _error(f"the request is invalid: {error}", HTTPStatus.BAD_REQUEST)
 
     async def _route(self, name: str, parameters: Mapping[str, Any], request: Request) -> Answer:
+        is_confirmed = await self._sessions.confirm_users(for_diagnosis=name in WITHOUT_MAJORITY)
         if name == "login":
             return await self._log_in(request, parameters)
         if name == "logout":
@@ -195,8 +201,10 @@ class Console:
         method = self.methods.get(name)
         if method is None:
             raise ApiError("there is no such request", HTTPStatus.NOT_FOUND)
+        if not (is_confirmed or name in WITHOUT_MAJORITY):
+            raise ApiError(_UNCONFIRMED, HTTPStatus.SERVICE_UNAVAILABLE)
         stamp = self._stamp(request)
-        result = await method(session, parameters, request)
+        result = await method(session, {**parameters, "is_confirmed": is_confirmed}, request)
         if isinstance(result, Answer):  # the request itself has changed the session
             return result
         if self._stamp(request) != stamp:
@@ -229,7 +237,8 @@ class Console:
         return state | {"node": self._node_id, "user": {"token": True, "can_log_out": True, "may": {"info": True}}}
 
     async def _state(self, session: Session, parameters: Mapping[str, Any], _: Request) -> object:
-        state = await self._cluster.state(int(parameters["seconds"]), events=session.may("slowlog", "get"))
+        events = parameters["is_confirmed"] and session.may("slowlog", "get")
+        state = await self._cluster.state(int(parameters["seconds"]), events=events)
         if session.may("info"):
             state["drill"] = self._drills.progress
             state["newest_report"] = self._newest_report

@@ -121,6 +121,10 @@ class Sessions:
             return "password"
         return "token" if self._token() else "address"
 
+    async def confirm_users(self, *, for_diagnosis: bool = False) -> bool:
+        """Return whether this node has the newest users. Call this before `find`, which judges by them."""
+        return await self._hub.state.confirmations.confirm(for_diagnosis=for_diagnosis)
+
     def find(self, request: Request, *, use: bool = True) -> Session | TokenSession | None:
         """Return the session of a request, or None when the client must log in first. Only `use` postpones its end."""
         name = self._cookie_of(request)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from elastickv.network.protected_mode import explanation
 from elastickv.redis_api.acl.permissions import Denial, may_subscribe
 from elastickv.redis_api.acl.rules import User, hash_password
-from elastickv.redis_api.acl.users import DEFAULT
 from elastickv.redis_api.codecs.errors import NO_LEADER, WRONG_PASSWORD, RedisError
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.provisional import ProvisionalLogin
