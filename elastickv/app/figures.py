@@ -69,14 +69,8 @@ class NodeMetrics:
 
     def _trusts_machine(self) -> bool:
         """Whether the cluster has no credentials, so that everybody on this machine may administer it."""
-        parts, settings = self._parts, self._parts.settings
-        has_credentials = (
-            not parts.redis.state.users.default.needs_no_password
-            or parts.dynamo.context.router.verify is not None
-            or settings.grpc.tokens_file is not None
-            or bool(settings.metrics.token)
-        )
-        return settings.grpc.trust_members and not has_credentials
+        grpc = self._parts.settings.grpc
+        return grpc.trust_members and grpc.tokens_file is None and not self._parts.has_credentials()
 
     def _loads(self, parts: Parts) -> Loads:
         """The durations of requests that the console shows."""

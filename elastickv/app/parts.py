@@ -109,7 +109,7 @@ class Parts:
             tls=self.tls,
             hold=holding(self.port.hold),
             protected_mode=self.protected_mode,
-            other_credentials=self._has_credentials,
+            other_credentials=self.has_credentials,
         )
         self.databases = Databases(self.replica.view, settings.redis.databases, random.Random(rng.getrandbits(64)))
         self.databases.trees.most_bytes = shares.trees
@@ -178,7 +178,7 @@ class Parts:
         addresses = members or [address for _, address in self.settings.raft.named_members]
         return {address.host for address in addresses if address != self.settings.grpc.address}
 
-    def _has_credentials(self) -> bool:
+    def has_credentials(self) -> bool:
         """Whether Redis, DynamoDB, the metrics or TLS ask clients for any credentials, as far as this node knows."""
         users = self.redis.state.users
         return (
