@@ -1,8 +1,20 @@
 ---
 # Keeps the fault until Alertmanager has tried to send the alert. It waits 30 s (group_wait), and drops an alert that ends earlier.
+- name: Read the password of Alertmanager
+  ansible.builtin.slurp:
+    src: "{{ hostvars[_elastickv_drill_watcher].elastickv_monitoring_path | default('/etc/prometheus') }}/alertmanager.password"
+  register: __elastickv_drill_password
+  # An Alertmanager that the playbooks have not installed has no such file.
+  failed_when: false
+  no_log: true
+  delegate_to: "{{ _elastickv_drill_watcher }}"
+  run_once: true
+
 - name: Read the counters of Alertmanager
   ansible.builtin.uri: &counters
     url: "http://{{ _elastickv_drill_alertmanager }}/metrics"
+    url_username: prometheus
+    url_password: "{{ __elastickv_drill_password.content | default('') | b64decode | trim }}"
     use_proxy: false
     return_content: true
   register: __elastickv_drill_before

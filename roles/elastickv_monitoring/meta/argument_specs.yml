@@ -32,7 +32,7 @@ argument_specs:
       elastickv_monitoring_alertmanager_address:
         type: str
         default: 127.0.0.1:9093
-        description: Address of Alertmanager, which has no password either.
+        description: Address of Alertmanager, whose user C(prometheus) has the password in C(alertmanager.password).
       elastickv_monitoring_scrape_interval:
         type: str
         default: 15s

@@ -1,4 +1,7 @@
 ---
+- name: Give Alertmanager a password
+  ansible.builtin.include_tasks: password.yml
+
 # The packages start both programs at once, so their addresses must already be known. apt keeps existing settings.
 - name: Write the command lines
   elastickv.cluster.elastickv_files:
@@ -17,7 +20,7 @@
         --storage.tsdb.retention.time={{ elastickv_monitoring_retention }}
       prometheus-alertmanager: >-
         --config.file={{ elastickv_monitoring_path }}/alertmanager.yml --web.listen-address={{ elastickv_monitoring_alertmanager_address }}
-        --cluster.listen-address=
+        --web.config.file={{ elastickv_monitoring_path }}/alertmanager-web.yml --cluster.listen-address=
 
 - name: Check whether the packages are installed
   ansible.builtin.stat:
@@ -35,6 +38,12 @@
     - __elastickv_monitoring_installed.results | rejectattr('stat.exists') | length > 0
     - not ansible_check_mode
 
+- name: Let Prometheus read the password of Alertmanager
+  ansible.builtin.file:
+    path: "{{ elastickv_monitoring_path }}/alertmanager.password"
+    owner: prometheus
+  when: not ansible_check_mode
+
 - name: Write the alerts, the targets and the secrets
   ansible.builtin.include_tasks: files.yml
 
@@ -45,7 +54,7 @@
   ansible.builtin.include_tasks: start.yml
   loop:
     - {name: prometheus, files: [prometheus.yml, rules/elastickv.yml]}
-    - {name: prometheus-alertmanager, files: [alertmanager.yml]}
+    - {name: prometheus-alertmanager, files: [alertmanager.yml, alertmanager-web.yml]}
   loop_control:
     loop_var: __elastickv_monitoring_service
     label: "{{ __elastickv_monitoring_service.name }}"

@@ -34,7 +34,9 @@ _elastickv_monitoring_prometheus:
     evaluation_interval: "{{ elastickv_monitoring_scrape_interval }}"
   rule_files: ["{{ elastickv_monitoring_path }}/rules/*.yml"]
   alerting:
-    alertmanagers: [{static_configs: [{targets: ["{{ elastickv_monitoring_alertmanager_address }}"]}]}]
+    alertmanagers:
+      - static_configs: [{targets: ["{{ elastickv_monitoring_alertmanager_address }}"]}]
+        basic_auth: {username: prometheus, password_file: "{{ elastickv_monitoring_path }}/alertmanager.password"}
   scrape_configs: >-
     {{ elastickv_monitoring_scrape_configs | elastickv.cluster.elastickv_monitoring_jobs(_elastickv_monitoring_present[0],
     __elastickv_monitoring_targets.files | map(attribute='path') | list) }}
