@@ -109,7 +109,6 @@ def plant_secrets(site, planted):
     further = {
         "vault_shop_password": planted["password of a user"],
         "vault_shop_access_key": planted["stored access key"],
-        "elastickv_node_environment": {"AGENT_TOKEN": planted["token in the environment"]},
         "elastickv_docker_engine_options": {"live-restore": True, "proxies": {"https-proxy": proxy}},
     }
     site.write_vault("elastickv/with_further_secrets.yml", further)
@@ -153,6 +152,10 @@ def note_created_secrets(site, planted):
 def use_playbooks(site, planted):
     site.play("backup", "--diff")
     site.play("monitoring", "--diff")
+    planted["password of Alertmanager"] = (
+        site.shell("monitor", "cat /etc/prometheus/alertmanager.password").decode().strip()
+    )
+    assert "Alertmanager has sent a notification" in site.play("drill", "-e elastickv_drill_alert=ElastickvNodeDown")
     (site.repository / "users.yml").write_text(OWN_PLAYBOOK)
     site.outputs.append(("users.yml", site.operate("ansible-playbook -i production/hosts.yml users.yml -vvv")))
     before_the_mistake = datetime.fromtimestamp(int(time.time()), UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -179,6 +182,7 @@ def make_mistakes(site, planted):
     site.operate("mv ~/vault.yml production/group_vars/elastickv/")
     for playbook, variable, value, cause in (
         ("site", "extra_flags", {"redisRequirPass": planted["value of a misspelt flag"]}, "redisRequirPass"),
+        ("site", "node_environment", {"AGENT_TOKEN": planted["token in the environment"]}, "AGENT_TOKEN"),
         ("site", "redis_pasword", planted["value of a misspelt variable"], "unknown variable"),
         ("site", "grpc_tokens", {planted["token with a wrong role"]: "administrator"}, "unknown role"),
         ("site", "dynamo_credentials", planted["secret instead of a mapping"], "elastickv_dynamo_credentials"),
@@ -271,6 +275,17 @@ def test_journals_and_docker_have_no_secret(site, planted, machine):
         scripts["logs"] = "for one in $(docker ps --all --quiet); do docker logs $one 2>&1; done"
     found = planted.search((name, site.shell(machine, script)) for name, script in scripts.items())
     assert found == {"journal": ["control"]}
+
+
+def test_other_users_of_the_monitoring_machine_get_no_secret_from_its_ports(site, planted):
+    fetch = "import sys, urllib.request as web; print(web.urlopen('http://127.0.0.1:' + sys.argv[1]).read())"
+    pages = {
+        url: site.shell("monitor", f'python3 -c "{fetch}" {url} 2>&1 || true', STRANGER)
+        for url in ("9090/api/v1/status/config", "9090/api/v1/targets", "9093/api/v2/status")
+    }
+    assert planted.search(pages.items()) == {}
+    assert b"scrape_configs" in pages["9090/api/v1/status/config"]
+    assert b"401" in pages["9093/api/v2/status"]
 
 
 def test_no_mode_is_widened(site):

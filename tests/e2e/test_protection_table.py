@@ -14,6 +14,7 @@ import sys
 from base64 import b64encode
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import boto3
@@ -149,8 +150,9 @@ class Client:
         data = _cell(
             refusal, lambda: call("RawKV/RawGet", key="a2V5"), lambda: call("RawKV/RawPut", key="a2V5", value=value)
         )
-        status = _cell(refusal, lambda: call("RaftAdmin/GetConfiguration"), lambda: call("Distribution/GetTimestamp"))
-        return "reads the status, gets timestamps" if (data, status) == (REFUSED, WORKS) else data
+        others = {"reads the status": "RaftAdmin/GetConfiguration", "gets timestamps": "Distribution/GetTimestamp"}
+        allowed = [cell for cell, method in others.items() if _cell(refusal, partial(call, method)) == WORKS]
+        return ", ".join(allowed) if data == REFUSED and allowed else data
 
 
 def _cell(refusal, *requests):
