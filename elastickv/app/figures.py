@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator
 from functools import partial
@@ -26,7 +25,11 @@ from elastickv.observability.sources import ClusterPoints, dynamodb_operations, 
 from elastickv.observability.status import BACKUP_TASKS
 from elastickv.redis_api.search.commands.figures import search_stats
 
-_ERROR_CODE: Final = re.compile(rb"[A-Z_]+")
+_ERROR_CODES: Final = frozenset(
+    b"""BUSY BUSYGROUP BUSYKEY CLUSTERDOWN CROSSSLOT DENIED ERR EXECABORT INVALIDOBJ LOADING MISCONF MOVED NOAUTH
+    NOGROUP NOPERM NOPROTO NOSCRIPT NOTBUSY OOM READONLY REDIRECT TRYAGAIN UNBLOCKED UNKILLABLE WRONGPASS
+    WRONGTYPE""".split()
+)
 
 
 class NodeMetrics:
@@ -63,6 +66,7 @@ class NodeMetrics:
             Drills(settings, parts.control, cluster),
             settings.raft.id,
             self._trusts_machine,
+            parts.grpc.cluster_credentials.exist,
         )
         parts.store.observe(REPORTS_KEY, console.use_reports)
         return console
@@ -224,6 +228,6 @@ class NodeMetrics:
         errors: Counter[str] = Counter()
         for word, count in parts.redis.state.stats.errors.items():
             # The error of a script may begin with a key or a value instead of a code.
-            errors[word.decode() if _ERROR_CODE.fullmatch(word) else "other"] += count
+            errors[word.decode() if word in _ERROR_CODES else "other"] += count
         for error, count in errors.items():
             yield m.REDIS_ERRORS(count, error)

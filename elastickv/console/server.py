@@ -101,8 +101,11 @@ class Console:
         drills: Drills,
         node_id: str,
         trusts_machine: Callable[[], bool],
+        has_credentials: Callable[[float], Awaitable[bool]],
     ) -> None:
-        """`trusts_machine` says whether everybody on this machine may administer the cluster without credentials."""
+        """`trusts_machine` says whether everybody on this machine may administer the cluster without credentials, as
+        far as this node knows. `has_credentials` asks the leader, with a timeout."""
+        self._has_credentials = has_credentials
         self._trusts_machine = trusts_machine
         self._sessions = sessions
         self._cluster = cluster
@@ -266,9 +269,9 @@ class Console:
         gRPC API would allow it."""
         return bool(session.secret) or self._trusts_machine()
 
-    def _require_administrator(self, session: Session) -> None:
+    async def _require_administrator(self, session: Session) -> None:
         _require(session, ADMINISTRATION)
-        if not self._is_known(session):
+        if not self._is_known(session) or (not session.secret and await self._has_credentials(TRANSFER_SECONDS)):
             raise ApiError(
                 "This needs the password of a Redis user, because being on the machine of a node is not enough to "
                 "administer this cluster.",
@@ -335,14 +338,14 @@ class Console:
         return orjson.Fragment(answer)
 
     async def _transfer(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
-        self._require_administrator(session)
+        await self._require_administrator(session)
         target = str(parameters["to"])
         audit.record("TransferLeadership", {"target_id": target}, client=request.client, user=session.user)
         await self._cluster.transfer_leadership(target, TRANSFER_SECONDS)
         return {}
 
     async def _drill(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
-        self._require_administrator(session)
+        await self._require_administrator(session)
         self._sessions.check_password(request, session, str(parameters["password"]))
         audit.record("drill", {}, client=request.client, user=session.user)
         self._drills.start(session.user, str(parameters["password"]))

@@ -115,7 +115,7 @@ class GrpcServer:
             secret,
             control,
             client,
-            lambda context: self._credentials.exist(min(request_timeout, time_limit(context, request_timeout))),
+            lambda context: self.cluster_credentials.exist(min(request_timeout, time_limit(context, request_timeout))),
             certificate=certificate,
             trust_members=settings.trust_members,
             direct=direct,
@@ -129,10 +129,10 @@ class GrpcServer:
             credentials=self._access.credentials,
             tls=tls,
         )
-        self._credentials: ClusterCredentials = ClusterCredentials(
+        self.cluster_credentials: ClusterCredentials = ClusterCredentials(
             store, self._forwarder, lambda: self._access.tokens is not None or other_credentials()
         )
-        self._node_calls.handlers[HAS_CREDENTIALS.path] = self._credentials.answer
+        self._node_calls.handlers[HAS_CREDENTIALS.path] = self.cluster_credentials.answer
         self.renew_connections = self._forwarder.renew_connections
         self.scheduler = Scheduler(store, Jobs(store, clock or SystemClock()))
         calls = LeaderCalls(store, relay, self._forwarder, request_timeout, self.scheduler)

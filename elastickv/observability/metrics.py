@@ -286,8 +286,8 @@ REDIS_EXECUTION = _declare(
 )
 REDIS_ERRORS = _counter(
     "elastickv_redis_errors_total",
-    "Error replies by their first word, as in INFO errorstats. A word that is not a code of capital letters and "
-    "underscores counts as other, because a script may have put data there.",
+    "Error replies by their first word, as in INFO errorstats. A word that is not one of the server's own "
+    "codes counts as other, because a script may have put data there.",
     "error",
 )
 REDIS_CLIENTS = _gauge("elastickv_redis_connected_clients", "Open connections of Redis clients.")

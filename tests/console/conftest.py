@@ -54,8 +54,19 @@ class Browser:
         )
         self.sessions = Sessions(node.server.hub, node.store.clock, lambda: self.token)
         self.trusts_machine = True
+        self.leader_has_credentials = False
+
+        async def has_credentials(timeout):
+            return self.leader_has_credentials
+
         self.console = Console(
-            self.sessions, self.cluster, self.dynamo.context, FakeDrills(), "n1", lambda: self.trusts_machine
+            self.sessions,
+            self.cluster,
+            self.dynamo.context,
+            FakeDrills(),
+            "n1",
+            lambda: self.trusts_machine,
+            has_credentials,
         )
         self.headers = {"host": "127.0.0.1:9090", "content-type": "application/json"}
         self.client = "127.0.0.1:4711"

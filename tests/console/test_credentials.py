@@ -114,7 +114,9 @@ async def test_without_a_password_only_a_trusted_machine_administers(without_pas
     browser = without_password
     await browser.administer(b"ACL", b"SETUSER", b"admin", b"on", b">pw", b"+failover")
     assert await browser.post("transfer", to="n2") == (200, {})
-    browser.trusts_machine = False
+    browser.leader_has_credentials = True
+    assert (await browser.post("transfer", to="n3"))[0] == 403
+    browser.leader_has_credentials = browser.trusts_machine = False
     assert not (await browser.post("state", seconds=0))[1]["user"]["may"]["administer"]
     for name in ("transfer", "drill"):
         status, answer = await browser.post(name, to="n3", password="")

@@ -57,14 +57,14 @@ async def test_each_reply_of_a_refused_pipeline_is_an_error_and_the_proposal_has
 async def test_the_error_of_a_script_puts_no_data_into_the_metrics(node: Node) -> None:
     address = node.settings.redis.address
     reader, writer = await asyncio.open_connection(address.host, address.port)
-    for error in (b"session:ann is locked", b"ann@example.com", b"RATE_LIMIT reached"):
+    for error in (b"session:ann is locked", b"ANN SMITH", b"ERR not found"):
         writer.write(b"EVAL 'return {err = ARGV[1]}' 0 '%b'\r\n" % error)
         assert error in await reader.readline()
     writer.close()
     await writer.wait_closed()
     samples = [sample for family in node.figures.metrics.families() for sample in family.samples]
     errors = {each.labels["error"]: each.value for each in samples if each.name == "elastickv_redis_errors_total"}
-    assert errors == {"other": 2, "RATE_LIMIT": 1}
+    assert errors == {"other": 2, "ERR": 1}
 
 
 async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Node) -> None:

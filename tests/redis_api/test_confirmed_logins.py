@@ -255,13 +255,13 @@ async def test_a_node_without_data_opens_no_lasting_session(n2, admin):
     assert [await error(client, "AUTH new") for client in clients] == [""] * 3
 
 
-async def test_only_a_node_without_a_leader_is_shut_down_without_a_confirmation(n2, admin):
+async def test_no_node_is_shut_down_without_a_confirmation(n2, admin):
     await admin.ask("CONFIG SET requirepass new", "+OK")
     n2.is_cut_off = True
     client = await n2.client()
     assert await error(client, "SHUTDOWN ABORT") == "CLUSTERDOWN"
     n2.cut_off()
-    assert await error(client, "SHUTDOWN ABORT") == "ERR", "no shutdown is in progress"
+    assert await error(client, "SHUTDOWN ABORT") == "CLUSTERDOWN"
 
 
 async def test_a_login_waits_for_an_election_but_a_health_check_does_not(n2, admin):

@@ -53,7 +53,7 @@ _DIAGNOSIS: Final = frozenset(
 
 def _need_of_local(route: Route, argv: Words) -> int:
     name = route.name
-    if name in ("auth", "shutdown") or (name == "hello" and any(word.lower() == b"auth" for word in argv)):
+    if name == "auth" or (name == "hello" and any(word.lower() == b"auth" for word in argv)):
         return PATIENCE
     if name in _OWN_SESSION:
         return NOTHING
@@ -121,7 +121,7 @@ class Access:
         confirmed = self._answer_for(argv, need)
         if confirmed is None:
             return False
-        if not confirmed and (need >= CONFIRMATION or (route.name == "shutdown" and self._has_leader())):
+        if not confirmed and need >= CONFIRMATION:
             reached("a command is refused, because the users cannot be confirmed")
             reason = session.state.pubsub.nodes.refusal if route.command.group == "pubsub" else ""
             self._owner.forwarder.refuse(0, RedisError(b"CLUSTERDOWN " + reason.encode()) if reason else NO_LEADER)
