@@ -62,10 +62,11 @@ def _need_of_local(route: Route, argv: Words) -> int:
 
 
 class _Question:
-    def __init__(self, commands: deque[Entry], login: ProvisionalLogin | None) -> None:
+    def __init__(self, commands: deque[Entry], login: ProvisionalLogin | None, asked_at: float) -> None:
         self.commands = commands
         """The commands that had arrived when the question was asked, and have not been passed yet."""
         self.login = login
+        self.asked_at = asked_at
         self.confirmed: bool | None = None
         """None until there is an answer."""
         self.timer: asyncio.TimerHandle | None = None
@@ -88,6 +89,7 @@ class Access:
         self._session = owner.session
         self._backlog = owner.backlog
         self._confirmations = hub.state.confirmations
+        self._outages = hub.state.store.outages
         self._question: _Question | None = None
 
     def connected(self) -> None:
@@ -191,7 +193,8 @@ class Access:
         return question.covers(argv)
 
     def _ask(self) -> _Question:
-        question = self._question = _Question(self._backlog.copy(), self._session.provisional)
+        now = self._outages.clock.monotonic()
+        question = self._question = _Question(self._backlog.copy(), self._session.provisional, now)
         self._confirmations.ask(partial(self._answered, question))
         return question
 
@@ -201,6 +204,8 @@ class Access:
 
     def _answered(self, question: _Question, confirmed: bool) -> None:
         question.confirmed = confirmed
+        if self._backlog:  # the client may have given up a write that has waited, and repeated it elsewhere
+            self._outages.note_delay(question.asked_at)
         if question.timer is not None:
             question.timer.cancel()
         if not confirmed:
