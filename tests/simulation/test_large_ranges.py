@@ -62,7 +62,7 @@ def removed_members_stay(monkeypatch):
     monkeypatch.setattr(RemovedRanges, "is_stale", lambda *_: False)
 
 
-@inject(3000003)
+@inject(3000006)
 def new_members_are_hidden(monkeypatch):
     monkeypatch.setattr(RemovedRanges, "to_store", lambda _, member, score_key: score_key)
 
