@@ -188,7 +188,7 @@ class Console:
     async def _route(self, name: str, parameters: Mapping[str, Any], request: Request) -> Answer:
         is_confirmed = await self._sessions.confirm_users(for_diagnosis=name in WITHOUT_MAJORITY)
         if name == "login":
-            return await self._log_in(request, parameters)
+            return self._log_in(request, parameters, is_confirmed=is_confirmed)
         if name == "logout":
             self._sessions.log_out(request)
             return _json({})
@@ -221,8 +221,9 @@ class Console:
             return session.stamp(self._dynamo.router.verify)
         return session.stamp if session is not None else ""
 
-    async def _log_in(self, request: Request, parameters: Mapping[str, Any]) -> Answer:
-        cookie = await self._sessions.log_in(request, str(parameters["user"]), str(parameters["password"]))
+    def _log_in(self, request: Request, parameters: Mapping[str, Any], *, is_confirmed: bool) -> Answer:
+        name, password = str(parameters["user"]), str(parameters["password"])
+        cookie = self._sessions.log_in(request, name, password, is_confirmed=is_confirmed)
         return self._with_cookie(request, cookie)
 
     def _with_cookie(self, request: Request, cookie: str) -> Answer:

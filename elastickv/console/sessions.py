@@ -24,12 +24,13 @@ from urllib.parse import urlsplit
 from elastickv.clock import Clock
 from elastickv.config import Address, parse_address
 from elastickv.console.dynamodb import AccessKey
-from elastickv.console.links import ErrorReply, RedisLink
+from elastickv.console.links import RedisLink
 from elastickv.observability.http import Request
 from elastickv.redis_api.acl.rules import hash_password
 from elastickv.redis_api.acl.users import DEFAULT
 from elastickv.redis_api.client.hub import Hub
-from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.errors import WRONG_PASSWORD, RedisError
+from elastickv.redis_api.execution.login import log_in
 
 IDLE_SECONDS: Final = 3600.0
 MAX_SESSIONS: Final = 100
@@ -207,8 +208,9 @@ class Sessions:
         yield
         failures.remove(now)
 
-    async def log_in(self, request: Request, name: str, password: str) -> str:
-        """Replace the session of the client with a new one, and return its cookie. Raises Refused."""
+    def log_in(self, request: Request, name: str, password: str, *, is_confirmed: bool) -> str:
+        """Replace the session of the client with a new one, and return its cookie. `is_confirmed` is the result of
+        `confirm_users` for this request. Raises Refused."""
         user = name.encode() or DEFAULT
         session: Session | TokenSession
         with self._attempt(request):
@@ -218,20 +220,22 @@ class Sessions:
                 session = TokenSession(password.encode(), self._clock.monotonic())
             else:
                 link = RedisLink(self._hub, request.client)
+                link.session.is_unconfirmed = not is_confirmed
                 try:
-                    secret = await self._authenticate(link, user, password.encode(), _is_local(request))
-                except BaseException:  # also when the request is cancelled at its deadline
+                    secret = self._authenticate(link, user, password.encode(), _is_local(request))
+                except Refused:
                     link.close()
                     raise
                 session = Session(link, secret, self._clock.monotonic())
         self.log_out(request)
         return self._add(session)
 
-    async def _authenticate(self, link: RedisLink, name: bytes, password: bytes, local: bool) -> bytes:
+    def _authenticate(self, link: RedisLink, name: bytes, password: bytes, local: bool) -> bytes:
         """Return the secret of the session. Raises Refused."""
-        (reply,) = await link.run([[b"AUTH", name, password]])
-        if isinstance(reply, ErrorReply):
-            raise Refused(_WRONG_PASSWORD if str(reply).startswith("WRONGPASS") else str(reply))
+        try:
+            log_in(link.session, name, password, b"AUTH")  # the command would wait for a majority
+        except RedisError as error:
+            raise Refused(_WRONG_PASSWORD if error is WRONG_PASSWORD else error.text.decode()) from None
         if not link.session.user.no_password:
             return hash_password(password)
         if not local:

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from elastickv.console.links import RedisLink
 from elastickv.console.sessions import FREE_ATTEMPTS, IDLE_SECONDS
 from tests.console.conftest import Browser, Open
+from tests.kit.event_loop import until_idle
 
 
 async def logged_in(browser: Browser) -> bool:
@@ -85,18 +85,12 @@ async def test_wrong_passwords_for_a_drill_are_counted(browser: Browser) -> None
     assert "Too many" in (await browser.post("drill", password="wrong"))[1]["error"]
 
 
-async def test_a_login_that_times_out_closes_its_connection(browser: Browser, monkeypatch: pytest.MonkeyPatch) -> None:
-    links = []
-
-    async def never(link: RedisLink, commands: object) -> None:
-        links.append(link)
-        await asyncio.Event().wait()
-
-    monkeypatch.setattr(RedisLink, "run", never)
-    with pytest.raises(TimeoutError):
-        async with asyncio.timeout(0):
-            await browser.log_in()
-    assert [link.closed for link in links] == [True]
+async def test_a_refused_login_closes_its_connection(browser: Browser) -> None:
+    clients = browser.node.server.hub.clients
+    before = set(clients)
+    assert (await browser.post("login", user="admin", password="wrong"))[0] != 200
+    await until_idle()
+    assert set(clients) <= before
 
 
 async def test_without_a_password_other_machines_need_the_token(open_console: Open) -> None:

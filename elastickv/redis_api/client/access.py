@@ -126,6 +126,8 @@ class Access:
         if not confirmed and need >= CONFIRMATION:
             reached("a command is refused, because the users cannot be confirmed")
             reason = session.state.pubsub.nodes.refusal if route.command.group == "pubsub" else ""
+            if not reason and session.state.store.exclusion:
+                reason = f"this node is excluded from its cluster: {session.state.store.exclusion}"
             self._owner.forwarder.refuse(0, RedisError(b"CLUSTERDOWN " + reason.encode()) if reason else NO_LEADER)
             return False
         session.is_unconfirmed = not confirmed
