@@ -14,6 +14,7 @@
   ansible.builtin.uri: &counters
     url: "http://{{ _elastickv_drill_alertmanager }}/metrics"
     url_username: prometheus
+    force_basic_auth: true
     url_password: "{{ __elastickv_drill_password.content | default('') | b64decode | trim }}"
     use_proxy: false
     return_content: true
