@@ -7,6 +7,7 @@ Each mistake is one line with the host, the variable and the remedy. No line con
 
 from __future__ import annotations
 
+import difflib
 import ipaddress
 import os
 import re
@@ -68,7 +69,7 @@ _SHOWN = {
     **dict.fromkeys(("metricsToken", "ELASTICKV_METRICS_TOKEN"), "elastickv_metrics_token"),
 }
 """The flags and environment variables that have a secret of the node as their value, and what replaces them."""
-_OTHER_SECRET = re.compile("(^|_)(pass|password|secret|token|(secret|access|api)_key)$", re.IGNORECASE)
+_OTHER_SECRET = re.compile("(^|_)(pass|requirepass|password|secret|token|(secret|access|api)_key)$", re.IGNORECASE)
 _ON_COMMAND_LINES = (
     *("extra_flags", "node_environment", "node_log_options", "backup_restic_options"),
     *("backup_archive_path", "restore_archive", "undo_archive"),
@@ -146,8 +147,6 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
 
 
 def _unknown(name: str, known: Iterable[str]) -> str:
-    import difflib
-
     near = difflib.get_close_matches(name, list(known), 1)
     hint = f"did you mean {near[0]}? " if near else ""
     return f"unknown variable {name}; {hint}correct or remove it (the names are in roles/*/README.md)"
@@ -283,8 +282,10 @@ def _shown_secrets(own: Any) -> Iterator[str]:
     """Find secrets in the settings that reach command lines, `docker inspect` and the journal."""
     for place in ("elastickv_extra_flags", "elastickv_node_environment"):
         for name in (str(name).lstrip("-") for name in mapping(own, place)):
-            if name in _SHOWN or _OTHER_SECRET.search(name):
-                remedy = f"use {_SHOWN[name]} instead" if name in _SHOWN else "the node needs none, so remove it"
+            # A misspelt flag would reach a command line before the node refuses it.
+            meant = [] if name.lower().endswith("file") else difflib.get_close_matches(name, _SHOWN, 1, 0.85)
+            if meant or _OTHER_SECRET.search(re.sub("(?<=[a-z])(?=[A-Z])", "_", name)):
+                remedy = f"use {_SHOWN[meant[0]]} instead" if meant else "the node needs none, so remove it"
                 yield f"{place} contains the secret {name}, which `docker inspect` shows; {remedy}"
     shown = {f"elastickv_{name}": own.get(f"elastickv_{name}") or "" for name in _ON_COMMAND_LINES}
     shown["AWS_ENDPOINT_URL"] = mapping(own, "elastickv_backup_environment").get("AWS_ENDPOINT_URL") or ""

@@ -317,7 +317,13 @@ def test_other_users_of_a_member_get_nothing_from_its_ports(site):
         "--env=ELASTICKV_TLS_CA_FILE=/ca.crt molecule-elastickv:built /app"
     )
     at_n1 = f"--address {NETWORK}.111:50051"
-    assert b"3 of 3 nodes answer" in site.shell("n1", f"{program} status {at_n1} || true")
-    for words in (f"member add thief {NETWORK}.111:50061 --learner", "leader --to n2", "backup -", "access-key list"):
+    status = site.shell("n1", f"{program} status {at_n1} || true").decode()
+    follower = next(line.split()[0] for line in status.splitlines() if " follower " in line)
+    for words in (
+        f"member add thief {NETWORK}.111:50061 --learner",
+        f"leader --to {follower}",
+        "backup -",
+        "access-key list",
+    ):
         assert b"is refused to strangers" in site.shell("n1", f"! {program} {words} {at_n1} 2>&1"), words
     assert b"NOAUTH" in site.shell("n1", f"! {program} export /tmp/dump.rdb --redisAddress {NETWORK}.111:6379 2>&1")

@@ -86,6 +86,8 @@ def test_a_secret_that_an_earlier_release_has_exposed_is_hidden_without_a_restar
 @pytest.mark.parametrize(
     ("name", "value", "remedy"),
     [
+        ("extra_flags", {"metricsTokn": "planted"}, "use elastickv_metrics_token"),
+        ("extra_flags", {"redisPassword": "planted"}, "remove it"),
         ("extra_flags", {"metricsToken": "planted"}, "use elastickv_metrics_token"),
         ("extra_flags", {"--redisRequirePass": "planted"}, "use elastickv_redis_password"),
         ("node_environment", {"ELASTICKV_METRICS_TOKEN": "planted"}, "use elastickv_metrics_token"),
