@@ -128,6 +128,8 @@ async def background_work(cluster, api):
 
 @asynccontextmanager
 async def new_leader(cluster, api):
+    for node in cluster.nodes.values():  # as in a real store, the confirmation of a login waits for the election
+        node.store.read_barrier = node.store.wait_for_leader
     cluster.lead(None)
     await until_idle()
     yield

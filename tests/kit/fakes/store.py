@@ -207,8 +207,6 @@ class FakeStore:
         asyncio.get_running_loop().call_soon(read, False)
 
     async def read_barrier(self, *, timeout: float | None = None) -> None:
-        if not self.serving:
-            await self.wait_for_leader(timeout=timeout)
         if self.known_leader is None:
             raise KvError(Fault.NO_QUORUM, "no leader")
 
