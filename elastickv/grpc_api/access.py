@@ -36,7 +36,7 @@ from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.node_calls import NodeContext
 from elastickv.kv.ports import ClusterControl
-from elastickv.network.machines import Machines
+from elastickv.network.machines import Machines, ip_of
 from elastickv.network.protected_mode import OFF, ProtectedMode, explanation
 from elastickv.network.tls import Certificate
 from elastickv.observability import audit
@@ -146,7 +146,7 @@ class Access:
             )
 
     async def _refuse_outsider(self, path: str, context: Context) -> None:
-        mode, ip = self._protected_mode, _ip_of(self._client_of(context))
+        mode, ip = self._protected_mode, ip_of(self._client_of(context))
         certified = self._certificate_of(context).verified
         if await mode.is_outsider(ip, certified=certified) and not self._knows_secret(path, context):
             reason = explanation(ip, "gRPC has no tokens", "set some (--grpcTokensFile or elastickv_grpc_tokens)")
@@ -161,7 +161,7 @@ class Access:
             return
         name, other_way = path.rpartition("/")[2], ""
         if rpc.callers is Callers.MEMBERS and self._trust_members:
-            ip = _ip_of(self._client_of(context))
+            ip = ip_of(self._client_of(context))
             if not (ip and await self._machines.have(ip)):
                 other_way = "if the cluster has no credentials, call it from a member's machine. Otherwise, "
             elif await self._may_trust(name, context):
@@ -235,10 +235,6 @@ def _given(context: Context) -> list[str]:
     """Return the tokens that the caller has sent."""
     metadata: Any = context.invocation_metadata() or ()
     return [value.removeprefix("Bearer ") for key, value in metadata if key == KEY and isinstance(value, str)]
-
-
-def _ip_of(client: str) -> str:
-    return client.rpartition(":")[0].strip("[]")
 
 
 def client_of_grpc(peer: str) -> str:

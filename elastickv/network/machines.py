@@ -22,6 +22,11 @@ LOOKUP_SECONDS: Final = 2.0
 """How long a client waits for DNS. After that, the last known addresses count."""
 
 
+def ip_of(client: str) -> str:
+    """Return the IP address in a client's host:port, or "" for an unknown client."""
+    return client.rpartition(":")[0].strip("[]")
+
+
 def parse_ip(text: str) -> Ip:
     """Parse an IP address without its zone. An IPv4 address that is mapped to IPv6 becomes IPv4 again."""
     address = ipaddress.ip_address(text.partition("%")[0])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from elastickv.network.machines import ip_of
 from elastickv.network.protected_mode import explanation
 from elastickv.redis_api.acl.permissions import Denial, may_subscribe
 from elastickv.redis_api.acl.rules import User, hash_password
@@ -23,7 +24,7 @@ def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> No
         state.audit.add(b"auth", context, command, name, info, state.clock.wall_ms())
         raise NO_LEADER if session.is_unconfirmed else WRONG_PASSWORD
     if session.is_outsider and user.no_password:
-        ip = session.who()[0].rpartition(":")[0].strip("[]")
+        ip = ip_of(session.who()[0])
         raise RedisError(b"DENIED " + explanation(ip, "this user needs no password", "give the user one").encode())
     session.provisional = ProvisionalLogin(hash_password(password)) if session.is_unconfirmed else None
     session.authenticated = True
