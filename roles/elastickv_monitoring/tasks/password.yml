@@ -15,24 +15,24 @@
       vars:
         _elastickv_packages: [apache2-utils]
 
-    - name: Create the directory of the configuration
-      elastickv.cluster.elastickv_files:
-        files: [{path: "{{ elastickv_monitoring_path }}", state: directory}]
+    - name: Choose a random password
+      ansible.builtin.set_fact:
+        __elastickv_monitoring_password: "{{ lookup('ansible.builtin.password', '/dev/null', length=32, chars=['ascii_letters', 'digits']) }}"
+      no_log: true
 
-    - name: Choose a random password, and calculate its hash
-      ansible.builtin.shell:
-        cmd: |
-          set -e -o pipefail
-          umask 077
-          head -c 24 /dev/urandom | base64 > alertmanager.password
-          htpasswd -niB prometheus < alertmanager.password
-        executable: /bin/bash
-        chdir: "{{ elastickv_monitoring_path }}"
+    - name: Calculate its hash
+      ansible.builtin.command:
+        argv: [htpasswd, -niB, prometheus]
+        stdin: "{{ __elastickv_monitoring_password }}"
       register: __elastickv_monitoring_hash
-      changed_when: true
+      changed_when: false
+      no_log: true
 
-    - name: Write the hash
+    - name: Write the password and the hash
       elastickv.cluster.elastickv_files:
         files:
+          - {path: "{{ elastickv_monitoring_path }}", state: directory}
+          - {path: "{{ elastickv_monitoring_path }}/alertmanager.password", content: "{{ __elastickv_monitoring_password }}\n", mode: "0600"}
           - path: "{{ elastickv_monitoring_path }}/alertmanager-web.yml"
             content: "{{ {'basic_auth_users': {'prometheus': __elastickv_monitoring_hash.stdout.partition(':')[2] | trim}} | to_nice_yaml }}"
+      no_log: true
