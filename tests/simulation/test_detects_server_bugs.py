@@ -139,7 +139,7 @@ def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
-@inject(1059, "tracking")
+@inject(1323, "tracking")
 def the_reply_to_a_forwarded_write_overtakes_its_invalidation(monkeypatch):
     monkeypatch.setattr(UnsentReads, "wait_for", lambda self, fence, then: False)
 

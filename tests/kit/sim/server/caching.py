@@ -82,7 +82,7 @@ class CachingClient(Client):
         connection, name = self.connection, f"t{self.connection.name}"
         read, write = Request(parse(f"GET {name}")), Request(parse(f"INCR {name}"))
         read.cached_as = write.changes = name.encode()
-        for request in (read, write, Request(parse("CLIENT GETREDIR"))):  # the client's own node answers the last one
+        for request in (read, write, Request(parse("CLIENT ID"))):  # the own node answers the last one at once
             await connection.send(request)
         connection.cache.pop(name.encode(), None)
 
