@@ -54,7 +54,7 @@ class Break:
 
 
 class Stream(asyncio.Transport):
-    """One side of a connection."""
+    """One side of a connection. At the port of --address, it is also its own socket."""
 
     def __init__(self, streams: Streams, loop: NodeLoop, protocol: asyncio.Protocol, port: int) -> None:
         super().__init__()
@@ -63,11 +63,12 @@ class Stream(asyncio.Transport):
         self.own_port = port
         self.planned: Break | None = None
         self.broken = False
-        self.between_nodes = False
+        self.between_nodes = self.at_node_port = False
         self.orphaned = False
         """The other process has ended unnoticed. Its machine answers the next data with a reset, if it can."""
         self._stuck_seconds = 0.0
-        self._reset = False
+        self._received_at = self._acknowledged_at = streams.world.now
+        self._reset = self._has_end = False
         self.loop = loop
         self.peer: Stream
         self._streams = streams
@@ -114,6 +115,7 @@ class Stream(asyncio.Transport):
             if not self._streams.drops(self.peer.loop.name, self.loop.name):
                 self.lose()
             return
+        self._acknowledged_at = self._streams.world.now
         size = self._streams.piece_size(len(self._out))
         planned = self.planned
         if planned is not None:
@@ -164,6 +166,7 @@ class Stream(asyncio.Transport):
             self._streams.later(self.lose)
 
     def take(self, data: bytes) -> None:
+        self._received_at = self._acknowledged_at = self._streams.world.now
         self._held += data
         if self._reading and not (self.between_nodes and self.loop.call_if_idle(self._deliver)):
             self.loop.call_soon(self._deliver)
@@ -212,7 +215,22 @@ class Stream(asyncio.Transport):
         self.close()
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
+        if name == "socket" and self.at_node_port:
+            return self
         return ("127.0.0.1", self.peer.own_port) if name == "peername" else default
+
+    def fileno(self) -> int:
+        return 0
+
+    def setsockopt(self, level: int, option: int, value: int) -> None:
+        """Simulated connections have no options."""
+
+    def getsockopt(self, level: int, option: int, size: int) -> bytes:
+        """Return TCP_INFO: the state ESTABLISHED or CLOSE_WAIT, whether data are sent again, and the milliseconds since
+        the last data and the last acknowledgement."""
+        retransmits = bool(self._out and (self.broken or self._stuck_seconds))
+        ages = (int(1000 * (self._streams.world.now - at)) for at in (self._received_at, self._acknowledged_at))
+        return struct.pack("=BxB49xII", 8 if self._has_end else 1, retransmits, *ages)[:size]
 
     def is_closing(self) -> bool:
         return self._closing
@@ -236,12 +254,7 @@ class HalfClosingStream(Stream):
     """A node's side of a connection that stays open when the client has closed it, as it does with a real kernel.
     It is also its own socket."""
 
-    _has_end = _has_told_end = False
-    _received_at = 0.0
-
-    def take(self, data: bytes) -> None:
-        self._received_at = self._streams.world.now
-        super().take(data)
+    _has_told_end = False
 
     def lose(self) -> None:
         self._has_end = True
@@ -266,17 +279,6 @@ class HalfClosingStream(Stream):
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
         return self if name == "socket" else super().get_extra_info(name, default)
-
-    def fileno(self) -> int:
-        return 0
-
-    def setsockopt(self, level: int, option: int, value: int) -> None:
-        """Simulated connections have no options."""
-
-    def getsockopt(self, level: int, option: int, size: int) -> bytes:
-        """Return TCP_INFO, with the state ESTABLISHED or CLOSE_WAIT."""
-        silent_ms = int(1000 * (self._streams.world.now - self._received_at))
-        return struct.pack("=B51xI", 8 if self._has_end else 1, silent_ms)
 
 
 class ResetStream(HalfClosingStream):
@@ -387,6 +389,7 @@ class Streams:
         near, far = Stream(self, caller, protocol, port), far_class(self, loop, answering, port)
         near.peer, far.peer = far, near
         near.between_nodes = far.between_nodes = caller.name != "clients"
+        near.at_node_port = far.at_node_port = near.between_nodes and ip != LOCAL
         near.own_port = next(self._ports)
         self._ends += near, far
         self.on_connection(near)
