@@ -103,6 +103,13 @@ def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Map
             f"{host}: its CPU lacks {', '.join(seen['missing_cpu_flags'])}, but search needs x86-64-v2; give the "
             "virtual machine a newer CPU type, such as host, or set elastickv_json_and_search=false"
         )
+    if seen.get("account") and "elastickv_user_id" not in variables["hostvars"][host]:
+        user_id = variables["elastickv_user_id"]
+        problems.append(
+            f"{host}: the account {seen['account']} has the ID {user_id}, as which the node runs, so it could read all "
+            "data; set elastickv_user_id to an unused number (docs/security.md has the steps for a node with data), or "
+            f"to {user_id} if that account may read the data"
+        )
     if seen.get("data", {}).get("state") == "locked":  # a recovery would overlook the data of this node
         problems.append(f"{host}: {locked_problem(node['data_path'])}")
     return problems

@@ -33,6 +33,7 @@ options:
     choices: [redis, dynamo]
     default: []
   tls_path: {description: "Directory with the node's certificates, for O(ask_credentials).", type: path, default: ""}
+  user_id: {description: ID of the user as which the node runs., type: int}
   data_path:
     description: Data directory on the host.
     type: path
@@ -111,6 +112,7 @@ resolved: {description: "The addresses of each name, the preferred one first.", 
 files: {description: "The text of each file, or null.", type: dict, returned: always}
 architecture: {description: "The processor, as Docker calls it.", type: str, returned: always}
 missing_cpu_flags: {description: "The flags of x86-64-v2 that the processor lacks.", type: list, returned: always}
+account: {description: "The account with O(user_id), if somebody can log in to it.", type: str, returned: always}
 debian: {description: "The release of Debian, such as 13; 0 on other systems.", type: int, returned: always}
 apparmor: {description: Whether the kernel uses AppArmor., type: bool, returned: always}
 programs: {description: "Whether docker, nft, restic, fscrypt, apparmor_parser exist.", type: dict, returned: always}
@@ -145,6 +147,7 @@ import errno
 import importlib.util
 import json
 import os
+import pwd
 import re
 import resource
 import shutil
@@ -346,6 +349,15 @@ def installed(program: str) -> bool:
     return shutil.which(program, path=path) is not None
 
 
+def login_account(user_id: int) -> str:
+    """A directory service often gives people the IDs from 10000 on."""
+    try:
+        account = pwd.getpwuid(user_id)
+    except KeyError:
+        return ""
+    return "" if os.path.basename(account.pw_shell) in ("nologin", "false") else account.pw_name
+
+
 def missing_cpu_flags(cpuinfo: str = "/proc/cpuinfo") -> list[str]:
     present = set((read(cpuinfo) or "").split()) if os.uname().machine == "x86_64" else set()
     needed = ("pni", "ssse3", "cx16", "sse4_1", "sse4_2", "popcnt")
@@ -425,6 +437,7 @@ def main() -> None:
             "peers": {"type": "dict", "default": {}},
             "ask_credentials": {"type": "list", "elements": "str", "choices": list(STORED), "default": []},
             "tls_path": {"type": "path", "default": ""},
+            "user_id": {"type": "int"},
             "data_path": {"type": "path", "required": True},
             "marker": {"type": "path", "required": True},
             "measure_disk": {"type": "bool", "default": False},
@@ -480,6 +493,7 @@ def main() -> None:
         files={name: read(path) if os.access(path, os.R_OK) else None for name, path in p["files"].items()},
         architecture=ARCHITECTURES.get(os.uname().machine, os.uname().machine),
         missing_cpu_flags=missing_cpu_flags(),
+        account="" if p["user_id"] is None else login_account(p["user_id"]),
         debian=debian_release(),
         apparmor=os.path.isdir("/sys/kernel/security/apparmor"),
         programs={name: installed(name) for name in ("docker", "nft", "restic", "fscrypt", "apparmor_parser")},

@@ -7,7 +7,7 @@ import pytest
 
 from tests.ansible import role_docs
 from tests.ansible.inventories import nodes_of
-from tests.ansible.plugins import filters, run_module
+from tests.ansible.plugins import filters, module, run_module
 
 judge = filters("elastickv_hosts")
 
@@ -167,3 +167,19 @@ def test_a_cpu_without_x86_64_v2_is_refused_if_search_is_turned_on(search: Any, 
     decision = {"add": [], "replace": [], "refusals": []}
     problems = judge.preflight(variables | {"elastickv_json_and_search": search}, NODE, seen, decision)
     assert ["its CPU lacks sse4_2, popcnt" in problem for problem in problems] == [True] * refused
+
+
+@pytest.mark.parametrize(
+    ("account", "inventory", "refused"),
+    [("ann", {}, True), ("", {}, False), ("ann", {"elastickv_user_id": 10001}, False)],
+)
+def test_a_person_with_the_default_id_of_the_node_is_refused(account, inventory, refused):
+    variables = {f"elastickv_preflight_{name}": limit for name, limit in LIMITS.items()}
+    variables |= {"elastickv_user_id": 10001, "hostvars": {NODE["host"]: inventory}}
+    seen = GOOD | {"reachable": True, "controller_clock": [100.0, 101.0], "account": account}
+    problems = judge.preflight(variables, NODE, seen, {"add": [], "replace": [], "refusals": []})
+    assert ["the account ann has the ID 10001" in problem for problem in problems] == [True] * refused
+
+
+def test_only_an_account_with_a_shell_counts_as_a_person():
+    assert [module("elastickv_host").login_account(number) for number in (0, 65534, 1_999_999)] == ["root", "", ""]

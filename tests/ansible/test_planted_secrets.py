@@ -180,6 +180,9 @@ def make_mistakes(site, planted):
     site.operate("mv production/group_vars/elastickv/vault.yml ~/vault.yml")
     assert "vault" in site.play("site", fails=True)
     site.operate("mv ~/vault.yml production/group_vars/elastickv/")
+    site.shell("n2", "useradd --uid 10001 --shell /bin/bash ann")
+    assert "the account ann has the ID 10001" in site.play("site", fails=True)
+    site.shell("n2", "userdel --force ann")
     for playbook, variable, value, cause in (
         ("site", "extra_flags", {"redisRequirPass": planted["value of a misspelt flag"]}, "redisRequirPass"),
         ("site", "node_environment", {"AGENT_TOKEN": planted["token in the environment"]}, "AGENT_TOKEN"),

@@ -3,6 +3,7 @@
   elastickv.cluster.elastickv_host:
     id: "{{ elastickv_id }}"
     data_path: "{{ elastickv_data_path }}"
+    user_id: "{{ omit if _elastickv_processes else elastickv_user_id }}"
     marker: "{{ _elastickv_marker }}"
     container: "{{ elastickv_container_name }}"
     image: "{{ elastickv_image }}"
