@@ -329,4 +329,6 @@ def test_other_users_of_a_member_get_nothing_from_its_ports(site):
         "access-key list",
     ):
         assert b"is refused to strangers" in site.shell("n1", f"! {program} {words} {at_n1} 2>&1"), words
-    assert b"NOAUTH" in site.shell("n1", f"! {program} export /tmp/dump.rdb --redisAddress {NETWORK}.111:6379 2>&1")
+    assert b"Authentication required" in site.shell(
+        "n1", f"! {program} export /tmp/dump.rdb --redisAddress {NETWORK}.111:6379 2>&1"
+    )
