@@ -228,7 +228,7 @@ class RedisServer:
         self.state.users_changed = job is not None
         if isinstance(job, RequestJob):
             own = job.call.session
-            own.user = self.state.users.get(own.user.name) or own.user
+            own.user = self.state.users.identified(own.user.identity) or own.user
             return
         for session in self.hub.clients.with_remote():
             apply_user_changes(session)

@@ -531,6 +531,9 @@ def _write_users(version: int) -> tuple[Data, Replies]:
         return {}, {}
     redis = DirectClient.alone()
     redis.run("ACL", "SETUSER", "user", "on", "+@read", "~*", "db=2,1", "(+set resetdbs)", "(+get alldbs)")
+    if version >= 8:
+        redis.run("ACL", "DELUSER", "user")
+        redis.run("ACL", "SETUSER", "user", "on", "+@read", "~*", "db=2,1", "(+set resetdbs)", "(+get alldbs)")
     return dict(redis.store.engine.data), _read_users(redis.store.engine.data)
 
 

@@ -314,3 +314,35 @@ def test_the_commands_that_work_without_a_majority_exist_and_are_local():
     routes = Router(COMMANDS).stats
     for name in access._OWN_SESSION | access._DIAGNOSIS:
         assert routes[name].local or routes[name].subroutes, name
+
+
+@pytest.mark.parametrize("command", ["SET a 1", "PUBLISH a b", "ACL WHOAMI"])
+async def test_a_session_ends_although_its_node_has_missed_the_deletion_of_its_user(n2, admin, command):
+    for _ in range(2):
+        client = await n2.client("AUTH app old", "SET a 0")
+        assert not await error(admin, "ACL DELUSER app")
+        assert not await error(admin, APP)
+        assert await error(client, command) == "closed"
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"])
+async def test_a_session_ends_if_one_transaction_deletes_and_creates_its_user(n2, admin, node):
+    client = await n2.client("AUTH app old", node=node)
+    await n2.client("MULTI", "ACL DELUSER app", APP, "EXEC", node="n1")
+    n2.catch_up()
+    assert await error(client, "PING") == "closed"
+
+
+async def test_a_session_survives_changes_of_its_user_and_deletions_of_others(n2, admin):
+    await n2.client("ACL DELUSER app", APP, "ACL SETUSER other", node="n1")
+    client = await n2.client("AUTH app old")
+    await n2.client("ACL DELUSER other", "ACL SETUSER app reset on >new ~* &* +@all", node="n1")
+    for command in "SET a 1", "PUBLISH a b", "SET a 2":
+        assert not await error(client, command)
+
+
+async def test_the_users_of_format_7_have_no_generations(n2, admin):
+    store = n2.cluster.store("n1")
+    store.view.format_version = 7
+    await n2.client("ACL DELUSER app", APP, node="n1")
+    assert all(line.startswith(b"user ") for line in store.engine.data[USERS_KEY].split(b"\n"))

@@ -280,6 +280,13 @@ class User:
     """SHA-256 hashes in hexadecimal."""
     selectors: tuple[Selector, ...] = field(default_factory=lambda: (Selector(),))
     """The root selector first."""
+    generation: int = 0
+    """Tells this user from deleted users of the same name. `Users` sets it when it reads the record."""
+
+    @property
+    def identity(self) -> bytes:
+        """The name and the generation, for `Users.identified`."""
+        return b"%b %d" % (self.name, self.generation) if self.generation else self.name
 
     @property
     def root(self) -> Selector:

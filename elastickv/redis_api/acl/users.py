@@ -15,9 +15,11 @@ import logging
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from hashlib import sha256
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.kv.ports import Store
 from elastickv.marks import reached
@@ -47,6 +49,9 @@ class Users:
         """The hashes that each node has sent last, by node ID. So a node that still has an old file changes nothing.
 
         The empty ID stands for nodes that have sent none yet, and has the hashes that were replaced last."""
+        self._generation = 0
+        """The generation of new users. Each deletion raises it, so that a node which has missed the deletion still ends
+        the sessions of the deleted user."""
         self._lines = {DEFAULT: (self._first_default, lines.format_user(self._first_default))}
         """The recorded users with their lines, so that a change formats only the line of the changed user."""
         self._prepared: dict[bytes, User] = {}
@@ -76,6 +81,11 @@ class Users:
     def get(self, name: bytes) -> User | None:
         return self.all.get(name)
 
+    def identified(self, identity: bytes) -> User | None:
+        """Return the user with this `User.identity`. Returns None if it was deleted, even if its name is in use."""
+        user = self.all.get(identity.partition(b" ")[0])
+        return user if user is not None and user.identity == identity else None
+
     def permits_of(self, user: User) -> Permits | None:
         """Return the fast check of permissions that the sessions of this user share; None if the user needs none."""
         if user.unrestricted:
@@ -100,7 +110,7 @@ class Users:
             with suppress(RuleError):  # `_change_in_steps` reports it
                 for _ in view.counted(self._parse_in_steps(line, self._prepared)):
                     pass
-            self._write({**self._recorded_lines(), user.name: line})
+            self._write({**self._recorded_lines(), user.name: line}, self._generation)
         finally:
             self._prepared.clear()
 
@@ -109,7 +119,7 @@ class Users:
         kept = self._recorded_lines()
         deleted = [name for name in names if kept.pop(name, None) is not None]
         if deleted:
-            self._write(kept)
+            self._write(kept, self._generation + (self._store.view.format_version >= Since.USER_GENERATIONS))
         return deleted
 
     def require_passwords(self, digests: bytes, node: str) -> None:
@@ -144,10 +154,13 @@ class Users:
     def _recorded_lines(self) -> dict[bytes, bytes]:
         return {name: line for name, (_, line) in self._lines.items()}
 
-    def _write(self, lines_by_name: dict[bytes, bytes]) -> None:
+    def _write(self, lines_by_name: dict[bytes, bytes], generation: int) -> None:
         flags = [b"%b=%b" % pair for pair in self._flags.items()]
         flag = [b" ".join([b"flag", self._applied_flag, *flags])] if self._applied_flag else []
-        raw = b"\n".join([*flag, *lines_by_name.values()])
+        kept = {name: user.generation for name, user in self._recorded.items()}
+        pairs = [b"%b=%d" % (name, number) for name in lines_by_name if (number := kept.get(name, generation))]
+        generations = [b" ".join([b"generation %d" % generation, *pairs])] if generation else []
+        raw = b"\n".join([*flag, *generations, *lines_by_name.values()])
         self._store.view.pause()
         if raw != self._record.raw:
             self._record.write(raw)
@@ -244,27 +257,33 @@ class Users:
         users = {DEFAULT: self._first_default}
         parsed: dict[bytes, tuple[User, bytes]] = {}
         by_line = dict(self._prepared)
-        self._applied_flag, self._flags = b"", {}
+        self._applied_flag, self._flags, self._generation = b"", {}, 0
+        generations: dict[bytes, int] = {}
         for line in raw.split(b"\n") if raw else ():
             kind, _, rest = line.partition(b" ")
             if kind == b"flag":
                 self._applied_flag, *flags = rest.split(b" ")
                 self._flags = {node: digests for node, _, digests in (flag.partition(b"=") for flag in flags)}
                 continue
+            if kind == b"generation":
+                newest, *pairs = rest.split(b" ")
+                self._generation = int(newest)
+                generations = {name: int(number) for name, _, number in (pair.rpartition(b"=") for pair in pairs)}
+                continue
             name = rest.partition(b" ")[0]
-            known = self.all.get(name)
-            if known is not None and self._line_of(known) == line:
+            known, generation = self.all.get(name), generations.get(name, 0)
+            if known is not None and known.generation == generation and self._line_of(known) == line:
                 users[name] = known
                 continue
             try:
                 if line not in by_line:
                     yield from self._parse_in_steps(line, by_line)
-                users[name] = by_line[line]
+                users[name] = replace(by_line[line], generation=generation)
                 parsed[name] = users[name], line
             except RuleError as error:
                 # The rule is from another version. A user without permissions is safer than one with too many.
                 log.error("the rule %r of user %r is unknown to this version; the user is disabled", error.word, name)
-                users[name] = User(name)
+                users[name] = User(name, generation=generation)
         self._recorded = users
         self._lines = {name: parsed.get(name) or (user, self._line_of(user)) for name, user in users.items()}
         self._permits.clear()

@@ -196,7 +196,7 @@ class RemoteClient(Requester):
 
     def begin(self, incoming: IncomingRequest, fields: list[bytes], commands: list[Words]) -> None:
         session, state = self.session, self.state
-        user = state.users.get(fields[7])
+        user = state.users.identified(fields[7])
         if user is None:
             incoming.refuse(KvError(Fault.PERMISSION_DENIED))
             return

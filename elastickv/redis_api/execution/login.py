@@ -54,7 +54,7 @@ def apply_user_changes(session: Session) -> None:
     has subscribed to a channel that the user may not access any more. So is an outsider that would be served without a
     password."""
     users = session.state.users
-    user = users.get(session.user.name)
+    user = users.identified(session.user.identity)
     if (
         user is None
         or (user is not session.user and not _may_keep_subscriptions(session, user))

@@ -323,7 +323,6 @@ class Session:
 
     __slots__ = (
         "_user",
-        "_user_name",
         "address",
         "arrived_at",
         "authenticated",
@@ -376,6 +375,7 @@ class Session:
         "subscriptions",
         "tracking",
         "unsent_reads",
+        "user_identity",
         "waiting_in",
         "waiting_since",
         "watched",
@@ -410,7 +410,7 @@ class Session:
 
         # The user
         self._user = state.users.default
-        self._user_name = self._user.name
+        self.user_identity = self._user.identity
         self.permits: Permits | None = state.users.permits_of(self._user)
         """None if the user may do everything."""
         self.provisional: ProvisionalLogin | None = None
@@ -479,7 +479,7 @@ class Session:
     @user.setter
     def user(self, user: User) -> None:
         if user is not self._user:
-            self._user, self._user_name = user, user.name
+            self._user, self.user_identity = user, user.identity
             self.permits = self.state.users.permits_of(user)
 
     def reset(self) -> None:
@@ -528,7 +528,7 @@ class Session:
         return (
             self.call.db,
             self.call.protocol,
-            self._user_name,
+            self.user_identity,
             self.authenticated,
             self.provisional,
             self.name,
@@ -553,7 +553,7 @@ class Session:
         (
             self.call.db,
             self.call.protocol,
-            user_name,
+            identity,
             self.authenticated,
             self.provisional,
             self.name,
@@ -562,7 +562,7 @@ class Session:
             self.no_touch,
             self.follows_redirects,
         ) = settings
-        user = self.state.users.get(user_name)
+        user = self.state.users.identified(identity)
         if user is None:
             self.link.abort()
         else:

@@ -150,7 +150,7 @@ class RelayForwarder(Forwarder):
             modes,
             waited_ms,
             session.name,
-            session.user.name,
+            session.user_identity,
         )
         self._relay.submit(request, REDIS, head, body)
         return True
