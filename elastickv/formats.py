@@ -91,7 +91,8 @@ FORMATS: Final = {
         "Transactions of TransactionalKV list their refused mutations. "
         "The number of DynamoDB tables. Nodes tell each other whether they are encrypted. "
         "Expiry can be suspended in a cluster that has keys, and only the import sees expired keys then. "
-        "Redis users have generations, also in forwarded requests.",
+        "Redis users have generations, also in forwarded requests. "
+        "Nodes announce their files with access keys and tokens, and forwarded gRPC calls name their token.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
@@ -197,6 +198,8 @@ class Since:
     """For ClientRequestToken, a leader of an earlier release would tell apart the spellings of numbers and tables."""
     USERS_IN_STREAMS: Final = 8
     """A node of an earlier release does not know the command U of `redis_api.messages.streams`."""
+    REVOCATIONS: Final = 8
+    """A leader of an earlier release knows neither announcements (`metadata.revocations`) nor the token of a call."""
     USER_GENERATIONS: Final = 8
     """An earlier release would take the line with the generations (`redis_api.acl.users`) for a user."""
 

@@ -9,6 +9,8 @@ from dataclasses import replace
 from elastickv.app.parts import Parts
 from elastickv.config import WITHOUT_TLS, Settings, UsageError
 from elastickv.dynamodb_api.http.signing import CredentialsError, read_credentials
+from elastickv.grpc_api.access import marks_of_tokens
+from elastickv.grpc_api.announcements import KEYS, TOKENS
 from elastickv.network.tls import TlsError
 from elastickv.observability import audit
 from elastickv.observability.http import MetricsServer
@@ -22,6 +24,18 @@ class Credentials:
         self._metrics_server = metrics_server
         parts.redis.on_users = parts.dynamo.on_keys = self._check_encryption
         self._check_encryption()
+
+    def announce(self) -> None:
+        """Let the cluster revoke the access keys and tokens that are no longer in this node's files."""
+        parts = self._parts
+        if keys := parts.dynamo.credentials:
+            parts.grpc.announcements.announce(self._identity, KEYS, (keys[one].mark(one).decode() for one in keys))
+        if parts.grpc.tokens is not None:
+            parts.grpc.announcements.announce(self._identity, TOKENS, marks_of_tokens(parts.grpc.tokens))
+
+    def _identity(self) -> tuple[str, str, str]:
+        directory = self._parts.data_dir
+        return directory.cluster_id, directory.node_id, directory.instance
 
     def _check_encryption(self) -> None:
         """Warn once in the log, and in the status as long as TLS is missing. Users and access keys may change."""
@@ -76,6 +90,7 @@ class Credentials:
             parts.dynamo.use_credentials(keys)
         if passwords:
             parts.redis.use_passwords(require_pass)
+        self.announce()
         self._metrics_server.token = token
         parts.settings = replace(
             parts.settings, redis=replace(redis, require_pass=require_pass), metrics=replace(metrics, token=token)

@@ -46,7 +46,8 @@ class Node(Parts):
         self.replica.on_fatal = self._on_fatal
         loop.set_exception_handler(self._on_unhandled)
         self.figures = NodeMetrics(self)
-        self.reload_credentials = Credentials(self, self.figures.server).reload
+        self._credentials = Credentials(self, self.figures.server)
+        self.reload_credentials = self._credentials.reload
 
     async def _observe(self, request: ObserveRequest) -> bytes:
         return await self.figures.for_consoles(request)
@@ -79,6 +80,7 @@ class Node(Parts):
         await self._listen_for_grpc()
         members = tuple(Member(member.id, str(member.address)) for member in settings.raft.bootstrap_members)
         await self.group.start(bootstrap=settings.raft.bootstrap, members=members)
+        self._credentials.announce()
         while self.replica.lacks_metadata:  # without its users, this node would let everybody in
             if self.stop_requested.is_set():
                 return

@@ -146,6 +146,9 @@ class Parts:
             request_timeout=settings.node.request_timeout,
             tls=self.tls,
         )
+        revocations = self.grpc.revocations
+        revocations.on_change = lambda: self.dynamo.use_revocations(revocations.marks)
+        revocations.on_change()
         self.backup_ms = 0
         self.store.observe(BACKUP_KEY, self._note_backup)
         self._backup_failures: bytes | None = None

@@ -126,6 +126,11 @@ class DynamoServer:
         self.credentials = credentials
         self._check_signatures()
 
+    def use_revocations(self, marks: frozenset[bytes]) -> None:
+        """From now on, refuse the credentials of files that have one of these marks (`metadata.revocations`)."""
+        self.context.router.revoked = marks
+        self._check_signatures()
+
     def _use_stored_keys(self, record: bytes | None) -> None:
         self._stored = decode(record) if record is not None else None
         self._check_signatures()
@@ -140,7 +145,9 @@ class DynamoServer:
             )
         known = {key.id: Credentials(key.secret, access_key=key) for key in stored.values() if key.enabled}
         required = self._stored is not None or self.credentials
-        verifier = Verifier({**known, **self.credentials}, self.context.clock)
+        revoked = self.context.router.revoked
+        known |= {key_id: one for key_id, one in self.credentials.items() if one.mark(key_id) not in revoked}
+        verifier = Verifier(known, self.context.clock)
         self.context.router.verify = verifier.verify if required else None
         self.on_keys()
 

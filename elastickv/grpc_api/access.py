@@ -12,7 +12,8 @@ of these:
 - while the cluster has no credentials at all (`trust`), a connection from the machine of this or another member
   (`--grpcTrustMembers`). A proxy on such a machine gives access to all its clients. This is not enough for methods that
   return all data;
-- a token or a certificate for the role admin.
+- a token or a certificate for the role admin. A token also needs a majority, because it may be revoked
+  (`revoked_tokens`).
 
 The connections between nodes have their own authentication (`transport.handshake`).
 """
@@ -32,9 +33,10 @@ from google.protobuf.message import Message
 from elastickv.admin.client import token
 from elastickv.config import UsageError, parse_address, secret_files
 from elastickv.errors import Fault, KvError
-from elastickv.grpc_api.calls import Callers, Methods, Rpc
+from elastickv.grpc_api.calls import Callers, Methods, Rpc, time_limit
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.node_calls import NodeContext
+from elastickv.grpc_api.revoked_tokens import MARKS_OF_CALL, Marks, RevokedTokens
 from elastickv.kv.ports import ClusterControl
 from elastickv.network.machines import Machines, ip_of
 from elastickv.network.protected_mode import OFF, ProtectedMode, explanation
@@ -72,6 +74,15 @@ def _hash(token: str) -> bytes:
     return sha256(token.encode()).digest()
 
 
+def _marks(token_hash: bytes, role: str) -> Marks:
+    """A token has a mark for each role that it includes, so that only a lower role revokes something."""
+    return [sha256(token_hash + one.encode()).hexdigest()[:32].encode() for one in ROLES[: ROLES.index(role) + 1]]
+
+
+def marks_of_tokens(tokens: Tokens) -> set[str]:
+    return {mark.decode() for token_hash, role in tokens.items() for mark in _marks(token_hash, role)}
+
+
 class Access:
     def __init__(
         self,
@@ -79,7 +90,9 @@ class Access:
         control: ClusterControl,
         client: Callable[[str], str],
         has_credentials: Callable[[Context], Awaitable[bool]],
+        revoked: RevokedTokens,
         *,
+        request_timeout: float = 5.0,
         certificate: Callable[[str], Certificate] = lambda _: Certificate(),
         trust_members: bool = True,
         direct: bool = True,
@@ -101,6 +114,8 @@ class Access:
         self._client = client
         self._machines = Machines(lambda: (parse_address(one.address).host for one in control.raft_status().members))
         self._has_credentials = has_credentials
+        self._revoked = revoked
+        self._request_timeout = request_timeout
         self._protected_mode = protected_mode
         self._trust_members = trust_members
         self._direct = direct
@@ -138,12 +153,27 @@ class Access:
         elif self.tokens is None:
             if path not in self._for_everybody:
                 await self._refuse_outsider(path, context)
-        elif role and not self._knows_secret(path, context) and not self._has_role(role, context):
-            raise KvError(
-                Fault.PERMISSION_DENIED,
-                f"the role {role} is needed: send the metadata 'authorization: Bearer <token>' with a token "
-                "from --grpcTokensFile, or use a certificate with this role",
-            )
+        elif role and not self._knows_secret(path, context):
+            marks = self._grant(role, context)
+            if marks is None:
+                raise KvError(
+                    Fault.PERMISSION_DENIED,
+                    f"the role {role} is needed: send the metadata 'authorization: Bearer <token>' with a token "
+                    "from --grpcTokensFile, or use a certificate with this role",
+                )
+            if self._revoked.has(marks):  # it may have been put back
+                await self._confirm(marks, context)
+            MARKS_OF_CALL.set(marks)
+
+    async def _confirm(self, marks: Marks, context: Context) -> None:
+        timeout = self._request_timeout
+        try:
+            await self._revoked.confirm(marks, min(timeout, time_limit(context, timeout)))
+        except KvError as error:
+            if error.fault is Fault.PERMISSION_DENIED:
+                raise
+            message = f"{error.message} (a token needs a majority, because it may be revoked. Otherwise, {SEND_SECRET})"
+            raise KvError(error.fault, message, code=error.code) from None
 
     async def _refuse_outsider(self, path: str, context: Context) -> None:
         mode, ip = self._protected_mode, ip_of(self._client_of(context))
@@ -157,7 +187,11 @@ class Access:
         rpc = self._protected.get(path)
         if rpc is None:
             raise KvError(Fault.PERMISSION_DENIED, f"{path} does not declare who may call it")
-        if self._knows_secret(path, context) or self._has_role("admin", context):
+        if self._knows_secret(path, context):
+            return
+        if (marks := self._grant("admin", context)) is not None:
+            if marks:
+                await self._confirm(marks, context)
             return
         name, other_way = path.rpartition("/")[2], ""
         if rpc.callers is Callers.MEMBERS and self._trust_members:
@@ -203,7 +237,7 @@ class Access:
             role = "member"
             if self._knows_secret(path, context):
                 role = "cluster secret"
-            elif self._has_role("admin", context):
+            elif self._grant("admin", context) is not None:
                 role = "admin"
             names = ", ".join(self._certificate_of(context).names)
             action = path.rpartition("/")[2]
@@ -224,11 +258,14 @@ class Access:
         accepted = secret, token(secret, path).encode()
         return any(hmac.compare_digest(given.encode(), expected) for given in _given(context) for expected in accepted)
 
-    def _has_role(self, role: str, context: Context) -> bool:
-        """Whether the caller has this role or one with more rights."""
-        tokens = self.tokens or {}
-        known = {tokens.get(_hash(given), "") for given in _given(context)} | self._certificate_of(context).roles
-        return not known.isdisjoint(ROLES[ROLES.index(role) :])
+    def _grant(self, role: str, context: Context) -> Marks | None:
+        """Return the marks of the token that gives the caller this role or one with more rights. They are empty if a
+        certificate does so. Returns None if the caller lacks the role."""
+        tokens, enough = self.tokens or {}, ROLES[ROLES.index(role) :]
+        if not self._certificate_of(context).roles.isdisjoint(enough):
+            return ()
+        found = [_marks(hashed, role) for hashed in map(_hash, _given(context)) if tokens.get(hashed) in enough]
+        return min(found, key=self._revoked.has, default=None)
 
 
 def _given(context: Context) -> list[str]:

@@ -1,7 +1,7 @@
 """Calls that read or write data: the leader executes them, and other nodes forward them over the relay.
 
-The head of a forwarded request is the path of the method. The bodies are its request and its response. A signal names a
-write whose client has given up.
+The head of a forwarded request is the path of the method and the marks of the caller's token (`revoked_tokens`),
+separated by spaces. The bodies are its request and its response. A signal names a write whose client has given up.
 """
 
 from __future__ import annotations
@@ -16,11 +16,12 @@ from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import needs_finalize
+from elastickv.formats import Since, needs_finalize
 from elastickv.grpc_api.calls import SMALL_RESPONSE_BYTES, is_forwarded, time_limit
 from elastickv.grpc_api.disk_waits import wait_within
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder, Method
+from elastickv.grpc_api.revoked_tokens import MARKS_OF_CALL, Marks, RevokedTokens
 from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.disk_waits import DiskWaits
 from elastickv.kv.interruptions import Cold
@@ -42,6 +43,8 @@ Body = Callable[[View, Any], Message]
 LongRead = Callable[[Any, float], Awaitable[Message]]
 """Executes a request with several calls of `LeaderCalls.execute_here`, within this many seconds."""
 Call = Callable[[Any, Context], Awaitable[Any]]
+_Here = Callable[[Marks, Any, float], Awaitable[Message]]
+"""Executes a request on this node within this many seconds, unless its token is revoked."""
 
 
 class _Outcome:
@@ -85,13 +88,20 @@ class LeaderCalls:
     """Executes calls on the leader, and forwards them on followers. Implements `relay.server.Service`."""
 
     def __init__(
-        self, store: Store, relay: Relay, forwarder: Forwarder, request_timeout: float, scheduler: Scheduler
+        self,
+        store: Store,
+        relay: Relay,
+        forwarder: Forwarder,
+        request_timeout: float,
+        scheduler: Scheduler,
+        revoked: RevokedTokens,
     ) -> None:
         """`forwarder` is used until the format of the cluster has the relay."""
         self._store = store
         self._relay = relay.client
         self._forwarder = forwarder
         self._timeout = request_timeout
+        self._revoked = revoked
         self._services: dict[bytes, Callable[[IncomingRequest], None]] = {}
         self._tasks: dict[asyncio.Task[None], IncomingRequest] = {}
         self._scheduler = scheduler
@@ -109,6 +119,13 @@ class LeaderCalls:
 
     def add(self, method: Method, body: Body) -> Call:
         """Return the function that has the leader execute a request of this method."""
+        return partial(self._call, method, self._serve(method, body))
+
+    def add_own(self, method: Method, body: Body) -> Callable[[Any], Awaitable[Any]]:
+        """Like `add`, for requests of this node itself. The cluster's format must have the method."""
+        return partial(self._at_leader, method, self._serve(method, body), (), timeout=self._timeout)
+
+    def _serve(self, method: Method, body: Body) -> _Here:
         parse = _parser(method)
 
         async def execute_later(incoming: IncomingRequest, waits: DiskWaits, disk_seconds: float) -> None:
@@ -142,9 +159,12 @@ class LeaderCalls:
                 incoming.answer(b"", [response.SerializeToString()])
 
         self._services[method.path.encode()] = execute
-        return partial(self._call, method, partial(self._execute_request, method, body))
+        return partial(self._execute_request, method, body)
 
-    async def _execute_request(self, method: Method, body: Body, request: Message, timeout: float) -> Message:
+    async def _execute_request(
+        self, method: Method, body: Body, marks: Marks, request: Message, timeout: float
+    ) -> Message:
+        body = partial(self._unless_revoked, marks, body)
         if method.write:
             return await self.execute_here(lambda view: body(view, request), timeout, write=True)
         held = _HeldResponse()
@@ -155,6 +175,10 @@ class LeaderCalls:
         if held.message is None:
             raise KvError(Fault.OVERLOAD, NO_MEMORY)
         return held.message
+
+    def _unless_revoked(self, marks: Marks, body: Body, view: View, request: Message) -> Message:
+        self._revoked.check(marks)
+        return body(view, request)
 
     def _read_and_hold(self, held: _HeldResponse, body: Body, request: Message, view: View) -> None:
         held.message = body(view, request)
@@ -238,18 +262,26 @@ class LeaderCalls:
             else:
                 incoming.send_after(None, b"", [response.SerializeToString()])
 
-        self._services[method.path.encode()] = lambda incoming: self._start(incoming, answer(incoming))
-        return partial(self._call, method, read)
+        async def here(marks: Marks, request: Message, timeout: float) -> Message:
+            response = await read(request, timeout)
+            self._revoked.check(marks)  # only now is it certain that this node has all revocations
+            return response
 
-    async def _call(self, method: Method, here: LongRead, request: Message, context: Context) -> Any:
+        self._services[method.path.encode()] = lambda incoming: self._start(incoming, answer(incoming))
+        return partial(self._call, method, here)
+
+    async def _call(self, method: Method, here: _Here, request: Message, context: Context) -> Any:
         timeout = time_limit(context, self._timeout)
         if self._store.view.format_version < method.format_version:
             timeout = await self._require_format(method, timeout)
         if is_forwarded(context):
-            return await here(request, timeout)
-        forward = partial(self._forward if self._relay.usable else self._forwarder.send, method, request)
+            return await here(MARKS_OF_CALL.get(), request, timeout)
+        return await self._at_leader(method, here, MARKS_OF_CALL.get(), request, timeout)
+
+    async def _at_leader(self, method: Method, here: _Here, marks: Marks, request: Message, timeout: float) -> Any:
+        forward = partial(self._forward, method, marks, request)
         return await execute_at_leader(
-            self._store, partial(here, request), forward, timeout=timeout, write=method.write
+            self._store, partial(here, marks, request), forward, timeout=timeout, write=method.write
         )
 
     async def _require_format(self, method: Method, timeout: float) -> float:
@@ -261,13 +293,21 @@ class LeaderCalls:
             raise KvError(Fault.CONFLICT, needs_finalize(method.path.rpartition("/")[2], method.format_version))
         return deadline - loop.time()
 
-    async def _forward(self, method: Method, message: Message, leader: Leader, timeout: float) -> Any:
+    async def _forward(self, method: Method, marks: Marks, message: Message, leader: Leader, timeout: float) -> Any:
+        if marks and self._store.view.format_version < Since.REVOCATIONS:
+            # The leader may not understand the marks. But the format may also be newer than this node knows.
+            loop = asyncio.get_running_loop()
+            deadline = loop.time() + timeout
+            await self._revoked.confirm(marks, timeout)
+            marks, timeout = (), deadline - loop.time()
+        if not self._relay.usable:
+            return await self._forwarder.send(method, message, leader, timeout)
         outcome = _Outcome()
         request = Request(outcome)
         if method.write:
             timeout = await self._before_write(timeout)
             request.write, request.expires_at = True, self._store.outages.checked_at + timeout
-        self._relay.submit(request, GRPC, method.path.encode(), message.SerializeToString())
+        self._relay.submit(request, GRPC, b" ".join((method.path.encode(), *marks)), message.SerializeToString())
         try:
             await asyncio.wait([outcome.future], timeout=timeout)
         finally:
@@ -282,9 +322,16 @@ class LeaderCalls:
         raise KvError(Fault.OUTCOME_UNKNOWN, "the leader did not answer within the deadline; outcome unknown")
 
     def execute(self, incoming: IncomingRequest) -> None:
-        service = self._services[incoming.head]
-        ACTIVITY.note(label(incoming.head.decode()))
-        service(incoming)
+        path, *marks = incoming.head.split(b" ")
+        service = self._services[path]
+        ACTIVITY.note(label(path.decode()))
+        try:
+            self._revoked.check(marks)
+        except KvError as error:
+            reached("the leader refuses a revoked token for a follower")
+            incoming.fail(error, self._store.settle())  # a newer leader may know that the token was put back
+        else:
+            service(incoming)
 
     def signal(self, head: bytes) -> None:
         """Drop a write that still waits for its turn or for the disk."""

@@ -28,6 +28,7 @@ from elastickv.config import GrpcSettings
 from elastickv.grpc_api import access_keys
 from elastickv.grpc_api.access import Access, Tokens, client_of_grpc, read_tokens
 from elastickv.grpc_api.admin import AdminLimits, RaftAdmin
+from elastickv.grpc_api.announcements import Announcements
 from elastickv.grpc_api.calls import CallLimit, Finished, Hold, Methods, ignore, service, time_limit, unlimited
 from elastickv.grpc_api.console_carrier import ConsoleCarrier, Figures, no_figures
 from elastickv.grpc_api.distribution import Distribution
@@ -41,6 +42,7 @@ from elastickv.grpc_api.node_calls import SERVICE, NodeCalls
 from elastickv.grpc_api.raw_kv import RawKv
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
+from elastickv.grpc_api.revoked_tokens import RevokedTokens
 from elastickv.grpc_api.stats import with_readiness_and_links
 from elastickv.grpc_api.transactional_kv import TransactionalKv
 from elastickv.grpc_api.trust import HAS_CREDENTIALS, ClusterCredentials
@@ -111,11 +113,14 @@ class GrpcServer:
         limits = replace(admin_limits or AdminLimits(), request_timeout=request_timeout)
         self._futures = Futures(clock or SystemClock())
         direct = tls is None or not tls.required
+        self.revocations = RevokedTokens(store)
         self._access = Access(
             secret,
             control,
             client,
             lambda context: self.cluster_credentials.exist(min(request_timeout, time_limit(context, request_timeout))),
+            self.revocations,
+            request_timeout=request_timeout,
             certificate=certificate,
             trust_members=settings.trust_members,
             direct=direct,
@@ -135,7 +140,8 @@ class GrpcServer:
         self._node_calls.handlers[HAS_CREDENTIALS.path] = self.cluster_credentials.answer
         self.renew_connections = self._forwarder.renew_connections
         self.scheduler = Scheduler(store, Jobs(store, clock or SystemClock()))
-        calls = LeaderCalls(store, relay, self._forwarder, request_timeout, self.scheduler)
+        calls = LeaderCalls(store, relay, self._forwarder, request_timeout, self.scheduler, self.revocations)
+        self.announcements = Announcements(store, control, calls, request_timeout)
         self._health = Health(store, control, lambda: ready().ok)
         raw = RawKv(
             store,
@@ -180,6 +186,10 @@ class GrpcServer:
     def read_tokens(self) -> Tokens | None:
         """Read --grpcTokensFile. Raises UsageError."""
         return read_tokens(self._settings.tokens_file) if self._settings.tokens_file is not None else None
+
+    @property
+    def tokens(self) -> Tokens | None:
+        return self._access.tokens
 
     def use_tokens(self, tokens: Tokens | None) -> bool:
         """Accept these tokens from now on. Return whether they differ from the previous tokens."""
@@ -235,6 +245,7 @@ class GrpcServer:
         """Accept no new calls, wait at most `grace` seconds for those in progress, and cancel the rest."""
         self._health.stop()
         self._admin.stop()
+        await self.announcements.stop()
         await self.scheduler.stop()
         await self._futures.close()
         if self._server is not None:

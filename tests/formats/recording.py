@@ -28,7 +28,7 @@ from elastickv.kv.replication import effects
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.view import View
-from elastickv.metadata import access_keys
+from elastickv.metadata import access_keys, revocations
 from elastickv.problems import Code
 from elastickv.raft.types import (
     REPAIR_REQUEST,
@@ -724,6 +724,9 @@ def _write_dynamodb(version: int) -> tuple[Data, Replies]:
         _begin_filling(store)
     options = {"secret": "secret", "permission": "write", "tables": ["table", "shop-*"]}
     store.view.run(lambda view: access_keys.change(view, "shop", **options))
+    for mark in ("0" * 32, "1" * 32) if version >= 8 else ():
+        announcement = revocations.Announcement("cluster", "n1", "instance", "keys", [mark], [])
+        store.view.run(lambda view, announcement=announcement: revocations.apply(view, announcement, {"n1"}))
     data = store.view.dump()
     return data, _read_dynamodb(data)
 

@@ -189,7 +189,9 @@ async def test_a_node_does_not_start_with_a_method_that_declares_no_callers(
 async def test_not_even_the_secret_admits_to_a_method_without_a_declaration() -> None:
     context = Mock(invocation_metadata=lambda: (("authorization", f"Bearer {SECRET}"),))
     with pytest.raises(KvError, match="does not declare who may call it"):
-        await Access(SECRET.encode, FakeControl(), lambda _: "127.0.0.1:4711", Mock()).check("/RawKV/RawErase", context)
+        await Access(SECRET.encode, FakeControl(), lambda _: "127.0.0.1:4711", Mock(), Mock()).check(
+            "/RawKV/RawErase", context
+        )
 
 
 async def test_the_error_explains_how_to_authenticate(node: Node, caller: list[str]) -> None:

@@ -147,6 +147,8 @@ class Router:
         self.unencrypted_members: Members = this_node
         self.verify = verify
         """Checks signatures; None if no signature is required. The function is replaced whenever access keys change."""
+        self.revoked: frozenset[bytes] = frozenset()
+        """The marks of the credentials that were removed from the file of a node."""
 
     def find(self, exchange: Exchange) -> dict[str, Any] | None:
         """Set the route of the exchange and return the JSON of the request. Returns None if no operation is to be

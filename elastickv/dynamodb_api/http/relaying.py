@@ -109,7 +109,7 @@ class RelayService:
         exchange = Exchange(request)
         result: bytes | Exception | None
         try:
-            if request.signer == REFUSED and self._router.verify is None:
+            if self._router.verify is None and (request.signer == REFUSED or request.signer in self._router.revoked):
                 raise UnrecognizedClientException()  # only the follower has keys, and so it admits outsiders
             result = self._long_requests.execute(exchange, self._router.parse(exchange))
         except Exception as error:
