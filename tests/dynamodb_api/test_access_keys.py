@@ -9,6 +9,7 @@ from unittest.mock import Mock, patch
 import pytest
 from botocore.exceptions import ClientError
 
+from elastickv.dynamodb_api.http.relaying import RelayService
 from elastickv.dynamodb_api.http.signing import Credentials
 from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.registry import OPERATIONS, Call, no_table
@@ -227,6 +228,26 @@ def test_each_statement_of_a_batch_needs_its_own_permission(node: DynamoNode) ->
     assert responses[0]["Error"]["Code"] == "AccessDenied"
     assert "dynamodb:PartiQLInsert on resource" in responses[0]["Error"]["Message"]
     assert responses[1] == {"TableName": "shop-orders"}
+
+
+def test_a_revoked_key_of_the_file_permits_only_what_a_stored_key_does(node: DynamoNode) -> None:
+    node.do(lambda: node.server.use_credentials({"shop": Credentials("s")}))
+    node.do(lambda: node.server.use_revocations(frozenset({Credentials("s").mark("shop")})))
+    shop = node.client(aws_access_key_id="shop", aws_secret_access_key="s")
+    assert code(shop.list_tables) == code(node.client().list_tables) == "UnrecognizedClientException"
+    set_key(node, "shop", secret="s", tables=["shop-*"])
+    assert code(shop.list_tables) == "AccessDeniedException"
+
+
+@pytest.mark.parametrize(("signer", "head"), [(b"old", b"400 UnrecognizedClientException"), (b"new", b"")])
+def test_a_leader_without_keys_refuses_a_revoked_key_of_a_follower(
+    node: DynamoNode, signer: bytes, head: bytes
+) -> None:
+    context = node.server.context
+    incoming = Mock(head=b"DynamoDB_20120810.ListTables\n\n/\nclient\n%b\n" % signer, body=b"{}")
+    node.do(lambda: node.server.use_revocations(frozenset({b"old"})))
+    node.do(lambda: RelayService(context.router, context.long_requests).execute(incoming))
+    assert incoming.answer.call_args.args[0] == head
 
 
 def test_a_key_of_the_file_may_do_everything(node: DynamoNode, caplog: pytest.LogCaptureFixture) -> None:

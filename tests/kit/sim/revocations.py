@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -14,14 +15,12 @@ from elastickv.config import Settings
 from elastickv.dynamodb_api.model.signature import sign
 from elastickv.errors import KvError
 from elastickv.pb import rawkv_pb2 as pb
-from elastickv.raft.types import Message
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.forwarding.connections import DynamoConnection, Trouble
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.violation import expect
 
 ABSENCES = ("kill", "lag", "deposed")
-"""With `lag`, the node gets no entries, but can forward requests."""
 _CALLS = {
     "RawGet": pb.RawGetRequest(key=b"a"),
     "RawScanAt": pb.RawScanAtRequest(limit=1),
@@ -30,6 +29,13 @@ _CALLS = {
 _EVERYTHING = {*_CALLS, "ListTables", "DeleteTable"}
 _MARKS = 3
 """Those of the key, and of the two roles of the token."""
+
+
+def without_entries(node: SimNode) -> AbstractContextManager[object]:
+    """Let a follower get no entries. It can still forward requests."""
+    network = node.cluster.network
+    admits = network.admits
+    return patch.object(network, "admits", lambda sent: admits(sent) and not (sent.to == node.id and sent.entries))
 
 
 class _NodeWithFiles(SimNode):
@@ -92,12 +98,7 @@ class RevokingCluster(ForwardingCluster):
         leader = await self.serving()
         stale = leader if absence == "deposed" else next(one for one in self.nodes.values() if one is not leader)
         changed = next(one for one in self.nodes.values() if one not in (leader, stale))
-        admits = self.network.admits
-
-        def admits_unless_entries(message: Message) -> bool:
-            return admits(message) and not (absence == "lag" and message.to == stale.id and message.entries)
-
-        with patch.object(self.network, "admits", admits_unless_entries):
+        with without_entries(stale) if absence == "lag" else nullcontext():
             if absence == "kill":
                 stale.crash()
             elif absence == "deposed":
