@@ -200,6 +200,8 @@ class Since:
     """A node of an earlier release does not know the command U of `redis_api.messages.streams`."""
     REVOCATIONS: Final = 8
     """A leader of an earlier release knows neither announcements (`metadata.revocations`) nor the token of a call."""
+    ERASING_REWRITE: Final = 8
+    """A node of an earlier release would report success, but keep deleted values in its log and its dictionaries."""
     USER_GENERATIONS: Final = 8
     """An earlier release would take the line with the generations (`redis_api.acl.users`) for a user."""
 

@@ -50,8 +50,8 @@ def defragment(
     for node_id in node_ids:
         if node_id not in members:
             raise AdminError(f"{node_id} is not a member; the members are {', '.join(members)}")
-    if rewrite and max(report.get("format_version", 0) for report in reports) < Since.COMPRESSION:
-        raise AdminError(needs_finalize("--rewrite", Since.COMPRESSION))
+    if rewrite and max(report.get("format_version", 0) for report in reports) < Since.ERASING_REWRITE:
+        raise AdminError(needs_finalize("--rewrite", Since.ERASING_REWRITE))
 
     def call(node_id: str, *, dry_run: bool) -> NodeChange:
         request = pb.DefragmentRequest(dry_run=dry_run, min_percent=min_percent, rewrite=rewrite)

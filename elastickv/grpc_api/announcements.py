@@ -84,7 +84,8 @@ class Announcements:
             if is_outdated.value:
                 log.warning(
                     "an entry of %s is revoked, because it was removed or changed in the file of another node; update "
-                    "the file. To make the entry valid again, remove it, send SIGHUP, put it back, and send SIGHUP",
+                    "the file. To make the entry valid again, replace it with any other one, send SIGHUP, put it back, "
+                    "and send SIGHUP",
                     _FLAGS[kind],
                 )
 

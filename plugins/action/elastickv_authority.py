@@ -56,7 +56,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]  # Ansible has no types
                 self._plain(directory / "ca.key")
             except (OSError, AnsibleError) as error:
                 why = error.strerror if isinstance(error, OSError) else "no vault password of this run decrypts it"
-                remedy = "Put it back, or give its password, for example with --ask-vault-pass (docs/tls.md)"
+                remedy = (
+                    "Put it back, or give its password, for example with --ask-vault-pass. If the key is lost, "
+                    "move this directory away, and add -e elastickv_certificates_replace_authority=true (docs/tls.md)"
+                )
                 return {"failed": True, "msg": f"{directory}/ca.key cannot sign certificates: {why}. {remedy}"}
         changed, warnings = False, []
         try:
