@@ -21,7 +21,7 @@ from tests.kit.sim.runner import first_violation, run_seed
 
 HOUR_NS = 3600 * 10**9
 QUICK = (18, 34)
-QUICK_WITH_FAULTS = (25, 2)
+QUICK_WITH_FAULTS = (25, 2, 0)
 MARKS = {
     "the event loop has waited for the disk",
     "a request is interrupted at a cold record",

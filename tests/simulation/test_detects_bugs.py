@@ -164,7 +164,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(2, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(0, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -205,7 +205,7 @@ def the_time_is_set_back_before_expired_keys_are_deleted(monkeypatch: pytest.Mon
     monkeypatch.setattr(Housekeeping, "_expire_all", lambda *_: True)
 
 
-@inject(4, "wall_clock", redis=True)
+@inject(0, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -232,7 +232,7 @@ def an_entry_may_have_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "check_size", lambda view, size=-1: None)
 
 
-@inject(1, "crash", redis=True)
+@inject(0, "crash", redis=True)
 def info_on_a_new_node_invents_the_hash_seed(monkeypatch: pytest.MonkeyPatch) -> None:
     def counted(call: Call) -> list[Database]:
         databases = Databases(call.view, 16, random.Random(0))

@@ -50,7 +50,7 @@ def dynamodb_writes_have_no_receipts(monkeypatch):
     monkeypatch.setattr(IncomingRequest, "record", record)
 
 
-@inject(0, "take_job")
+@inject(1, "take_job")
 def a_blocked_client_that_is_served_has_no_receipt(monkeypatch):
     original = RemoteClient.record
 
@@ -84,7 +84,7 @@ def the_earlier_stream_stays_open(monkeypatch):
     monkeypatch.setattr(RelayServer, "serve", serve)
 
 
-@inject(5, "count", delay_seconds=0.002, disk_seconds=0.02)
+@inject(0, "count", delay_seconds=0.002, disk_seconds=0.02)
 def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     class ViewWithoutBarrier:
         depend_on_all = staticmethod(lambda view: None)
@@ -92,7 +92,7 @@ def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     monkeypatch.setattr("elastickv.relay.server.View", ViewWithoutBarrier)
 
 
-@inject(51, "take_job", faults=("pause_follower",))
+@inject(165, "take_job", faults=("pause_follower",))
 def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 
@@ -123,7 +123,7 @@ def a_doubt_is_resolved_without_waiting(monkeypatch):
     monkeypatch.setattr(RelayClient, "_resolve", resolve)
 
 
-@inject(7, "count", faults=("leave_behind",), request_seconds=3.0)
+@inject(11, "count", faults=("leave_behind",), request_seconds=3.0)
 def the_gap_of_a_snapshot_is_ignored(monkeypatch):
     original = RelayClient._resolve
 
@@ -134,7 +134,7 @@ def the_gap_of_a_snapshot_is_ignored(monkeypatch):
     monkeypatch.setattr(RelayClient, "_resolve", resolve)
 
 
-@inject(1, "count", faults=("power_loss",), request_seconds=0.5)
+@inject(0, "count", faults=("power_loss",), request_seconds=0.5)
 def an_unknown_outcome_is_reported_as_not_executed(monkeypatch):
     original = RelayClient._fail
     monkeypatch.setattr(
@@ -171,7 +171,7 @@ def commands_of_clients_that_have_left_are_forwarded(monkeypatch):
     monkeypatch.setattr(Presence, "has_left", lambda presence: False)
 
 
-@inject(34, "impatient_put", faults=("mute_follower",))
+@inject(48, "impatient_put", faults=("mute_follower",))
 def packets_have_no_deadline(monkeypatch):
     monkeypatch.setattr(RelayClient, "_deadline_ms", lambda client: 0)
 

@@ -62,7 +62,7 @@ def wrap_watch(monkeypatch, wrapper):
     monkeypatch.setattr(Route, "__init__", init)
 
 
-@inject(13)
+@inject(20)
 def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     original = Job.suspend
 
@@ -81,7 +81,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     monkeypatch.setattr(Job, "suspend", suspend)
 
 
-@inject(644, "watch")
+@inject(30, "watch")
 def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     def watch(handler, call):
         with patch.object(View, "depend_on_all"):
@@ -100,7 +100,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(790, "disconnects")
+@inject(685, "disconnects")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -144,7 +144,7 @@ def the_reply_to_a_forwarded_write_overtakes_its_invalidation(monkeypatch):
     monkeypatch.setattr(UnsentReads, "wait_for", lambda self, fence, then: False)
 
 
-@inject(91, "tracking")
+@inject(18, "tracking")
 def with_noloop_the_own_write_ends_the_tracking_of_a_later_read(monkeypatch):
     original = Tracking._invalidate
 
@@ -171,7 +171,7 @@ def every_node_counts_its_clients_from_the_same_number(monkeypatch):
     monkeypatch.setattr("elastickv.process.first_id._FIRST_IDS", range(1))
 
 
-@inject(64, "databases", "transfer")
+@inject(24, "databases", "transfer")
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))

@@ -77,7 +77,7 @@ def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
     monkeypatch.setattr(Group, "deliver", deliver)
 
 
-@inject(21)
+@inject(8)
 def a_script_that_lacks_memory_keeps_its_writes(monkeypatch):
     monkeypatch.setattr(engine, "_no_memory", lambda: RedisError(b"ERR not enough memory"))
 

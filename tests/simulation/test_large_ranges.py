@@ -28,7 +28,7 @@ MARKS = {
     "a write is rehearsed",
 }
 EVENTS = {f"during a purge: {event}" for event in ("a request", "a new leader", "a snapshot", "a restart")}
-SEEDS_OF_MARKS = (3000056, 3000003, 3000076, 3000041)
+SEEDS_OF_MARKS = (3000056, 3000003, 3000076, 3000041, 3000009)
 
 
 @pytest.mark.timeout(1800)
@@ -67,12 +67,12 @@ def new_members_are_hidden(monkeypatch):
     monkeypatch.setattr(RemovedRanges, "to_store", lambda _, member, score_key: score_key)
 
 
-@inject(3000002)
+@inject(3000005)
 def the_pending_entries_of_a_deleted_consumer_stay(monkeypatch):
     monkeypatch.setattr(Group, "_is_deleted", lambda *_: False)
 
 
-@inject(3000041)
+@inject(3000335)
 def xdel_forgets_the_tallies(monkeypatch):
     monkeypatch.setattr(streams, "note_deletion", lambda *_: None)
 
