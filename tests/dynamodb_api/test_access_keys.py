@@ -18,6 +18,7 @@ from elastickv.kv.views.view import View
 from elastickv.metadata.access_keys import AccessKey, Permission, change, delete
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
+from tests.kit.compiled import IS_COMPILED
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore
 
@@ -239,6 +240,7 @@ def test_a_revoked_key_of_the_file_permits_only_what_a_stored_key_does(node: Dyn
     assert code(shop.list_tables) == "AccessDeniedException"
 
 
+@pytest.mark.skipif(IS_COMPILED, reason="compiled code does not accept mocks")
 @pytest.mark.parametrize(("signer", "head"), [(b"old", b"400 UnrecognizedClientException"), (b"new", b"")])
 def test_a_leader_without_keys_refuses_a_revoked_key_of_a_follower(
     node: DynamoNode, signer: bytes, head: bytes
@@ -289,7 +291,11 @@ def test_a_follower_learns_of_changes_before_it_answers(node: DynamoNode, monkey
 def test_a_leader_refuses_a_key_only_after_it_has_confirmed_its_leadership(node: DynamoNode) -> None:
     """A newer leader may have created the key."""
     set_key(node, "other")
-    ticket = Mock(wait=lambda waiter: node.loop.call_soon(waiter.fail, ticket, KvError(Fault.NO_QUORUM)))
+
+    def fail_soon(waiter):
+        node.loop.call_soon(waiter.fail, ticket, KvError(Fault.NO_QUORUM))
+
+    ticket = Mock(wait=fail_soon)
     shop = node.client(aws_access_key_id="shop", aws_secret_access_key="s")
     with patch.object(node.store, "settle", lambda: ticket):
         assert code(shop.list_tables) == "InternalServerError"
