@@ -62,7 +62,7 @@ E2E := pytest -q -m e2e --dist loadgroup --no-loadscope-reorder
 E2E_OF_NODES := tests/drill tests/e2e
 E2E_OF_PLAYBOOKS := tests/ansible tests/images tests/docs
 # Other targets than `test-slow` run the slow tests in these files and directories.
-OF_LOCAL_CLUSTERS := $(addprefix tests/,ansible/test_local_cluster.py ansible/test_processes.py ansible/test_rolling_changes.py formats test_old_names.py)
+OF_LOCAL_CLUSTERS := $(addprefix tests/,ansible/test_local_cluster.py ansible/test_processes.py ansible/test_rolling_changes.py formats)
 OF_OTHER_TARGETS := $(OF_LOCAL_CLUSTERS) $(addprefix tests/,ansible/test_encrypted_cluster.py ansible/test_planted_secrets.py older_clients libraries release docs)
 
 # If Docker cannot run on this machine, the nodes of inventories/local run as processes. This applies as long as the directory

@@ -2,11 +2,7 @@
 
 from importlib.util import find_spec
 
-from elastickv import _moved
-
 __version__ = "0.8.0"
-
-_moved.install()
 
 
 def is_compiled() -> bool:

@@ -18,7 +18,7 @@ def test_the_picture_of_the_packages_is_the_contract():
 
 def test_only_its_package_and_commands_know_a_data_type():
     """Everything else asks its `Kind`. Strings are the exception, because `Database` and `import` write them whole."""
-    general = re.compile(r"(?!.*/(commands/|_moved))|.*/(keys|key_objects|diagnostics|sorting)\.py")
+    general = re.compile(r"(?!.*/commands/)|.*/(keys|key_objects|diagnostics|sorting)\.py")
     found = set()
     for path in (PROJECT / "elastickv").rglob("*.py"):
         others = [one for one in KINDS if one.name.lower() not in ("string", path.parent.name)]

@@ -5,7 +5,3 @@ messages, and the core returns the work to do (`Ready`). It follows Ongaro's the
 Practice", 2014), with the extensions of etcd's raft: pre-vote, check-quorum, ReadIndex, flow control, joint consensus,
 learners.
 """
-
-from elastickv.raft import old_names
-
-old_names.install()

@@ -28,7 +28,6 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Final, Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.clients.outages import LATE_SECONDS
@@ -570,6 +569,3 @@ class RelayClient:
 
 def _differs(leader: Leader | None, known: Leader | None) -> bool:
     return leader is not None and known is not None and leader.id != known.id
-
-
-add_former_names(globals())

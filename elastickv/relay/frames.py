@@ -8,7 +8,6 @@ from itertools import chain
 from typing import Final
 
 from elastickv import legacy_messages
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.pb import relay_pb2 as pb
@@ -247,6 +246,3 @@ def _cut(kind: int, request_id: int, head: bytes, parts: list[bytes]) -> Iterato
         for start in range(0, len(part), THRESHOLDS.relay_piece_bytes):
             yield PIECE, request_id, b"", part[start : start + THRESHOLDS.relay_piece_bytes]
     yield kind, request_id, head, b""
-
-
-add_former_names(globals())

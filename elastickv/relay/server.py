@@ -16,7 +16,6 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final, Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.clients.outages import LATE_SECONDS
@@ -460,6 +459,3 @@ class RelayServer:
             self.store.settle()
             # Some of the request's commands may be in an earlier batch.
             incoming.refuse(KvError(Fault.OUTCOME_UNKNOWN, "internal error at the leader; outcome unknown"))
-
-
-add_former_names(globals())

@@ -13,7 +13,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
-from elastickv._moved import add_former_names
 from elastickv.runtime.replica import Replica
 from elastickv.thresholds import THRESHOLDS
 
@@ -67,6 +66,3 @@ class Pacing:
         self.stop()
         self._replica.node.send_delayed()
         self._process_soon()
-
-
-add_former_names(globals())

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.raft.types import Entry
 
@@ -76,6 +75,3 @@ class ApplyWaiters:
         for future in futures:
             if not future.done():
                 future.set_exception(error)
-
-
-add_former_names(globals())

@@ -33,7 +33,6 @@ from collections import deque
 from functools import partial
 from typing import Any, Final, cast
 
-from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.http.context import Context, LongRequest
 from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
@@ -608,6 +607,3 @@ class Connection(asyncio.Protocol):
             exchange.finished()
         if self._transport is not None and self.is_open:
             write_or_abort(self._transport, b"".join(parts))
-
-
-add_former_names(globals())

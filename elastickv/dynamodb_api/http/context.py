@@ -7,7 +7,6 @@ from collections.abc import Coroutine
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_result
 from elastickv.dynamodb_api.http.forwarding import Forwarder, misdirected_response
@@ -236,6 +235,3 @@ class LongRequest:
 
     def not_executed(self) -> None:
         self._connection.long_request_ended(self._exchange, None, self._on_follower)
-
-
-add_former_names(globals())

@@ -13,7 +13,6 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.http.http1 import (
     HEALTHY,
     JSON,
@@ -333,6 +332,3 @@ def _other_method_response(request: Request) -> bytes:
 def _not_found_response(request: Request) -> bytes:
     keep_alive = request.keep_alive
     return http_response(404, NOT_AN_OPERATION, content_type=b"", keep_alive=keep_alive, headers=cors_headers(request))
-
-
-add_former_names(globals())

@@ -15,7 +15,6 @@ from typing import Any, Final
 
 import httptools
 
-from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.process.buffers import Builder
@@ -300,6 +299,3 @@ def preflight_response(request: Request) -> bytes:
     lines += [_EXPOSED, b"Access-Control-Max-Age: 172800\r\n"]
     keep_alive = request.keep_alive
     return http_response(200, b"", content_type=b"", checksum=False, keep_alive=keep_alive, headers=b"".join(lines))
-
-
-add_former_names(globals())

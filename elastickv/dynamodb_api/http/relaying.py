@@ -14,7 +14,6 @@ from typing import Protocol
 
 import orjson
 
-from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_error_response, to_api_error
 from elastickv.dynamodb_api.http.http1 import ok_response
 from elastickv.dynamodb_api.http.long_requests import LongRequests
@@ -159,6 +158,3 @@ class _Long:
 
     def not_executed(self) -> None:
         self._incoming.refuse(KvError(Fault.NOT_LEADER))
-
-
-add_former_names(globals())

@@ -20,7 +20,6 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import parse_qsl, quote
 
-from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.config import secret_files
 from elastickv.dynamodb_api.http.signers import SKEW_SECONDS, Signer, Signers
@@ -295,6 +294,3 @@ def _canonical(request: Request, signed: Iterable[str], authorization: _Authoriz
 def _query(request: Request) -> dict[str, str]:
     _, mark, text = request.url.partition(b"?")
     return dict(parse_qsl(text.decode("latin-1"), keep_blank_values=True)) if mark else {}
-
-
-add_former_names(globals())

@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
-from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.items import composite_keys, deadlines, records, versions
 from elastickv.dynamodb_api.items.item_keys import partition, sort, tie
 from elastickv.dynamodb_api.items.positions import Position
@@ -272,6 +271,3 @@ def restore(view: View, table: Table, engine_key: bytes, record: bytes) -> None:
 def all_items(view: View, table: Table) -> Iterator[tuple[bytes, bytes]]:
     """Return (engine key, record) of all items of a table."""
     return view.scan(table.prefix, prefix_end(table.prefix))
-
-
-add_former_names(globals())

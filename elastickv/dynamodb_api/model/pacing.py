@@ -11,7 +11,6 @@ from contextvars import ContextVar
 from time import thread_time
 from typing import Final, TypeVar
 
-from elastickv._moved import add_former_names
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.long_requests.jobs import Job
 from elastickv.process.buffers import Builder
@@ -94,6 +93,3 @@ def cpu_seconds() -> float:
     """A clock for the CPU time of the present request."""
     pace = PACE.get()
     return thread_time() - (pace.others_cpu if pace is not None else 0.0)
-
-
-add_former_names(globals())

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv._moved import add_former_names
-
 FORWARDED: Final = b"x-elastickv-forwarded"
 """A header of requests that another node has forwarded."""
 CLIENT: Final = b"x-elastickv-client"
@@ -104,6 +102,3 @@ class Request:
             scope = self.url.partition(b"X-Amz-Credential=")[2].partition(b"&")[0].replace(b"%2F", b"/")
         parts = scope.split(b"/")
         return parts[2].decode("latin-1") if len(parts) >= 5 and parts[2] else "us-east-1"
-
-
-add_former_names(globals())

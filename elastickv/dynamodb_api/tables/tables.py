@@ -29,7 +29,6 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv._moved import add_former_names
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import LimitExceededException, ResourceNotFoundException, ValidationException
@@ -426,6 +425,3 @@ class Purge:
                 self._reached.pop(identity, None)
             return max(len(found), 1)
         return 0
-
-
-add_former_names(globals())

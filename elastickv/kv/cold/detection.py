@@ -14,7 +14,6 @@ from collections.abc import Callable
 from random import Random
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.kv.cold.fetching import Fetcher, PagedState, Span
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
@@ -116,6 +115,3 @@ class ColdReads:
         fetch = self.fetches.start(state, wanted, lambda: None if done.done() else done.set_result(None), is_own=is_own)
         done.add_done_callback(lambda _: self.fetches.cancel(fetch))
         return done
-
-
-add_former_names(globals())

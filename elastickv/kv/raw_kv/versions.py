@@ -39,7 +39,6 @@ from itertools import islice
 from struct import Struct
 from typing import TYPE_CHECKING, Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.background.steps import Step, each
@@ -516,6 +515,3 @@ def find_tombstone(view: View, key: bytes, ts: int) -> bytes | None:
         if record := view.get(record_key):
             return record_key if record[16] == DELETED and read_u64(record) == ts else None
     return None
-
-
-add_former_names(globals())

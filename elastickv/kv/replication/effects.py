@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from itertools import chain, islice
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.kv.views.batch import Batch, Receipts
 from elastickv.kv.views.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
@@ -182,6 +181,3 @@ def decode(data: bytes) -> Effects:
     origins = message.receipt_origins
     receipts = dict(zip(origins, message.receipts, strict=True)) if origins else None
     return Effects(puts, ranges, message.timestamp, receipts)
-
-
-add_former_names(globals())

@@ -35,7 +35,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.hooks import Hooks
@@ -547,6 +546,3 @@ class Executor:
 
 def _raise(error: Exception) -> None:
     raise error
-
-
-add_former_names(globals())

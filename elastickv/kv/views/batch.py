@@ -5,7 +5,6 @@ from __future__ import annotations
 from itertools import islice
 from typing import Final, Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.kv.views.layers import Layer
 
 MAX_RECORD_FRAME: Final = 9
@@ -115,6 +114,3 @@ class Batch(Layer):
         waiters = self.waiters
         if not waiters or waiters[-1] is not waiter:
             waiters.append(waiter)
-
-
-add_former_names(globals())

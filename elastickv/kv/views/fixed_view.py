@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.layers import Layer
 from elastickv.kv.views.view import FlushedState, Reader, View
@@ -62,6 +61,3 @@ class FixedView(View):
         # Objects that refer to each other keep this view until the garbage collector runs.
         self.reader = Reader()
         self.inflight, self.applied, self.frozen = [], Layer(), None
-
-
-add_former_names(globals())

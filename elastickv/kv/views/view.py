@@ -33,7 +33,6 @@ from typing import Final, Protocol, TypeVar
 
 from mypy_extensions import mypyc_attr
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.cold.detection import ColdReads
 from elastickv.kv.cold.fetching import PagedState, Span
@@ -865,6 +864,3 @@ class View:
 
 def _overlaps(start: bytes, end: bytes, other_start: bytes, other_end: bytes) -> bool:
     return (not other_end or start < other_end) and (not end or other_start < end)
-
-
-add_former_names(globals())

@@ -15,7 +15,6 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from typing import Final, Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.kv.views.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.views.merging import Pair, Scan, merged
 from elastickv.storage.deleted_ranges import DeletedRanges
@@ -266,6 +265,3 @@ def _before(end: bytes, ahead: list[Pair | None], flushed: Iterator[Pair]) -> It
     while (pair := ahead[0]) is not None and (not end or pair[0] < end):
         ahead[0] = next(flushed, None)
         yield pair
-
-
-add_former_names(globals())

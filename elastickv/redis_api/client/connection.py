@@ -24,7 +24,6 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final, cast
 
-from elastickv._moved import add_former_names
 from elastickv.kv.clients.outages import Presence
 from elastickv.network.closing import end_output
 from elastickv.process.budget import connection_bytes
@@ -693,6 +692,3 @@ class Connection(asyncio.Protocol):
             descriptor=raw_socket.fileno() if raw_socket is not None else -1,
             last_command=self.session.last_command[:2],
         )
-
-
-add_former_names(globals())

@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.kv.interruptions import Interruption
 from elastickv.kv.ports import Ticket
@@ -274,6 +273,3 @@ class HotLoop(Recipient):
         if size >= state.logs.large_replies.least:
             for argv, part in zip(commands, parts, strict=True):
                 log_reply(session, argv, len(part))
-
-
-add_former_names(globals())

@@ -10,7 +10,6 @@ import asyncio
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.client.beside_job import ReadsBesideJob
 from elastickv.redis_api.client.large_values import refusal
 from elastickv.redis_api.client.output import Sender
@@ -83,6 +82,3 @@ class Hub:
             self._timer.cancel()
             self._timer = None
         self.waiting.clear()
-
-
-add_former_names(globals())

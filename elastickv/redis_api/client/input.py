@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from elastickv._moved import add_former_names
 from elastickv.network.held_input import HeldInput
 from elastickv.redis_api.client.format_1.unblocking import apply_unblock
 from elastickv.redis_api.client.forwarding.forwarder import Forwarder
@@ -210,6 +209,3 @@ class Input:
             return False
         paused = bool(self._backlog) and self._state.pause.active
         return self._output.paused or type(session.blocked) is BlockedClient or paused or self.forwarder.waits_for_keys
-
-
-add_former_names(globals())

@@ -10,7 +10,6 @@ from __future__ import annotations
 import logging
 from functools import partial
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
@@ -114,6 +113,3 @@ class ClientReads:
         finally:
             call.is_confirmed = False
         return True
-
-
-add_former_names(globals())

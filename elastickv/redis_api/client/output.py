@@ -13,7 +13,6 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.config import OutputLimit
 from elastickv.network.writing import write_or_abort
 from elastickv.process import allocator
@@ -389,6 +388,3 @@ class Output:
         then, self.on_resume = self.on_resume, None
         if then is not None:
             then()
-
-
-add_former_names(globals())

@@ -6,7 +6,6 @@ from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
-from elastickv._moved import add_former_names
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.footprint import COMMAND_BYTES, of_command, of_commands
@@ -91,6 +90,3 @@ class PendingReplies:
         self.before: SavedSession | None = None
         """The state of the session before the first of `requests`."""
         self.retry = False
-
-
-add_former_names(globals())

@@ -10,7 +10,6 @@ from collections import deque
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.ports import Ticket
@@ -487,6 +486,3 @@ class RemoteClient(Requester):
     def authentication_changed(self) -> None: ...
 
     def check_output(self) -> None: ...
-
-
-add_former_names(globals())

@@ -8,7 +8,6 @@ from typing import Final
 
 from mypy_extensions import i64
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs import long_double
 from elastickv.redis_api.codecs.errors import (
     MUST_BE_POSITIVE,
@@ -194,6 +193,3 @@ def _timeout(milliseconds: int, now_ms: int) -> int:
     if milliseconds > INT64_MAX - now_ms:
         raise _TIMEOUT_TOO_LARGE
     return milliseconds
-
-
-add_former_names(globals())

@@ -17,7 +17,6 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.listpack import items_of
 from elastickv.redis_api.codecs.lzf import MAX_GROWTH, compress, decompress
@@ -264,6 +263,3 @@ class Reader:
         if width is None:
             raise BadFormat("a length is invalid")
         return int.from_bytes(self.take(width)), False
-
-
-add_former_names(globals())

@@ -21,7 +21,6 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.process.buffers import Builder
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.thresholds import THRESHOLDS
@@ -512,6 +511,3 @@ def _encode_words(head: bytes, words: Words) -> bytes:
     sizes_and_words: list[object] = [0] * (2 * len(words))
     sizes_and_words[::2], sizes_and_words[1::2] = map(len, words), words
     return (head + b"$%d\r\n%b\r\n" * len(words)) % tuple(sizes_and_words)
-
-
-add_former_names(globals())

@@ -5,7 +5,6 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.options import NO_OPTIONS, Options, Syntax
@@ -299,6 +298,3 @@ def _remove(call: Call, bounds: Range, event: bytes) -> Reply:
     found.remove(start, stop)
     close_set(call, name, found, event)
     return stop - start
-
-
-add_former_names(globals())

@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format, wrong_arity
@@ -424,6 +423,3 @@ def xsetid(call: Call) -> Reply:
     stream.save()
     call.db.notify(events.STREAM, b"xsetid", argv[1])
     return OK
-
-
-add_former_names(globals())

@@ -29,7 +29,6 @@ from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.kv.ports import Ticket
 from elastickv.kv.replication.replicator import ReadRound
@@ -416,6 +415,3 @@ class Blocking:
             blocked.block = reply
             self._set_again(blocked, reply.again_ms)
         return reply
-
-
-add_former_names(globals())

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 
 WORD_BYTES: Final = 48
@@ -38,6 +37,3 @@ def of_commands(commands: list[list[bytes]]) -> int:
     for argv in commands:
         size += of_command(argv)
     return size
-
-
-add_former_names(globals())

@@ -22,7 +22,6 @@ from functools import partial
 from random import Random
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.interruptions import Aborted
@@ -357,6 +356,3 @@ class WriteJob(RequestJob):
             log.exception("the changes of client %d could not be undone in memory", self.call.session.id)
             self.state.view.spoil_all()
         self.call.session.restore(self._before)
-
-
-add_former_names(globals())

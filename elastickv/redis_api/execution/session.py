@@ -9,7 +9,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from typing import Any, Final, Protocol
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.kv.cold.fetching import Span
 from elastickv.kv.long_requests.jobs import NO_MEMORY
@@ -681,6 +680,3 @@ class Session:
         if self.watched or self.remote_watch:
             self.unwatch()
             self.dirty = True
-
-
-add_former_names(globals())

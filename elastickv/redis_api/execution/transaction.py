@@ -11,7 +11,6 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.pieces import Pieces
@@ -146,6 +145,3 @@ def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
 
 def _joined(replies: list[bytes]) -> Raw:
     return Raw(b"*%d\r\n%b" % (len(replies), b"".join(replies)))
-
-
-add_former_names(globals())

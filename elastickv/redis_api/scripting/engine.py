@@ -13,7 +13,6 @@ import math
 from collections.abc import Callable
 from typing import Any, Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
@@ -273,6 +272,3 @@ def _error(
     if isinstance(source, bool):
         return kind(text)
     return kind(b"%b script: %b, on %b:%d." % (text, name, source, line))
-
-
-add_former_names(globals())

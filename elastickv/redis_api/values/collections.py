@@ -25,7 +25,6 @@ from typing import Final
 
 from xxhash import xxh3_64_digest
 
-from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, u32
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.records import (
@@ -220,6 +219,3 @@ def encoding_of(record: Record) -> int:
     """The encoding of a hash or set in either layout: LISTPACK, HASHTABLE or INTSET."""
     raw, start = record.raw, record.start
     return raw[start + 1] if raw[start] == INLINE else raw[start + _HEADER.size]
-
-
-add_former_names(globals())

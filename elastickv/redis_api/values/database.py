@@ -28,7 +28,6 @@ from typing import Final, Protocol, TypeVar
 
 from xxhash import xxh3_64_digest
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.keyspace import (
@@ -964,6 +963,3 @@ class Databases:
             callbacks.discard(callback)
             if not callbacks:
                 del self.watched[name]
-
-
-add_former_names(globals())

@@ -23,7 +23,6 @@ from pathlib import Path
 
 import lmdb
 
-from elastickv._moved import add_former_names
 from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS
@@ -442,6 +441,3 @@ def put_sorted(
                     cursor.put(key, packing.stored(key, value) if bound is ALL_KEYS or key < bound else value)
                 elif found:
                     cursor.delete()
-
-
-add_former_names(globals())

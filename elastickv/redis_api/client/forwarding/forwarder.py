@@ -11,7 +11,6 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
-from elastickv._moved import add_former_names
 from elastickv.errors import KvError
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
 from elastickv.redis_api.client.forwarding.transactions import (
@@ -202,6 +201,3 @@ def executed_commands(commands: list[Words]) -> list[Words]:
         elif type(argv) is not Queued:
             executed.append(argv)
     return executed
-
-
-add_former_names(globals())

@@ -21,7 +21,6 @@ from collections import deque
 from functools import partial
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.marks import reached
@@ -432,6 +431,3 @@ class RelayForwarder(Forwarder):
     def _continue_with(self, commands: list[Entry]) -> None:
         self.backlog.extendleft(reversed(commands))
         self.owner.advance()
-
-
-add_former_names(globals())

@@ -6,7 +6,6 @@ from collections import deque
 from itertools import islice
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.marks import reached
 from elastickv.redis_api.client.forwarding.transactions import PackedTransaction, Queued
 from elastickv.redis_api.client.pending import Entry
@@ -170,6 +169,3 @@ class ForwardingRules:
         route = self._router.get(argv)
         seconds = route.command.wait_seconds if route is not None and route.blocking else None
         return None if seconds is None else seconds(argv)
-
-
-add_former_names(globals())

@@ -13,7 +13,6 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.route import Routes
@@ -102,6 +101,3 @@ def answered(session: Session, transaction: PackedTransaction, data: bytes) -> b
 
 def unfinished_of(argv: Words) -> PartialReplies | None:
     return argv.unfinished if type(argv) is PackedTransaction else None
-
-
-add_former_names(globals())

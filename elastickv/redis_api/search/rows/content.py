@@ -8,7 +8,6 @@ from abc import abstractmethod
 from itertools import islice
 from typing import Any, Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import LimitError, RedisError
 from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT
@@ -338,6 +337,3 @@ class _OfJson(Content):
 
     def everything(self) -> dict[bytes, bytes]:
         return {b"$": self._whole()}
-
-
-add_former_names(globals())

@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterable
 from struct import Struct
 from typing import Any, Final
 
-from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import u64
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.collections import INLINE, SPLIT, SPLIT_FIELDS
@@ -326,6 +325,3 @@ def argument(db: Database, text: bytes) -> Document:
     document = Document(db, None)
     document.replace(text, must_fit=len(text) > db.view.most_bytes)
     return document
-
-
-add_former_names(globals())

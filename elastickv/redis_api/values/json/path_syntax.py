@@ -8,7 +8,6 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.thresholds import THRESHOLDS
 
@@ -250,6 +249,3 @@ def _unescaped(found: re.Match[str]) -> str:
     if sequence == "\\'":
         return "'"
     return str(orjson.loads(f'"{sequence}"')) if len(sequence) > 2 or sequence[1] in '"\\/bfnrt' else sequence
-
-
-add_former_names(globals())

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from operator import itemgetter
 from typing import Any, Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import LimitError
 from elastickv.redis_api.values.json import patterns
 from elastickv.redis_api.values.json.document import Document, Location
@@ -198,6 +197,3 @@ class _Selection:
             compiled = patterns.compiled(widened, self._spend)
             self._spend(patterns.steps_for(compiled, length_of(subject)))
         return compiled.search(text.encode()) is not None
-
-
-add_former_names(globals())

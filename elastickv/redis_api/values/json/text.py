@@ -18,7 +18,6 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError
 
 MAX_DEPTH: Final = 128
@@ -99,6 +98,3 @@ def to_stored(text: bytes) -> bytes:
 
 def from_stored(stored: bytes) -> Any:
     return orjson.loads(stored.replace(STORED_MARK, QUOTED_MARK))
-
-
-add_former_names(globals())

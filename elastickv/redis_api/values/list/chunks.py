@@ -15,7 +15,6 @@ from collections.abc import Sequence
 from struct import Struct
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.thresholds import THRESHOLDS
 
 _NARROW: Final = 2
@@ -130,6 +129,3 @@ def pieces(elements: Sequence[bytes], limit: int) -> list[bytes]:
         return [make(elements)]
     half = count // 2
     return pieces(elements[:half], limit) + pieces(elements[half:], limit)
-
-
-add_former_names(globals())

@@ -16,7 +16,6 @@ from itertools import accumulate, chain
 from struct import Struct
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import read_u32, u32
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.decoded import DecodedCache
@@ -189,6 +188,3 @@ class Directory:
         self._gone.clear()
         self._root_changed = False
         self._was_stored = bool(self.order)
-
-
-add_former_names(globals())

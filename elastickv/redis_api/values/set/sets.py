@@ -11,7 +11,6 @@ from itertools import pairwise, repeat
 from operator import itemgetter
 from typing import Final, cast
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.values import members, paced_draws
@@ -337,6 +336,3 @@ def encoding_after_load(limits: EncodingLimits, distinct: Sequence[bytes]) -> in
 
 def _decode(payload: bytes) -> PackedMembers:
     return pack_members(unpack(payload))
-
-
-add_former_names(globals())

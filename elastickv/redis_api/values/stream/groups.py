@@ -28,7 +28,6 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, read_u32, u32
 from elastickv.marks import reached
@@ -508,6 +507,3 @@ class References:
         for group in self._groups:
             if group in self._changed:
                 group.save_with_consumers()
-
-
-add_former_names(globals())

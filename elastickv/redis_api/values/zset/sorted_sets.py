@@ -20,7 +20,6 @@ from bisect import bisect_left, insort
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from elastickv._moved import add_former_names
 from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import (
@@ -470,6 +469,3 @@ def _split(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes:
 
 def _split_payload(db: Database, incarnation: bytes, count: int, encoding: int, tree: CountedTree) -> bytes:
     return members_header(incarnation, count, encoding, db.databases.rng) + tree.state()
-
-
-add_former_names(globals())

@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection
 from functools import partial
 from typing import Any, Final
 
-from elastickv._moved import add_former_names
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -121,6 +120,3 @@ def edit_each(
 
 def one_or_all(path: Path, results: list[Any]) -> Reply:
     return results[-1] if path.legacy else results
-
-
-add_former_names(globals())
