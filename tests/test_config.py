@@ -693,3 +693,9 @@ def test_stored_secrets_and_remote_clients_need_tls() -> None:
     assert settings("--dynamoAddress=10.0.0.11:8000").lacks_tls(access_keys=True)
     assert settings(*GUIDE_N1, "--remoteClients=true").lacks_tls()
     assert not settings().lacks_tls(redis_passwords=True, access_keys=True), "on loopback"
+
+
+def test_a_short_election_timeout_is_accepted_and_outlasts_the_lease() -> None:
+    short = settings("--heartbeatInterval=20ms", "--electionTimeout=100ms")
+    assert [text for text in short.warnings if text.startswith("--electionTimeout counts as 300ms")]
+    assert short.raft.election_timeout == GroupSettings("n1", "a:1", "").lease_window
