@@ -26,6 +26,7 @@ from elastickv.config import (
     parse_size,
     read_command_line,
 )
+from elastickv.runtime.settings import GroupSettings
 
 REPOSITORY = Path(__file__).parent.parent
 
