@@ -34,7 +34,7 @@ def mark(root: Path) -> str:
     if git(root, "status", "--porcelain", "--", "elastickv"):
         sys.exit("mark.py: commit the changes in elastickv/ first, because the last commit writes the recorded data")
     commit, version = git(root, "rev-parse", "--short=8", "HEAD"), str(SUPPORTED.newest)
-    run_module(root, "tests.surface", "--record")
+    run_module(root, "tests.surface")
     commits_before = (root / COMMITS).read_text(encoding="utf-8")
     commits = dict(map(str.split, commits_before.splitlines())) | {version: commit}
     (root / COMMITS).write_text("".join(" ".join(pair) + "\n" for pair in commits.items()), encoding="utf-8")

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import configparser
 from collections.abc import Iterator
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -13,7 +11,8 @@ from unittest.mock import patch
 import yaml
 
 from tests.ansible.plugins import load, use_checkout
-from tests.surface.signatures import parameters
+
+COLLECTION = "elastickv.cluster"
 
 
 def _yaml(file: Path) -> Any:
@@ -28,17 +27,6 @@ def _mappings(value: Any) -> Iterator[dict[str, Any]]:
         yield from _mappings(each)
 
 
-def _places(checkout: Path, in_collection: str, setting: str, beside_playbooks: str) -> Iterator[tuple[str, Path]]:
-    """Return each directory in which Ansible finds roles or plugins, with the prefix for their names in the list."""
-    if (checkout / "galaxy.yml").exists():
-        yield "{namespace}.{name}.".format(**_yaml(checkout / "galaxy.yml")), checkout / in_collection
-    settings = configparser.ConfigParser()
-    settings.read(checkout / "ansible.cfg")
-    if directory := settings["defaults"].get(setting):
-        yield "", checkout / directory
-    yield f"playbooks/{beside_playbooks}/", checkout / "playbooks" / beside_playbooks
-
-
 def playbooks(checkout: Path) -> Iterator[str]:
     for file in (*checkout.glob("site.yml"), *checkout.glob("playbooks/*.yml")):
         name = file.relative_to(checkout)
@@ -51,8 +39,7 @@ def playbooks(checkout: Path) -> Iterator[str]:
 
 def roles(checkout: Path) -> Iterator[str]:
     """An entry point is public if it has an argument spec, or if a playbook shows its use."""
-    for prefix, directory in _places(checkout, "roles", "roles_path", "roles"):
-        yield from (prefix + file.parents[1].name for file in directory.glob("*/tasks/main.yml"))
+    yield from (f"{COLLECTION}.{file.parents[1].name}" for file in checkout.glob("roles/*/tasks/main.yml"))
     entries = {
         (file.parents[1].name, entry)
         for file in checkout.glob("roles/*/meta/argument_specs.yml")
@@ -73,28 +60,19 @@ def variables(checkout: Path) -> Iterator[str]:
                 if not name.startswith("_"):
                     yield name
                     yield from (f"{name} = {choice}" for choice in option.get("choices", ()))
-    yield from _yaml(checkout / "roles" / "elastickv" / "vars" / "main.yml").get("_elastickv_old_variables", ())
 
 
 def filters(checkout: Path) -> Iterator[str]:
     use_checkout(checkout)
-    for prefix, directory in _places(checkout, "plugins/filter", "filter_plugins", "filter_plugins"):
-        for file in directory.glob("*.py"):
-            for name, function in load(file, f"surface_{file.stem}").FilterModule().filters().items():
-                if name.startswith("_"):
-                    continue
-                # Jinja itself passes the first argument to such a function.
-                called = partial(function, None) if hasattr(function, "jinja_pass_arg") else function
-                yield prefix + name + ("" if "/" in prefix else parameters(called))
+    for file in checkout.glob("plugins/filter/*.py"):
+        names = load(file, f"surface_{file.stem}").FilterModule().filters()
+        yield from (f"{COLLECTION}.{name}" for name in names if not name.startswith("_"))
 
 
 def modules(checkout: Path) -> Iterator[str]:
     use_checkout(checkout)
-    for file in checkout.glob("playbooks/module_utils/*.py"):
-        load(file, f"ansible.module_utils.{file.stem}")
-    for prefix, directory in _places(checkout, "plugins/modules", "library", "library"):
-        for file in directory.glob("*.py"):
-            yield from [prefix + file.stem] if "/" in prefix else _module(prefix + file.stem, file)
+    for file in checkout.glob("plugins/modules/*.py"):
+        yield from _module(f"{COLLECTION}.{file.stem}", file)
     yield from (f"callback {file.stem}" for file in checkout.glob("plugins/callback/*.py"))
 
 
@@ -103,6 +81,8 @@ def _module(name: str, file: Path) -> Iterator[str]:
     with patch.object(module, "AnsibleModule", side_effect=InterruptedError) as created, suppress(InterruptedError):
         module.main()
     options = created.call_args.kwargs["argument_spec"]
-    yield f"{name}(*, {', '.join(key + ('' if spec.get('required') else '=...') for key, spec in options.items())})"
+    yield name
+    yield from (f"{name} {key}" for key in options)
+    yield from (f"{name} without {key}" for key, spec in options.items() if not spec.get("required"))
     yield from (f"{name} {key} = {choice}" for key, spec in options.items() for choice in spec.get("choices", ()))
     yield from (f"{name} returns {key}" for key in yaml.safe_load(module.RETURN) or ())

@@ -2,23 +2,13 @@
 
 from __future__ import annotations
 
-import ast
-import enum
 import importlib
-import inspect
 import pkgutil
 import re
 from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 from typing import Any
-
-from tests.surface.signatures import parameters
-
-PUBLIC_MODULES = r"admin\.(client|cluster)|drill\.(checker|history)|raft\.(?!old_names)\w+|errors"
-PUBLIC_NAMES = {"cli": ["main"], "app": ["Node", "run"], "config": ["load"]}
-"""Names of modules that are internal otherwise. Of a class here, only the constructor and its life cycle are public."""
-LIFE_CYCLE = ("start", "stop")
 
 
 def modules(pattern: str) -> Iterator[ModuleType]:
@@ -75,59 +65,26 @@ def _messages(module: str, messages: Any, enums: Any) -> Iterator[str]:
         yield from _messages(module, message.nested_types_by_name, message.enum_types_by_name)
 
 
-def python(_: Path) -> Iterator[str]:
-    if importlib.import_module("elastickv").__version__:
-        yield "elastickv.__version__"
-    for module in modules(PUBLIC_MODULES):
-        yield module.__name__
-        for name in _defined(module):
-            yield from _described(f"{module.__name__}.{name}", getattr(module, name))
-    for module in modules(r"raft\.old_names"):
-        for owner, old in module.RENAMED.items():
-            path = owner.__name__ if inspect.ismodule(owner) else f"{owner.__module__}.{owner.__name__}"
-            for name, new in old.items():
-                yield from _described(f"{path}.{name}", getattr(owner, new, None))
-    for path, names in PUBLIC_NAMES.items():
-        module = importlib.import_module(f"elastickv.{path}")
-        for name in filter(vars(module).__contains__, names):
-            yield from _described(f"{module.__name__}.{name}", getattr(module, name), LIFE_CYCLE)
+def format_versions() -> dict[str, int]:
+    """Return the format version that each Redis command, data type and DynamoDB operation declares."""
+    from elastickv.dynamodb_api.operations import OPERATIONS
+    from elastickv.redis_api.commands import COMMANDS, INTERNAL
+    from elastickv.redis_api.values.kinds import KINDS
+
+    commands = [
+        command
+        for container in (*COMMANDS.values(), *INTERNAL.values())
+        for command in (container, *container.subcommands.values())
+    ]
+    return (
+        {f"command {command.name}": command.format_version for command in commands}
+        | {f"type {record_type.name.lower()}": kind.format_version for record_type, kind in KINDS.items()}
+        | {f"operation {target}": operation.format_version for target, operation in OPERATIONS.items()}
+    )
 
 
-def _defined(module: ModuleType) -> Iterator[str]:
-    """Return the public names that the source defines. What it only imports is not public."""
-    source = Path(str(module.__file__)).with_name(module.__name__.rpartition(".")[2] + ".py")
-    for node in ast.parse(source.read_text(encoding="utf-8")).body:
-        match node:
-            case (
-                ast.FunctionDef(name=name)
-                | ast.AsyncFunctionDef(name=name)
-                | ast.ClassDef(name=name)
-                | ast.AnnAssign(target=ast.Name(id=name))
-                | ast.Assign(targets=[ast.Name(id=name)])
-            ):
-                names = [name]
-            case ast.Assign(targets=[ast.Tuple(elts=targets)]):
-                names = list(map(ast.unparse, targets))
-            case _:
-                names = []
-        yield from (name for name in names if not name.startswith("_"))
-
-
-def _described(path: str, value: Any, only: tuple[str, ...] = ()) -> Iterator[str]:
-    if inspect.isfunction(value):
-        yield path + parameters(value)
-    elif inspect.isclass(value) and value.__module__.startswith("elastickv."):
-        own = [base for base in value.__mro__ if base.__module__.startswith("elastickv.")]
-        built = any({"__init__", "_fields"} & set(vars(base)) for base in own)
-        is_plain = issubclass(value, enum.Enum) or getattr(value, "_is_protocol", False) or not built
-        yield path if is_plain else path + parameters(value)
-        members = {name for base in own for name in (*vars(base), *inspect.get_annotations(base))}
-        for name in members & set(only or members):
-            is_old = type(inspect.getattr_static(value, name, None)).__module__ == "elastickv.raft.old_names"
-            if not name.startswith("_") and not is_old:
-                yield from _described(f"{path}.{name}", getattr(value, name, None))
-    else:
-        yield path + (parameters(value) if inspect.ismethod(value) else "")
+def requests(_: Path) -> Iterator[str]:
+    yield from format_versions()
 
 
 def image(checkout: Path) -> Iterator[str]:

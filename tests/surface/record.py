@@ -1,4 +1,4 @@
-"""Compares the public names of a checkout with the lists in recorded/, one for each kind of name."""
+"""Compares the public names of a checkout with those of the last release, which recorded/ lists by their kind."""
 
 from __future__ import annotations
 
@@ -9,14 +9,13 @@ import sys
 from pathlib import Path
 
 from tests.surface import collection, declared, running
-from tests.surface.signatures import accepts
 
 RECORDED = Path(__file__).with_name("recorded")
 KINDS = {
     finder.__name__: finder
     for finder in (
         declared.codes, declared.flags, declared.grpc, declared.image, declared.make, declared.metrics,
-        declared.python, running.subcommands, running.results,
+        declared.requests, running.subcommands, running.results,
         collection.playbooks, collection.roles, collection.variables, collection.filters, collection.modules,
     )
 }  # fmt: skip
@@ -43,23 +42,14 @@ def write_surface(directory: str) -> None:
 
 
 def recorded(kind: str) -> set[str]:
-    file = RECORDED / f"{kind}.txt"
-    return set(file.read_text(encoding="utf-8").splitlines()) if file.exists() else set()
+    return set((RECORDED / f"{kind}.txt").read_text(encoding="utf-8").splitlines())
 
 
 def record(surface: Surface) -> None:
-    """Add names to the lists. None is ever removed."""
+    """Replace the lists."""
     for kind, names in surface.items():
-        lines = sorted(recorded(kind) | names)
-        (RECORDED / f"{kind}.txt").write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
+        (RECORDED / f"{kind}.txt").write_text("".join(f"{line}\n" for line in sorted(names)), encoding="utf-8")
 
 
-def missing(before: set[str], now: set[str]) -> list[str]:
-    """Return the names that have disappeared, and the functions that no longer accept all former calls."""
-    functions = {name: f"({rest}" for name, _, rest in (line.partition("(") for line in now) if rest}
-
-    def works(line: str) -> bool:
-        name, _, rest = line.partition("(")
-        return name in functions and (not rest or accepts(functions[name], f"({rest}"))
-
-    return sorted(line for line in before - now if not works(line))
+def lost(surface: Surface) -> list[str]:
+    return [f"{kind}: {name}" for kind in KINDS for name in sorted(recorded(kind) - surface[kind])]

@@ -52,7 +52,7 @@ restore saved --raftDataDir restored --raftId n1 --address {grpc} --json
 verify saved --json
 verify missing --json
 """
-"""Command lines whose exit codes and JSON are recorded. Lines can be added, but not changed."""
+"""Command lines whose exit codes and JSON are recorded."""
 
 ROUTES = {"metrics": ("/metrics", "/livez", "/readyz", "/", "/console/"), "dynamo": ("/",)}
 """The paths that are tried at each listener."""
@@ -112,9 +112,7 @@ def _report(report: dict[str, Any]) -> Iterator[str]:
 
 def _results(lines: str, values: dict[str, str]) -> Iterator[str]:
     for line in lines.strip().splitlines():
-        code, output, errors = run(*line.format(**values).split())
-        if code == 2 and "noSuchFlag" not in line and re.search("subcommands are|unknown flag|not defined", errors):
-            continue  # this release does not have it
+        code, output, _ = run(*line.format(**values).split())
         if not line.startswith("doctor"):  # it also judges this machine
             yield f"{line} => exit code {code}"
         if output and "--json" in line:
