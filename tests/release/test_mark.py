@@ -41,7 +41,7 @@ def test_marking_records_names_and_data_and_can_be_repeated(root):
         commit = mark.mark(root)
         assert mark.git(root, "rev-parse", "HEAD").startswith(commit)
         assert (root / mark.COMMITS).read_text() == f"0 eccaadb3\n{SUPPORTED.newest} {commit}\n"
-        assert (root / "recorded").read_text() == f"--record\n{SUPPORTED.newest}\n" * times
+        assert (root / "recorded").read_text() == f"\n{SUPPORTED.newest}\n" * times
         assert (root / "CHANGELOG.md").read_text() == f"{HEADING} (2030-01-0{times})\n"
         commit_on(root, "2030-01-02")
 
