@@ -12,7 +12,7 @@ from functools import partial
 from time import thread_time
 
 from elastickv import app, cli
-from elastickv.kv.scheduler import Chore
+from elastickv.kv.background.chores import Chore
 from tests.kit.eventually import eventually, turns
 
 _BUSY_TURN_SECONDS = 0.0005

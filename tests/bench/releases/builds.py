@@ -75,7 +75,7 @@ def kind_of(source: Path) -> str:
     if not (source / "elastickv/__init__.py").exists():
         raise UnusableBuild(f"{source} has no package elastickv")
     (python, *_), environment = nodes_of(source)
-    command = [python, "-P", "-c", "import elastickv.kv.view as view; print(view.__file__)"]
+    command = [python, "-P", "-c", "import elastickv.redis_api.codecs.resp as hot; print(hot.__file__)"]
     done = subprocess.run(command, env={**os.environ, **environment}, capture_output=True, text=True)
     if done.returncode:
         raise UnusableBuild(f"{python} cannot import the package in {source}:\n{done.stderr[-2000:]}")

@@ -28,23 +28,28 @@ FLUSH: Row = ("flush", "new keys")
 _FLAGS = ("--storageFlushInterval=1m", "--requestTimeout=10m", "--dynamoIdleTimeout=0")
 """Under callgrind, the connections of DynamoDB wait for minutes while the other cases run."""
 _STEADY_NODE = """
-import asyncio, gc, importlib.util, itertools, os, runpy, time
+import asyncio, gc, importlib, itertools, os, pathlib, runpy, time
+import elastickv
+
+def module(package, name):  # its place differs between the releases, and the oldest lack it
+    root = pathlib.Path(elastickv.__file__).parents[1]
+    for file in root.glob(f"elastickv/{package}/**/{name}.py"):
+        return importlib.import_module(".".join(file.relative_to(root).with_suffix("").parts))
 
 def sleep(seconds, *result, usual=asyncio.sleep):
     is_periodic = seconds >= 2 or (seconds >= 0.1 and os.path.exists(os.environ["COUNTING_FILE"]))
     return usual(3600 if is_periodic else seconds, *result)
 
 asyncio.sleep = sleep
-if importlib.util.find_spec("elastickv.kv.scheduler"):  # since 0.5.0, background work pauses with timers
-    from elastickv.kv.scheduler import Scheduler
+if scheduling := module("kv", "scheduler"):  # since 0.5.0, background work pauses with timers
+    Scheduler = scheduling.Scheduler
     async def step(scheduler, chore, usual=Scheduler._step):
         if hasattr(scheduler._store, "outages"):  # since 0.6.0, writes wait after a pause
             scheduler._store.outages._limit_seconds = 3600.0
         seconds = await usual(scheduler, chore)
         return 3600 if seconds >= 2 or (seconds >= 0.1 and os.path.exists(os.environ["COUNTING_FILE"])) else seconds
     Scheduler._step = step
-if importlib.util.find_spec("elastickv.storage.page_cache"):  # since 0.6.0, a node looks for cold records
-    from elastickv.storage import page_cache
+if page_cache := module("storage", "page_cache"):  # since 0.6.0, a node looks for cold records
     page_cache.page_faults = int
     page_cache.CachedFile.has = lambda file, offset, size: True
 gc.disable()
