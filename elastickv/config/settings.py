@@ -84,8 +84,9 @@ class RaftSettings:
         "raftDynamoMap",
         ADDRESS_MAP,
         "",
-        "DynamoDB address of each member, by its Raft address; used only while the cluster has format 1. Members "
-        "that cannot reach the leader's DynamoDB listener forward requests to the leader's Raft address",
+        "DynamoDB address of each member, by its Raft address. This node announces its own entry instead of its "
+        "--dynamoAddress, and `elastickv status --json` shows it. Followers do not need it, because they forward "
+        "requests to the leader's Raft address",
     )
     zone: str = flag(
         "zone",

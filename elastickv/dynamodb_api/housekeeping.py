@@ -50,8 +50,8 @@ class Housekeeping:
         store.hooks.on_not_serving.append(self._backfill.reset)
         self._versions = Trim()
         self.expiry = Expiry()
-        self._purged_version = (-1, 0)
-        """The versions of the catalog and of the format for which there is nothing left to purge."""
+        self._purged_version = -1
+        """The version of the catalog for which there is nothing left to purge."""
         self._next_stream = b""
         self._add("dynamodb_purge", self._purge_some, self._dropped_tables, "tables")
         filling = self._add(
@@ -102,12 +102,12 @@ class Housekeeping:
         self._backfill.reset()
         self._versions.reset()
         self.expiry.reset()
-        self._purged_version, self._next_stream = (-1, 0), b""
+        self._purged_version, self._next_stream = -1, b""
 
     # tables and indexes
 
     def _purge_some(self, view: View) -> float:
-        version = (tables.version(view), view.format_version)
+        version = tables.version(view)
         if version != self._purged_version and self._purge.step(view, THRESHOLDS.housekeeping_records):
             return 0
         self._purged_version = version

@@ -18,7 +18,6 @@ from elastickv.dynamodb_api.housekeeping import Housekeeping
 from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import ConnectionCounts, Context
 from elastickv.dynamodb_api.http.dispatch import Route, Router
-from elastickv.dynamodb_api.http.forwarding import Carrier, Forwarder
 from elastickv.dynamodb_api.http.http1 import http_response
 from elastickv.dynamodb_api.http.relaying import RelayService
 from elastickv.dynamodb_api.http.signing import Credentials, Verifier, read_credentials
@@ -54,29 +53,13 @@ class DynamoServer:
         store: Store,
         relay: Relay,
         clock: Clock,
-        carrier: Carrier | None = None,
         *,
-        dynamo_map: Mapping[str, str],
-        request_timeout: float,
         tls: Tls | None = None,
         unencrypted_members: Members = this_node,
         protected_mode: ProtectedMode = OFF,
     ) -> None:
-        """`dynamo_map` maps Raft addresses to DynamoDB addresses (--raftDynamoMap).
-
-        Raises CredentialsError when --dynamoCredentialsFile cannot be read.
-        """
+        """Raises CredentialsError when --dynamoCredentialsFile cannot be read."""
         self._settings = settings
-        # All nodes have the same idle timeout. A follower closes its connections to the leader after half of it, so
-        # that it does not send a request on a connection that the leader is closing.
-        forwarder = Forwarder(
-            store,
-            dynamo_map,
-            carrier,
-            request_timeout=request_timeout,
-            idle_timeout=settings.idle_timeout / 2 or math.inf,
-            tls=tls,
-        )
         router = Router(OPERATIONS)
         router.unencrypted_members = unencrypted_members
         self.context = Context(
@@ -84,7 +67,6 @@ class DynamoServer:
             clock,
             router,
             relay.client,
-            forwarder,
             max_connections=settings.max_connections,
             max_unfinished_bytes=settings.max_unfinished_bytes,
         )
@@ -159,10 +141,6 @@ class DynamoServer:
     def routes(self) -> Mapping[bytes, Route]:
         return self.context.router.routes
 
-    async def serve_carried(self, data: bytes) -> bytes:
-        """See `Context.serve_carried`."""
-        return await self.context.serve_carried(data)
-
     async def start(self) -> None:
         """Start listening, and start the background work. Raises OSError when the server cannot listen on its
         address."""
@@ -185,8 +163,6 @@ class DynamoServer:
         self.context.max_connections = 0  # a connection may have been accepted immediately before
         for connection in list(connections):
             connection.abort()
-        await self.context.end_tasks()
-        self.context.forwarder.close()
         await self._listener.wait_closed()
 
     def _check_connections(self) -> None:

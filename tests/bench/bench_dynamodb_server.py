@@ -17,7 +17,6 @@ from typing import Any, cast
 from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import Context
 from elastickv.dynamodb_api.http.dispatch import Router
-from elastickv.dynamodb_api.http.forwarding import Forwarder
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.ports import Store
@@ -58,11 +57,8 @@ async def measure(load: Load) -> float:
     tables = DynamoStore()
     tables.table("bench", "p:S s:N")
     store = Committing(tables)
-    forwarder = cast(Forwarder, None)  # a leader forwards nothing
     relay = lone_relay(FakeStore()).client
-    context = Context(
-        cast(Store, store), tables.clock, Router(OPERATIONS), relay, forwarder, max_connections=CONNECTIONS
-    )
+    context = Context(cast(Store, store), tables.clock, Router(OPERATIONS), relay, max_connections=CONNECTIONS)
     connections = []
     for _ in range(CONNECTIONS):
         connection = Connection(context)

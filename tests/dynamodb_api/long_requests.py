@@ -49,7 +49,7 @@ class Client(Nowhere):
 
 
 def server_of(store: FakeStore, relay: Relay) -> DynamoServer:
-    return DynamoServer(DynamoSettings(), store, relay, store.clock, dynamo_map={}, request_timeout=10)
+    return DynamoServer(DynamoSettings(), store, relay, store.clock)
 
 
 class Node:

@@ -275,6 +275,7 @@ def test_a_follower_learns_of_changes_before_it_answers(node: DynamoNode, monkey
         node.loop.call_soon(read, True)
 
     monkeypatch.setattr(store, "read_locally", read_locally)
+    monkeypatch.setattr(store, "leader", forwarded := Mock(return_value=None))  # the relay would ask for it
     store.serving = False
     shop = node.client(aws_access_key_id="shop", aws_secret_access_key="s")
     changes.append(lambda view: change(view, "other"))
@@ -285,7 +286,7 @@ def test_a_follower_learns_of_changes_before_it_answers(node: DynamoNode, monkey
     assert code(shop.list_tables) == "AccessDeniedException"
     changes.append(lambda view: delete(view, "shop"))
     assert code(shop.get_item, TableName="shop-orders", Key=KEY) == "UnrecognizedClientException"
-    assert node.server.context.forwarder.forwarded == 0
+    assert not forwarded.called
 
 
 def test_a_leader_refuses_a_key_only_after_it_has_confirmed_its_leadership(node: DynamoNode) -> None:

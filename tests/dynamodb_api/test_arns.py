@@ -11,7 +11,6 @@ from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.registry import OPERATIONS, Call
 from elastickv.dynamodb_api.model.shapes import TableName
 from elastickv.dynamodb_api.tables.tables import Purge
-from elastickv.formats import Since
 from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, index
@@ -141,7 +140,6 @@ def test_an_item_is_a_duplicate_also_under_the_arn_of_its_table(store: DynamoSto
 def test_the_backup_and_the_stream_of_an_earlier_table_are_not_those_of_its_successor(store: DynamoStore) -> None:
     stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
     old_stream = store.call("UpdateTable", TableName="abc", **stream)["TableDescription"]["LatestStreamArn"]
-    store.view.format_version = Since.DYNAMODB_STREAM_FIELDS
     store.call("DeleteTable", TableName="abc")
     old_backups = store.call("ListBackups", BackupType="ALL")["BackupSummaries"]
     new_stream = store.call("CreateTable", **PLAIN | stream)["TableDescription"]["LatestStreamArn"]
@@ -168,9 +166,9 @@ def test_work_in_steps_on_a_deleted_table_leaves_its_successor_alone(
     def fill(name: str) -> None:
         store.call("BatchWriteItem", RequestItems={name: [{"PutRequest": {"Item": item}} for item in items]})
 
+    store.call("UpdateTimeToLive", TableName="abc", TimeToLiveSpecification={"AttributeName": "e", "Enabled": True})
     fill("abc")
     store.call("RestoreTableToPointInTime", SourceTableName="abc", TargetTableName="copy", UseLatestRestorableTime=True)
-    store.call("UpdateTimeToLive", TableName="abc", TimeToLiveSpecification={"AttributeName": "e", "Enabled": True})
     backfill, expiry, purge, trim = Backfill(), Expiry(), Purge(), Trim()
 
     def step(view: View) -> None:

@@ -115,7 +115,7 @@ def test_an_index_is_deleted_before_it_is_filled(node: DynamoNode, dynamodb: Any
     assert (description["TableStatus"], deleted["IndexName"], deleted["IndexStatus"]) == ("UPDATING", "one", "DELETING")
     assert "GlobalSecondaryIndexes" not in dynamodb.describe_table(TableName="abc")["Table"]
     assert node.run(backfill.step) == 0
-    assert backfill._reached == {}
+    assert not any(key.startswith(tables.POSITIONS) for key in node.store.engine.data)
     put(dynamodb, 1, "w")
     purge = tables.Purge()
     while node.run(lambda view: purge.step(view, 1000)):

@@ -424,8 +424,10 @@ async def expire(node):
 
 
 async def expire_by_scan(node):
-    node.store.view.format_version = 1
-    await expire(node)
+    """A full disk has no room for the index of deadlines."""
+    node.store.view.full = "disk full"
+    await node.call("UpdateTimeToLive", TTL)
+    node.store.clock.jump_wall(115_000)
 
 
 async def age_the_stream(node):

@@ -14,6 +14,7 @@ from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Purge
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.thresholds import THRESHOLDS
+from tests.dynamodb_api import old_records
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.chores import dynamodb_housekeeping, step_all
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
@@ -25,7 +26,6 @@ NOW = 1_700_000_000
 @pytest.fixture
 def store() -> DynamoStore:
     made = DynamoStore()
-    made.view.format_version = 2
     made.call("CreateTable", **PLAIN)
     return made
 
@@ -43,6 +43,15 @@ def finish(store: DynamoStore) -> None:
     backfill, purge = Backfill(), Purge()
     while store.view.run(lambda view: backfill.step(view) + purge.step(view, THRESHOLDS.housekeeping_records)):
         pass
+
+
+def enable(store: DynamoStore, *, has_index: bool) -> None:
+    """Enable time to live. A table gets no index while the disk is full."""
+    store.view.full = "" if has_index else "disk full"
+    switch(store)
+    if has_index:
+        finish(store)
+    assert tables.table(store.view, "abc").has_all_deadlines is has_index
 
 
 def count(store: DynamoStore) -> int:
@@ -156,11 +165,10 @@ def test_only_expired_items_are_read(store: DynamoStore, monkeypatch: pytest.Mon
     assert (len(read), count(store)) == (3, 297)
 
 
-@pytest.mark.parametrize("version", [1, 2])
-def test_a_step_deletes_few_large_items(store: DynamoStore, version: int) -> None:
-    store.view.format_version = version
-    switch(store)
+@pytest.mark.parametrize("has_index", [False, True])
+def test_a_step_deletes_few_large_items(store: DynamoStore, has_index: bool) -> None:
     put(store, range(5), NOW, "x" * 300_000)
+    enable(store, has_index=has_index)
     expiry = Expiry()
     for left in (3, 1, 0):
         store.view.run(lambda view: expiry.step(view, THRESHOLDS.housekeeping_records))
@@ -190,32 +198,47 @@ def test_items_expire_on_a_full_disk_if_their_stream_records_are_smaller(store, 
 def serving(store: DynamoStore) -> FakeStore:
     server = FakeStore()
     server.engine.data |= store.view.dump()
-    server.view.format_version = store.view.format_version
+    server.view.full = store.view.full
     return server
 
 
-@pytest.mark.parametrize("version", [1, 2])
-async def test_deletion_does_not_wait_between_steps(store: DynamoStore, version: int) -> None:
-    store.view.format_version = version
-    switch(store)
+@pytest.mark.parametrize("has_index", [False, True])
+async def test_deletion_does_not_wait_between_steps(store: DynamoStore, has_index: bool) -> None:
     put(store, range(THRESHOLDS.housekeeping_records + 1), NOW)
+    enable(store, has_index=has_index)
     house, scheduler = dynamodb_housekeeping(serving(store))
     while await step_all(scheduler):
         pass
     assert house.expiry.expired == THRESHOLDS.housekeeping_records + 1
 
 
-async def test_format_1_has_a_slow_scan_and_gets_the_index_when_it_is_finalized(store: DynamoStore) -> None:
-    store.view.format_version = 1
-    switch(store)
+async def test_a_full_disk_has_a_slow_scan_and_gets_the_index_when_there_is_room(store: DynamoStore) -> None:
     put(store, range(8), NOW + 1, "x" * 300_000)
+    enable(store, has_index=False)
     server = serving(store)
     house, scheduler = dynamodb_housekeeping(server)
     assert not await step_all(scheduler)
     assert house.expiry.searching
     assert house.expiry._reached, "the step has ended after a megabyte"
     assert not tables.table(server.view, "abc").deadlines
-    server.view.format_version = 2
+    server.view.full = ""
     while await step_all(scheduler):
         pass
     assert tables.table(server.view, "abc").has_all_deadlines
+
+
+@pytest.mark.parametrize("full", ["", "disk full"])
+async def test_the_items_of_a_table_of_format_1_expire(full: str) -> None:
+    store = DynamoStore()
+    store.view.run(lambda view: old_records.restore(view, "time to live of format 1"))
+    assert not tables.table(store.view, "abc").deadlines
+    put(store, range(1), NOW)
+    store.view.full = full
+    server = serving(store)
+    house, scheduler = dynamodb_housekeeping(server)
+    for expired in (2, 3, 4):
+        while await step_all(scheduler):
+            pass
+        assert house.expiry.expired == expired
+        server.clock.jump_wall(1000)
+    assert tables.table(server.view, "abc").has_all_deadlines is (not full)

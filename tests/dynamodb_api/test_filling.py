@@ -4,16 +4,14 @@ import pytest
 
 from elastickv.dynamodb_api.items.backfill import Backfill
 from elastickv.dynamodb_api.tables import steps, tables
-from elastickv.formats import SUPPORTED, Since
 from elastickv.kv.background.chores import NoRoom
 from elastickv.kv.keyspace import prefix_end
 from elastickv.long_work import LongWork
 from elastickv.thresholds import THRESHOLDS
+from tests.dynamodb_api import old_records
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.dynamodb_api.long_requests import Node
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
-
-OLDER_FORMAT = Since.DYNAMODB_POSITIONS - 1
 
 
 def create(store, name, count):
@@ -78,9 +76,7 @@ def finish(store, backfill):
 
 @pytest.fixture
 def store():
-    made = DynamoStore()
-    made.view.format_version = SUPPORTED.newest
-    return made
+    return DynamoStore()
 
 
 @pytest.mark.parametrize("name", FILLINGS)
@@ -98,24 +94,16 @@ def test_a_new_leader_reads_no_item_again(store, name, monkeypatch):
 
 
 @pytest.mark.parametrize("name", FILLINGS)
-@pytest.mark.parametrize("then", ["nothing", "new leader", "finalize"])
-def test_an_older_format_has_the_position_only_in_memory(store, name, then, monkeypatch):
-    begin, prefix_of = FILLINGS[name]
-    THRESHOLDS.filled_items, store.view.format_version = 5, OLDER_FORMAT
-    create(store, "abc", 30)
-    begin(store, "abc")
-    backfill, read = Backfill(), items_read(monkeypatch)
-    for _ in range(3):
-        store.view.run(backfill.step)
-    done = len(read)
-    assert count_records(store, tables.POSITIONS) == 0
-    if then == "new leader":
-        backfill.reset()
-    elif then == "finalize":
-        store.view.format_version = Since.DYNAMODB_POSITIONS
-    finish(store, backfill)
-    assert len(read) == 30 + done * (then == "new leader")
-    assert (count_records(store, store.view.run(prefix_of)), count_records(store, tables.POSITIONS)) == (30, 0)
+def test_a_filling_of_format_6_has_no_position_and_begins_again(store, name, monkeypatch):
+    _, prefix_of = FILLINGS[name]
+    store.view.run(lambda view: old_records.restore(view, f"{name} in format 6"))
+    prefix, read = store.view.run(prefix_of), items_read(monkeypatch)
+    assert (count_records(store, prefix), count_records(store, tables.POSITIONS)) == (2, 0)
+    THRESHOLDS.filled_items = 2
+    finish(store, Backfill())
+    assert (len(read), count_records(store, prefix), count_records(store, tables.POSITIONS)) == (6, 6, 0)
+    for one in tables.all_tables(store.view):
+        assert {tables.counts(store.view, owner.id)[0] for owner in (one, *one.indexes.values())} == {6}
 
 
 @pytest.mark.parametrize(

@@ -109,9 +109,8 @@ async def test_a_long_write_begins_again_when_writes_were_dropped(node: Node) ->
 async def test_a_long_write_is_forwarded_when_the_leadership_is_lost(node: Node) -> None:
     before = dict(node.store.engine.data)
     client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
-    node.store.view.format_version = 1
     node.store.change(serving=False, leader=None)
-    await eventually(lambda: node.server.context.forwarder.forwarded)
+    await eventually(lambda: node.relay.client._waiting)
     assert node.store.engine.data == before
     assert not node.store.view.forming.puts
     node.store.change(serving=True, leader=Leader("n1", ""))
@@ -164,12 +163,6 @@ async def test_a_forwarded_long_write_is_executed_once(node: Node, cut: bool) ->
         assert await client.response() == {}
         relay.client.stop()
         await eventually(lambda: not port.tasks)
-    assert await node.numbers() == [1] * 20
-
-
-async def test_a_carried_long_write(node: Node) -> None:
-    request = post(orjson.dumps(ADD_TO_ALL), target="DynamoDB_20120810.TransactWriteItems")
-    assert parse(await node.server.serve_carried(request)) == (200, {})
     assert await node.numbers() == [1] * 20
 
 

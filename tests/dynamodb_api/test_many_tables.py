@@ -9,7 +9,7 @@ from elastickv.dynamodb_api.items import capacity, item_keys
 from elastickv.dynamodb_api.items.versions import Trim
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.tables import backups, steps, streams, tables
-from elastickv.formats import SUPPORTED, Since
+from elastickv.formats import Since
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
@@ -27,7 +27,6 @@ DAY = 24 * 3600
 @pytest.fixture
 def store():
     made = DynamoStore()
-    made.view.format_version = SUPPORTED.newest
     return made
 
 
@@ -58,7 +57,6 @@ class Leader:
     def __init__(self, store, monkeypatch):
         self.server = FakeStore()
         self.server.engine.data |= store.view.dump()
-        self.server.view.format_version = SUPPORTED.newest
         _, self.scheduler = dynamodb_housekeeping(self.server)
         self.read = self.most_read = 0
         scan, get = View.scan, View.get

@@ -251,7 +251,7 @@ def test_connections_over_the_limit_are_closed() -> None:
 def test_a_node_that_stops_closes_connections_between_two_requests(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connection_module, "IDLE_SECONDS", 60)
     with running_node() as node, ExitStack() as stack:
-        active, waiting, incomplete, forwarded = (stack.enter_context(node.connect()) for _ in range(4))
+        active, waiting, incomplete, idle = (stack.enter_context(node.connect()) for _ in range(4))
         node.store.hold_reads = True
         waiting.sendall(LIST)
         wait_until(node, lambda: bool(node.store.tickets))
@@ -266,10 +266,8 @@ def test_a_node_that_stops_closes_connections_between_two_requests(monkeypatch: 
         assert b"\r\nConnection: close\r\n" in read_all(active)
         incomplete.sendall(LIST[-1:])
         assert b"\r\nConnection: close\r\n" in read_all(incomplete)
-        forwarded.sendall(post(b"{}", target="DynamoDB_20120810.ListTables", headers="X-Elastickv-Forwarded: 1\r\n"))
-        assert b"\r\nConnection: keep-alive\r\n" in forwarded.recv(1 << 16)
         monkeypatch.setattr(connection_module, "IDLE_SECONDS", 0)
-        assert read_all(forwarded) == b""
+        assert read_all(idle) == b""
         assert not stopped.done()
         node.do(node.store.tickets[0].release)
         assert read_all(waiting).endswith(TABLES)
@@ -300,15 +298,6 @@ def test_slow_requests_time_out() -> None:
         with node.connect() as slow:
             slow.sendall(LIST[:-2].replace(b"Content-Length: 2", b"Content-Length: 30000"))
             assert ends_while_sending(slow, [b" "] * 20_000, pause=0.01)
-
-
-def test_connections_with_forwarded_requests_time_out_as_well() -> None:
-    settings = DynamoSettings(address=Address("127.0.0.1", 0), idle_timeout=20, receive_timeout=3600)
-    with running_node(settings=settings) as node, node.connect() as connection:
-        connection.sendall(post(b"{}", target="DynamoDB_20120810.ListTables", headers="X-Elastickv-Forwarded: 1\r\n"))
-        assert select.select([connection], [], [], 30)[0]
-        asyncio.run_coroutine_threadsafe(pass_time(22), node.loop).result(60)
-        assert read_all(connection).endswith(TABLES)
 
 
 def test_the_largest_incomplete_request_is_refused_when_the_budget_is_exhausted() -> None:

@@ -7,7 +7,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from elastickv.dynamodb_api.tables import tables
-from elastickv.formats import SUPPORTED
+from tests.dynamodb_api import old_records
 from tests.dynamodb_api.definitions import UNITS, definitions, index, keys
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.soak import in_soak
@@ -51,6 +51,14 @@ STATES = st.builds(
     st.frozensets(st.sampled_from("bc")),
     st.sampled_from([None, *DEFAULT_KEYS]),
 )
+OLD_STATES = [
+    UNLIMITED,
+    State(5, (-1, -1), frozenset("bc"), DEFAULT_KEYS[0]),
+    State(0, (7, -1), frozenset("c"), DEFAULT_KEYS[1]),
+    State(20_000, (-1, -1), frozenset("b"), DEFAULT_KEYS[2]),
+    State(0, (7, 7), frozenset(), None),
+]
+"""old_records.txt has a table for each change between two of these states."""
 
 
 def definition(key: str, projected: str, state: State, *, with_removed: bool) -> dict[str, Any]:
@@ -111,19 +119,10 @@ def stored(store: DynamoStore, name: str) -> Any:
     return without_history(tables.table(store.view, name).raw)
 
 
-@settings(max_examples=in_soak(400))
-@given(st.lists(st.tuples(STATES, st.booleans()), min_size=2, max_size=5), st.integers(0, 4))
-@example([(UNLIMITED, False), (UNLIMITED._replace(capacity=5), False)], 0)
-@example([(UNLIMITED._replace(indexes=frozenset()), False), (UNLIMITED, False), (UNLIMITED, True)], 3)
-@example([(UNLIMITED._replace(capacity=20_000), False), (UNLIMITED, False)], 0)
-def test_every_history_ends_in_the_form_of_a_new_table(history: list[tuple[State, bool]], upgraded_at: int) -> None:
-    """The first requests have the format of an earlier release, and some steps continue with a restored table."""
-    store, name, state = DynamoStore(), "table", history[0][0]
-    store.view.format_version = SUPPORTED.newest if upgraded_at == 0 else 5
-    create(store, name, state, {})
-    for number, (following, restores) in enumerate(history[1:], 1):
-        if number == upgraded_at:
-            store.view.format_version = SUPPORTED.newest
+def follow(store: DynamoStore, state: State, history: list[tuple[State, bool]]) -> None:
+    """Change the table, and compare it with a new one. Some steps continue with a restored table."""
+    name = "table"
+    for number, (following, restores) in enumerate(history):
         if restores:
             backup = store.call("CreateBackup", TableName=name, BackupName="backup")["BackupDetails"]["BackupArn"]
             name = f"table{number}"
@@ -133,15 +132,38 @@ def test_every_history_ends_in_the_form_of_a_new_table(history: list[tuple[State
         state = following
         for owner, warm in warm_throughputs(store, name).items():
             assert all(warm[unit] >= value for unit, value in before.get(owner, {}).items()), "it never decreases"
-    store.view.format_version = SUPPORTED.newest
     store.call("UpdateTable", TableName=name, DeletionProtectionEnabled=False)
     create(store, "new", state, warm_throughputs(store, name))
     assert stored(store, name) == stored(store, "new")
 
 
+@settings(max_examples=in_soak(200))
+@given(STATES, st.lists(st.tuples(STATES, st.booleans()), min_size=1, max_size=4))
+@example(UNLIMITED, [(UNLIMITED._replace(capacity=5), False)])
+@example(UNLIMITED._replace(indexes=frozenset()), [(UNLIMITED, False), (UNLIMITED, True)])
+@example(UNLIMITED._replace(capacity=20_000), [(UNLIMITED, False)])
+def test_every_history_ends_in_the_form_of_a_new_table(first: State, history: list[tuple[State, bool]]) -> None:
+    store = DynamoStore()
+    create(store, "table", first, {})
+    follow(store, first, history)
+
+
+@pytest.mark.parametrize("created", range(len(OLD_STATES)))
+@pytest.mark.parametrize("changed", range(len(OLD_STATES)))
+@settings(max_examples=in_soak(10))
+@given(st.lists(st.tuples(STATES, st.booleans()), max_size=3))
+@example([])
+@example([(UNLIMITED, True)])
+def test_a_table_of_format_5_ends_in_the_same_form(
+    created: int, changed: int, history: list[tuple[State, bool]]
+) -> None:
+    store = DynamoStore()
+    store.view.run(lambda view: old_records.restore(view, f"table of format 5 from state {created} to {changed}"))
+    follow(store, OLD_STATES[changed], history)
+
+
 @pytest.mark.parametrize("capacity", [b"", b'"ProvisionedThroughput":{"ReadCapacityUnits":0,"WriteCapacityUnits":0},'])
-@pytest.mark.parametrize("version", [5, SUPPORTED.newest])
-def test_an_on_demand_index_of_an_earlier_release_gets_provisioned_capacity(capacity: bytes, version: int) -> None:
+def test_an_on_demand_index_of_an_earlier_release_gets_provisioned_capacity(capacity: bytes) -> None:
     record = (
         b'{"Id":1,"TableId":"1","TableName":"abc","AttributeDefinitions":[{"AttributeName":"a","AttributeType":"S"}],'
         b'"KeySchema":[{"AttributeName":"a","KeyType":"HASH"}],"CreationDateTime":1.0,"BillingMode":"PAY_PER_REQUEST",'
@@ -150,7 +172,6 @@ def test_an_on_demand_index_of_an_earlier_release_gets_provisioned_capacity(capa
         b'"KeyType":"HASH"}],"Projection":{"ProjectionType":"ALL"},%b"Id":2,"IndexStatus":"ACTIVE"}]}' % capacity
     )
     store = DynamoStore()
-    store.view.format_version = version
     store.view.run(lambda view: view.put(tables.CATALOG + b"abc", record))
     backup = store.call("CreateBackup", TableName="abc", BackupName="backup")["BackupDetails"]["BackupArn"]
     features = store.call("DescribeBackup", BackupArn=backup)["BackupDescription"]["SourceTableFeatureDetails"]
@@ -165,12 +186,3 @@ def test_an_on_demand_index_of_an_earlier_release_gets_provisioned_capacity(capa
         GlobalSecondaryIndexUpdates=[{"Update": {"IndexName": "one", "ProvisionedThroughput": UNITS}}],
     )["TableDescription"]
     assert UNITS.items() <= table["GlobalSecondaryIndexes"][0]["ProvisionedThroughput"].items()
-
-
-def test_until_finalize_an_index_keeps_the_member_that_earlier_releases_need() -> None:
-    store = DynamoStore()
-    store.view.format_version = 5
-    provisioned = State(5, (-1, -1), frozenset("b"), None)
-    create(store, "abc", provisioned, {})
-    store.call("UpdateTable", TableName="abc", BillingMode="PAY_PER_REQUEST")
-    assert stored(store, "abc")["GlobalSecondaryIndexes"][0]["ProvisionedThroughput"] == dict.fromkeys(UNITS, 0)

@@ -6,7 +6,7 @@ one ticket.
 A connection has three independent states. `phase` only moves down:
 
     OPEN       It accepts requests.
-    STOPPING   The node stops. The next response says "Connection: close", unless a node has forwarded the request.
+    STOPPING   The node stops. The next response says "Connection: close".
     ENDED      The client has closed its side, but some of its input is still held.
     CLOSING    Input is ignored, and the connection is closed after the last response. If that refuses a request, the
                client gets time to close it first.
@@ -35,7 +35,6 @@ from typing import Any, Final, cast
 
 from elastickv.dynamodb_api.http.context import Context, LongRequest
 from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
-from elastickv.dynamodb_api.http.forwarding import misdirected_response
 from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
 from elastickv.dynamodb_api.http.relaying import RelayedRequest
 from elastickv.dynamodb_api.model.request import Request
@@ -341,7 +340,7 @@ class Connection(asyncio.Protocol):
         executed: list[Exchange] = []
         turn_end = 0
         turns = self._context.store.turns
-        if self.phase == STOPPING and requests and not (self._reader.unparsed or requests[-1].forwarded):
+        if self.phase == STOPPING and requests and not self._reader.unparsed:
             requests[-1].keep_alive = False
         for position, request in enumerate(requests):
             if self._context.budget.crowded or turns.is_over:
@@ -428,8 +427,6 @@ class Connection(asyncio.Protocol):
                 view.now_ms = context.clock.wall_ms()
             if self._run(exchange, parsed):
                 executed.append(exchange)
-        elif request.forwarded:
-            exchange.response = misdirected_response()
         elif context.local_reads.allowed and (parsed is None or not (exchange.route and exchange.route.write)):
             exchange.forwarding = True
             context.local_reads.join(partial(self._read_here, exchange, parsed, context.router.verify))
@@ -486,7 +483,7 @@ class Connection(asyncio.Protocol):
         self._long -= 1
         exchange.ticket = None
         if result is None:
-            self._send_to_new_leader(exchange)
+            self._forward(exchange)
         else:
             if isinstance(result, bytes):
                 exchange.response = result
@@ -523,42 +520,27 @@ class Connection(asyncio.Protocol):
             if error.fault is not Fault.NOT_LEADER:
                 set_error(exchange, error)
             else:
-                self._send_to_new_leader(exchange)
+                self._forward(exchange)
         self._flush()
 
-    def _send_to_new_leader(self, exchange: Exchange) -> None:
-        """Repeat a request that is not in the log."""
-        if exchange.request.forwarded:
-            exchange.response = misdirected_response()
-        else:
-            self._forward(exchange)
-
     def _forward(self, exchange: Exchange) -> None:
+        """Have the leader execute a request that is not in the log."""
         exchange.forwarding = True
         exchange.response = b""
         exchange.outcome = "ok"
         context = self._context
         if self.refuses_outlived(exchange):
             context.loop.call_soon(self.forwarded, exchange)  # the caller may be walking through the outbox
-        elif context.relay.usable:
-            RelayedRequest(context.relay, self, exchange).submit()
         else:
-            context.start(self._forward_in_format_1(exchange))
+            RelayedRequest(context.relay, self, exchange).submit()
 
-    async def _forward_in_format_1(self, exchange: Exchange) -> None:
-        await self._context.forwarder.forward(exchange, partial(self._execute, exchange))
-        self.forwarded(exchange)
-
-    def _execute(self, exchange: Exchange) -> None:
+    def execute_here(self, exchange: Exchange) -> None:
         context = self._context
         parsed = context.router.find(exchange)
         if parsed is not None and not self.refuses_outlived(exchange):
             context.view.now_ms = context.clock.wall_ms()
             if self._run(exchange, parsed):
                 self._settle([exchange])
-
-    def execute_here(self, exchange: Exchange) -> None:
-        self._execute(exchange)
         self.forwarded(exchange)
 
     def forwarded(self, exchange: Exchange) -> None:

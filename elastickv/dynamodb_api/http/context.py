@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_result
-from elastickv.dynamodb_api.http.forwarding import Forwarder, misdirected_response
-from elastickv.dynamodb_api.http.http1 import RequestReader, ok_response
+from elastickv.dynamodb_api.http.http1 import ok_response
 from elastickv.dynamodb_api.http.long_requests import LongRequests
-from elastickv.errors import Fault, KvError
-from elastickv.kv.ports import Store, Ticket
+from elastickv.kv.ports import Store
 from elastickv.network.held_input import HeldInput
 from elastickv.process.budget import Holder
 from elastickv.process.descriptors import are_scarce
-from elastickv.process.tasks import cancel
 from elastickv.relay.client import RelayClient
 
 
@@ -91,7 +87,6 @@ class Context:
         clock: Clock,
         router: Router,
         relay: RelayClient,
-        forwarder: Forwarder,
         *,
         max_connections: int,
         max_unfinished_bytes: int = 128 << 20,
@@ -103,8 +98,6 @@ class Context:
         self.router = router
         self.long_requests = LongRequests(store, clock, router)
         self.relay = relay
-        self.forwarder = forwarder
-        """Forwards requests to the leader until the cluster's format version has the relay."""
         self.local_reads = self.long_requests.local_reads
         self.max_connections = max_connections
         self.connections: set[ClientConnection] = set()
@@ -112,7 +105,6 @@ class Context:
         self.budget = store.budget
         self.budget.sources.append(lambda: self.connections)
         self.figures = ConnectionCounts()
-        self._tasks: set[asyncio.Task[None]] = set()
 
     def admit(self, connection: ClientConnection, transport: asyncio.BaseTransport) -> bool:
         if len(self.connections) >= self.max_connections or are_scarce(transport):
@@ -121,15 +113,6 @@ class Context:
         self.figures.connections += 1
         self.connections.add(connection)
         return True
-
-    def start(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run a task in the background. `end_tasks` cancels it."""
-        task = self.loop.create_task(work)
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
-
-    async def end_tasks(self) -> None:
-        await cancel(*self._tasks)
 
     def run(self, exchange: Exchange, parsed: dict[str, Any]) -> bool:
         """Execute a request and set its response. The caller must then call `Store.settle`. Returns False if it must
@@ -142,74 +125,6 @@ class Context:
         if encoded is not None:
             set_result(exchange, encoded)
         return encoded is not None
-
-    async def serve_carried(self, data: bytes) -> bytes:
-        """Execute an HTTP request that another node has forwarded over gRPC, and return the HTTP response."""
-        requests = RequestReader().feed(data)
-        if not requests:
-            raise KvError(Fault.BAD_REQUEST, "the forwarded data is not a complete HTTP request")
-        if not self.store.serving:  # this node may not know a new access key, so it must not refuse the request
-            return misdirected_response()
-        exchange = Exchange(requests[0])
-        parsed = self.router.find(exchange)
-        if parsed is None:
-            return exchange.response
-        self.view.now_ms = self.clock.wall_ms()
-        waiter = _Carried(self, exchange)
-        if self.run(exchange, parsed):
-            waiter.settle()
-        else:
-            self.long_requests.postpone(exchange, waiter)
-        try:
-            await waiter.future
-        except KvError as error:
-            if error.fault is Fault.NOT_LEADER:
-                return misdirected_response()
-            set_error(exchange, error)
-        finally:
-            self.long_requests.abandon(waiter)
-        exchange.finished()
-        return exchange.response
-
-
-class _Carried:
-    """Sets a future when the response to a request may be sent."""
-
-    def __init__(self, context: Context, exchange: Exchange) -> None:
-        self._store = context.store
-        self._exchange = exchange
-        self.future: asyncio.Future[None] = context.loop.create_future()
-
-    def is_waiting(self) -> bool:
-        return not self.future.done()
-
-    def has_left(self) -> bool:
-        return False  # the other node cancels its call then
-
-    def wrap(self, encoded: bytes) -> bytes:
-        return encoded
-
-    def executed(self, result: bytes | Exception) -> None:
-        set_result(self._exchange, result)
-        self.settle()
-
-    def not_executed(self) -> None:
-        self.future.set_exception(KvError(Fault.NOT_LEADER))
-
-    def settle(self) -> None:
-        ticket = self._store.settle()
-        if ticket is None:
-            self.future.set_result(None)
-        else:
-            ticket.wait(self)
-
-    def release(self, ticket: Ticket) -> None:
-        if not self.future.done():
-            self.future.set_result(None)
-
-    def fail(self, ticket: Ticket, fault: Exception) -> None:
-        if not self.future.done():
-            self.future.set_exception(fault)
 
 
 class LongRequest:

@@ -128,7 +128,7 @@ class Exchange:
         """Update the metrics. Called when the response is sent."""
         self.count()
         route = self.route
-        if route is not None and not self.request.forwarded:  # else the node of the client measures how long it waits
+        if route is not None:
             route.durations.observe(perf_counter_ns() - self.started)
 
     def count(self) -> None:

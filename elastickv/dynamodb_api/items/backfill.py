@@ -1,8 +1,7 @@
 """Fills new indexes, also those of deadlines, and restored tables in the background.
 
 Writes update the index as soon as it exists. Older items are added in steps, and then the index becomes ACTIVE. All
-unfinished indexes and tables take turns. A new leader continues at the stored position (`positions`). In earlier
-formats it begins with the first item again, because adding an item twice has no effect.
+unfinished indexes and tables take turns. A new leader continues at the stored position (`positions`).
 """
 
 from __future__ import annotations
@@ -30,13 +29,12 @@ Turn = tuple[str, int]
 """The name of a table, and the ID of what is filled."""
 
 
-def backfill_step(view: View, table: Table, index: Index, position: Position = START) -> Position | None:
-    """Add the next items. Returns the new position, or None when the index has become ACTIVE."""
+def backfill_step(view: View, table: Table, index: Index, position: Position = START) -> None:
+    """Add the next items. After the last one, the index becomes ACTIVE."""
     following = fill(view, table, index, position, THRESHOLDS.filled_items)
     positions.store(view, index.id, following)
     if following is None:
         _activate(view, table, index)
-    return following
 
 
 def _activate(view: View, table: Table, index: Index) -> None:
@@ -52,18 +50,18 @@ class _Filling(NamedTuple):
     id: int
     """The ID of the table or index that is filled; 0 for an index of deadlines that does not exist yet."""
     name: str
-    step: Callable[..., Position | None]
+    step: Callable[..., None]
     """Takes `view` and `position` by name."""
 
 
-def _unfinished(view: View, table: Table) -> Iterator[_Filling]:
+def _unfinished(table: Table) -> Iterator[_Filling]:
     if table.restoring:
         yield _Filling(table, table.id, f"restored table {table.name}", partial(restore_step, table=table))
     for index in table.indexes.values():
         if index.status != "ACTIVE":
             name = f"index {index.name} of table {table.name}"
             yield _Filling(table, index.id, name, partial(backfill_step, table=table, index=index))
-    if deadlines.are_missing(view, table):
+    if deadlines.are_missing(table):
         identity, name = table.raw.get("Deadlines", {}).get("Id", 0), f"TTL index of table {table.name}"
         yield _Filling(table, identity, name, partial(deadlines.backfill_step, table=table))
 
@@ -73,16 +71,14 @@ def _total_bytes(view: View, table: Table) -> int:
     return backup_of(view, table).size_bytes if table.restoring else tables.counts(view, table.id)[1]
 
 
-def _turns_of(view: View, table: Table) -> tuple[Turn, ...]:
-    return tuple(sorted((table.name, filling.id) for filling in _unfinished(view, table)))
+def _turns_of(table: Table) -> tuple[Turn, ...]:
+    return tuple(sorted((table.name, filling.id) for filling in _unfinished(table)))
 
 
 class Backfill:
     """Fills all indexes and restored tables that are not ACTIVE yet."""
 
     def __init__(self, long_work: LongWork | None = None) -> None:
-        self._reached: dict[int, Position] = {}
-        """The positions by the ID of the index or table, for formats that do not store them."""
         self._tables = Watch(_turns_of)
         self._turns: list[Turn] = []
         self._last_turn = ("", 0)
@@ -95,7 +91,6 @@ class Backfill:
 
     def reset(self) -> None:
         """Forget what is in memory, because the leadership has changed, or executed writes were dropped."""
-        self._reached.clear()
         self._tables.reset()
         self._turns = []
         self._shown.keep_only(())
@@ -108,22 +103,19 @@ class Backfill:
         number = bisect_right(self._turns, self._last_turn) % len(self._turns)
         turn = self._last_turn = self._turns[number]  # first, so that a step that keeps failing holds up no other table
         table = tables.find(view, turn[0])
-        filling = next((one for one in _unfinished(view, table) if one.id == turn[1]), None) if table else None
+        filling = next((one for one in _unfinished(table) if one.id == turn[1]), None) if table else None
         if filling is None:  # it has ended since the catalog was read
             return 1
-        position = positions.load(view, filling.id) or self._reached.get(filling.id, START)
+        position = positions.load(view, filling.id)
         if number < _MAX_SHOWN:
             self._shown.show(turn, filling.name, position.done_bytes, _total_bytes(view, filling.table))
         claim_room()
-        following = filling.step(view=view, position=position)
-        if following is not None and filling.id:
-            self._reached[filling.id] = following
+        filling.step(view=view, position=position)
         return 1
 
     def _follow_catalog(self, view: View) -> bool:
         is_known = self._tables.follow(view)
         if is_known and self._turns is not self._tables.notes:
             self._turns = self._tables.notes
-            self._reached = {one: self._reached[one] for _, one in self._turns if one in self._reached}
             self._shown.keep_only(self._turns[:_MAX_SHOWN])
         return is_known

@@ -1,4 +1,4 @@
-"""The index of the items of a table by their time to live. It exists from format version 2 on.
+"""The index of the items of a table by their time to live.
 
     D d <id:4> <deadline:8> <key of the item>     empty; the deadline is in Unix seconds, rounded up
 
@@ -18,7 +18,6 @@ from elastickv.dynamodb_api.items.positions import START, Position
 from elastickv.dynamodb_api.model.attributes import Item
 from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.views.view import View
 from elastickv.thresholds import THRESHOLDS
@@ -77,14 +76,13 @@ def update(view: View, table: Table, engine_key: bytes, before: bytes | None, de
         view.put(new, b"")
 
 
-def are_missing(view: View, table: Table) -> bool:
+def are_missing(table: Table) -> bool:
     """Whether the table should have a complete index, and has none."""
-    return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= Since.DYNAMODB_DEADLINES
+    return bool(table.ttl_attribute) and not table.has_all_deadlines
 
 
-def backfill_step(view: View, table: Table, position: Position = START) -> Position | None:
-    """Create the index if necessary, and add the next items. Returns the new position, or None when the index is
-    complete."""
+def backfill_step(view: View, table: Table, position: Position = START) -> None:
+    """Create the index if necessary, and add the next items. After the last one, the index is complete."""
     if not table.deadlines:
         table = tables.save(view, {**table.raw, "Deadlines": {"Id": tables.fresh_id(view), "Complete": False}})
         position = START
@@ -103,4 +101,3 @@ def backfill_step(view: View, table: Table, position: Position = START) -> Posit
     positions.store(view, table.raw["Deadlines"]["Id"], following)
     if following is None:
         tables.save(view, {**table.raw, "Deadlines": {**table.raw["Deadlines"], "Complete": True}})
-    return following

@@ -1,7 +1,7 @@
 """Time to live: deletes expired items in the background.
 
 As in AWS, clients can read an expired item until it is deleted. The index of `deadlines` tells which have expired.
-Tables that cannot have one, because of the format version or a full disk, are scanned.
+Tables whose index cannot be filled, because the disk is full, are scanned.
 
 An item is expired when the attribute is a number of Unix seconds in the past, but not more than five years ago. AWS has
 this limit because such a number is probably not a timestamp.
@@ -35,7 +35,7 @@ class _Note(NamedTuple):
     """The prefix of the table's index if that is complete."""
 
 
-def _notes_of(view: View, table: Table) -> tuple[_Note, ...]:
+def _notes_of(table: Table) -> tuple[_Note, ...]:
     return (_Note(table.name, table.deadlines if table.has_all_deadlines else b""),) if table.ttl_attribute else ()
 
 
@@ -99,7 +99,7 @@ class Expiry:
         # A backup or the stream would keep the items, so each deletion would be refused.
         if (view.full and table.versions is not None) or (view.reserve_is_low and streams.keeps_old_items(table)):
             return b""
-        if deadlines.are_missing(view, table) and not view.full:
+        if deadlines.are_missing(table) and not view.full:
             return b""  # the index is being filled, which is faster than a scan
         self.feeders.add(table.deadlines or table.prefix)
         return self._follow_index(view, table, limit) if table.has_all_deadlines else self._scan(view, table, limit)

@@ -2,8 +2,8 @@
 
     D f <id:4>     the size of the items that are done (8), and the position of the last one
 
-Each step writes the record in its own log entry, and the last step deletes it, as does `tables.drop`. Earlier formats
-have no such record.
+Each step writes the record in its own log entry, and the last step deletes it, as does `tables.drop`. A filling
+that was begun before format 7 has no such record, and begins again, because adding an item twice has no effect.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from typing import Final, NamedTuple
 from elastickv.dynamodb_api.items import records
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.steps import Pair
-from elastickv.formats import Since
 from elastickv.kv.keyspace import read_u64, u32, u64
 from elastickv.kv.views.view import View
 
@@ -31,14 +30,14 @@ class Position(NamedTuple):
 START: Final = Position(b"", 0)
 
 
-def load(view: View, identity: int) -> Position | None:
+def load(view: View, identity: int) -> Position:
     stored = view.get(tables.POSITIONS + u32(identity))
-    return None if stored is None else Position(stored[8:], read_u64(stored))
+    return START if stored is None else Position(stored[8:], read_u64(stored))
 
 
 def store(view: View, identity: int, position: Position | None) -> None:
     """`position` is None if the table or index with this ID is complete."""
     if position is None:
-        tables.forget_position(view, identity)
-    elif view.format_version >= Since.DYNAMODB_POSITIONS:
+        view.delete(tables.POSITIONS + u32(identity))
+    else:
         view.put(tables.POSITIONS + u32(identity), u64(position.done_bytes) + position.after)

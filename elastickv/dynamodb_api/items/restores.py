@@ -22,8 +22,8 @@ def backup_of(view: View, table: Table) -> backups.Backup:
     return backup
 
 
-def restore_step(view: View, table: Table, position: Position = START) -> Position | None:
-    """Add the next items. Returns the new position, or None when the table has become ACTIVE."""
+def restore_step(view: View, table: Table, position: Position = START) -> None:
+    """Add the next items. After the last one, the table becomes ACTIVE."""
     backup = backup_of(view, table)
     source = backups.source_of(backup)
     limit = max(THRESHOLDS.filled_items // (1 + len(table.indexes)), 1)
@@ -43,4 +43,3 @@ def restore_step(view: View, table: Table, position: Position = START) -> Positi
     if following is None:
         tables.save(view, {**table.raw, "Restore": {**table.raw["Restore"], "InProgress": False}})
         backups.end_restore(view, table)
-    return following

@@ -90,7 +90,7 @@ def read_past(
     return found, after if step.is_cut_short else b""
 
 
-def _needs_of(view: View, table: Table) -> tuple[backups.Source | tuple[str, str], ...]:
+def _needs_of(table: Table) -> tuple[backups.Source | tuple[str, str], ...]:
     """Return the versions that a table keeps, and the backup from which it is being restored."""
     kept = () if table.versions is None else (backups.Source(table.name, table.id, table.versions.id),)
     return (*kept, backups.restore_of(table)) if table.restoring else kept

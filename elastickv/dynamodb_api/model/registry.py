@@ -17,7 +17,7 @@ from enum import Enum, auto
 from typing import Any, Final
 
 from elastickv.dynamodb_api.model.errors import AccessDeniedException, ValidationException
-from elastickv.dynamodb_api.model.request import CLIENT, Request
+from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.formats import needs_finalize
 from elastickv.kv.views.view import View
@@ -75,11 +75,8 @@ class Call:
 
     @property
     def client(self) -> str:
-        """The address of the client. Only known for DeleteTable when another node has forwarded the request."""
-        http = self._http
-        if http is None:
-            return ""
-        return http.headers.get(CLIENT, b"").decode("latin-1")[:64] if http.forwarded else http.client
+        """The address of the client, also when another node has forwarded the request."""
+        return self._http.client if self._http is not None else ""
 
     @property
     def region(self) -> str:

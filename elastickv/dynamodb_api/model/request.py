@@ -2,13 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
-FORWARDED: Final = b"x-elastickv-forwarded"
-"""A header of requests that another node has forwarded."""
-CLIENT: Final = b"x-elastickv-client"
-"""The address of the client, in those forwarded requests for which the leader needs it."""
-
 
 class Request:
     __slots__ = (
@@ -20,7 +13,6 @@ class Request:
         "cross_origin",
         "encoded_body",
         "encoding",
-        "forwarded",
         "keep_alive",
         "method",
         "problem",
@@ -44,8 +36,6 @@ class Request:
         self.content_type = b""
         self.encoding = b""
         """The value of Content-Encoding."""
-        self.forwarded = False
-        """Another node has forwarded the request."""
         self.signer = b""
         """`Credentials.mark` of the client, once a node has checked the signature."""
         self.cross_origin = False
@@ -64,7 +54,6 @@ class Request:
         self.target = headers.get(b"x-amz-target", b"")
         self.content_type = headers.get(b"content-type", b"")
         self.encoding = headers.get(b"content-encoding", b"")
-        self.forwarded = FORWARDED in headers
         self.cross_origin = b"origin" in headers
 
     @property

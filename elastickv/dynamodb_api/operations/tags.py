@@ -12,7 +12,6 @@ from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.dynamodb_api.tables.arns import find_resource
 from elastickv.dynamodb_api.tables.table_rules import TAGS, merged_tags
-from elastickv.formats import Since, needs_finalize
 
 
 @operation(
@@ -70,7 +69,5 @@ def _tags(resource: tables.Table | streams.Stream) -> dict[str, str]:
 def _save(call: Call, resource: tables.Table | streams.Stream, tags: dict[str, str]) -> None:
     if isinstance(resource, tables.Table):
         tables.save(call.view, {**resource.raw, "Tags": tags})
-    elif call.view.format_version >= Since.DYNAMODB_STREAM_FIELDS:
-        streams.save(call.view, replace(resource, tags=tags))
     else:
-        raise ValidationException(needs_finalize("Tagging a stream", Since.DYNAMODB_STREAM_FIELDS))
+        streams.save(call.view, replace(resource, tags=tags))

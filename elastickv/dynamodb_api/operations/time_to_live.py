@@ -70,6 +70,6 @@ def update_time_to_live(call: Call) -> dict[str, Any]:
         table = tables.save(call.view, without)
     if specification["Enabled"]:
         table = tables.save(call.view, {**table.raw, "Ttl": name})
-        if deadlines.are_missing(call.view, table) and not call.view.full:
+        if deadlines.are_missing(table) and not call.view.full:
             deadlines.backfill_step(call.view, table)
     return {"TimeToLiveSpecification": specification}

@@ -20,7 +20,6 @@ import orjson
 from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.tables import steps
 from elastickv.dynamodb_api.tables.tables import Table, fresh_id
-from elastickv.formats import Since
 from elastickv.kv.background.steps import Step
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import DYNAMO, prefix_end, read_u64, u32, u64
@@ -143,10 +142,19 @@ def open_stream(view: View, table: str, view_type: str, key_schema: list[dict[st
     if newest is not None:
         created_ms = max(created_ms, newest.created_ms + 1)
     label = _label(created_ms)
-    trimmed = 0 if view.format_version >= Since.DYNAMODB_STREAM_FIELDS else None
-    stream = Stream(fresh_id(view), table, label, view_type, key_schema, created_ms, view.timestamp(), 0, 0, trimmed)
-    if view.format_version >= Since.SEQUENCE_NUMBERS_WITHOUT_ZEROS:
-        stream = replace(stream, leading_digit=1)
+    stream = Stream(
+        fresh_id(view),
+        table,
+        label,
+        view_type,
+        key_schema,
+        created_ms,
+        view.timestamp(),
+        closed=0,
+        closed_ms=0,
+        trimmed=0,
+        leading_digit=1,
+    )
     save(view, stream)
     return {"Id": stream.id, "Label": stream.label, "StreamViewType": view_type, "Enabled": True}
 
@@ -246,8 +254,7 @@ def trim(view: View, limit: int, start: bytes = b"") -> tuple[int, bytes]:
         )
         if old:
             view.delete_range(prefix, old[-1][0] + b"\0", sum([len(key) + len(value) for key, value in old]))
-            if view.format_version >= Since.DYNAMODB_STREAM_FIELDS:
-                save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
+            save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
             removed += len(old)
             size += sum(len(raw) for _, raw in old)
         elif stream.closed and stream.closed_ms + RETENTION_MS < view.steady_ms:

@@ -323,9 +323,7 @@ def add(view: View, record: Mapping[str, Any]) -> Table:
 
 def save(view: View, record: Mapping[str, Any]) -> Table:
     """Write the record of a changed table."""
-    if view.format_version >= Since.DYNAMODB_STORED_FORM:
-        record = stored_form.normalized(record)
-    raw = orjson.dumps(record)
+    raw = orjson.dumps(stored_form.normalized(record))
     view.put(CATALOG + record["TableName"].encode(), raw)
     _changed(view)
     return _parsed.get(raw) or _parse_and_keep(raw)
@@ -358,13 +356,8 @@ def drop(view: View, identity: int) -> None:
     """Mark the entries of a table or index for deletion in the background."""
     view.put(PURGE + u32(identity), b"")
     view.delete(COUNTS + u32(identity))
-    forget_position(view, identity)
+    view.delete(POSITIONS + u32(identity))
     _changed(view)
-
-
-def forget_position(view: View, identity: int) -> None:
-    if view.format_version >= Since.DYNAMODB_POSITIONS:
-        view.delete(POSITIONS + u32(identity))
 
 
 def version(view: View) -> int:

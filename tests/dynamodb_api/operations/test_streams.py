@@ -9,6 +9,7 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.model.registry import STREAMS
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.kv.views.view import View
+from tests.dynamodb_api import old_records
 from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
 from tests.kit.fakes.clock import set_back
@@ -28,6 +29,12 @@ def make(dynamodb: Any, view_type: str = "NEW_AND_OLD_IMAGES", name: str = "abc"
         **PLAIN | {"TableName": name}, StreamSpecification={"StreamEnabled": True, "StreamViewType": view_type}
     )["TableDescription"]
     arn: str = described["LatestStreamArn"]
+    return arn
+
+
+def old_stream(node: DynamoNode, dynamodb: Any, name: str) -> str:
+    node.run(lambda view: old_records.restore(view, name))
+    arn: str = dynamodb.describe_table(TableName="abc")["Table"]["LatestStreamArn"]
     return arn
 
 
@@ -234,7 +241,6 @@ def keys_at(reader: Any, place: str) -> list[str]:
 
 @pytest.mark.parametrize("trim", [False, True])
 def test_exactly_the_readers_that_have_missed_a_record_are_told(node, dynamodb, reader, trim) -> None:
-    node.store.view.format_version = 3
     arn = make(dynamodb)
     pass_minutes(node, 1, trim=trim)
     began = node.store.clock.wall_ms() / 1000
@@ -270,17 +276,17 @@ def test_a_reader_skips_nothing_when_the_time_is_set_back(node, dynamodb, reader
     assert keys_at(reader, place) == ["one"]
 
 
-def test_old_checkpoints_are_refused_if_an_earlier_format_may_have_trimmed(node, dynamodb, reader) -> None:
-    node.store.view.format_version = 2
-    arn = make(dynamodb)
-    for key in ("one", "two"):
-        change(node, streams.INSERT, key, None, "1")
-    one = reader.get_records(ShardIterator=iterator(reader, arn))["Records"][0]["dynamodb"]["SequenceNumber"]
+@pytest.mark.parametrize(
+    ("name", "trimmed"), [("trimmed stream of format 2", None), ("stream of format 2", 111411200000000002)]
+)
+def test_old_checkpoints_are_refused_if_an_earlier_format_may_have_trimmed(
+    node, dynamodb, reader, name, trimmed
+) -> None:
+    arn = old_stream(node, dynamodb, name)
     pass_minutes(node, 25 * 60, trim=True)
-    assert node.run(lambda view: [stream.trimmed for stream in streams.streams_of(view, "abc", None)]) == [None]
-    node.store.view.format_version = 3
+    assert node.run(lambda view: [stream.trimmed for stream in streams.streams_of(view, "abc", None)]) == [trimmed]
     with pytest.raises(ClientError, match="TrimmedDataAccessException"):
-        iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=one)
+        iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber="000111411200000000001")
 
 
 def test_a_stream_continues_when_the_time_is_set_back(node: DynamoNode, dynamodb: Any, reader: Any) -> None:
@@ -303,7 +309,6 @@ def test_a_stream_continues_when_the_time_is_set_back(node: DynamoNode, dynamodb
 
 
 def test_a_checkpoint_that_is_kept_as_an_integer_can_be_handed_back(node, dynamodb, reader) -> None:
-    node.store.view.format_version = 4
     arn = make(dynamodb)
     for key in ("one", "two"):
         change(node, "INSERT", key, None, "1")
@@ -316,15 +321,11 @@ def test_a_checkpoint_that_is_kept_as_an_integer_can_be_handed_back(node, dynamo
 
 
 def test_a_stream_from_before_format_4_keeps_its_numbers(node, dynamodb, reader) -> None:
-    node.store.view.format_version = 3
-    arn = make(dynamodb)
-    change(node, "INSERT", "one", None, "1")
-    (before,) = reader.get_records(ShardIterator=iterator(reader, arn))["Records"]
-    node.store.view.format_version = 4
+    arn = old_stream(node, dynamodb, "stream of format 3")
     change(node, "INSERT", "two", None, "1")
     one, two = reader.get_records(ShardIterator=iterator(reader, arn))["Records"]
     checkpoint = one["dynamodb"]["SequenceNumber"]
-    assert one == before
+    assert (checkpoint, one["eventID"]) == ("000111411200000000001", "b887ac0152d59bf2d6c98f81d01cc52e"), "as format 3"
     assert checkpoint < two["dynamodb"]["SequenceNumber"] < "1"
     assert keys_at(reader, iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=checkpoint)) == ["two"]
 

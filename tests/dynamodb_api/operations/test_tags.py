@@ -3,6 +3,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
+from tests.dynamodb_api import old_records
 from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
 
@@ -23,16 +24,12 @@ def test_adding_changing_and_removing_tags(dynamodb: Any) -> None:
     assert tags(dynamodb) == {"b": ""}
 
 
-def test_each_stream_has_its_own_tags(node: DynamoNode, dynamodb: Any) -> None:
+def test_each_stream_has_its_own_tags(dynamodb: Any) -> None:
     enabled = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     given = [{"Key": "a", "Value": "1"}, {"Key": "b", "Value": "2"}]
-    node.store.view.format_version = 2
     made = dynamodb.create_table(**PLAIN, StreamSpecification=enabled, Tags=given[:1])
     stream = made["TableDescription"]["LatestStreamArn"]
-    with pytest.raises(ClientError, match="elastickv finalize"):
-        dynamodb.tag_resource(ResourceArn=stream, Tags=given)
     assert tags(dynamodb, stream) == {}
-    node.store.view.format_version = 3
     dynamodb.tag_resource(ResourceArn=stream, Tags=given)
     dynamodb.untag_resource(ResourceArn=stream, TagKeys=["a"])
     dynamodb.update_table(TableName="abc", StreamSpecification={"StreamEnabled": False})
@@ -40,6 +37,14 @@ def test_each_stream_has_its_own_tags(node: DynamoNode, dynamodb: Any) -> None:
     assert [tags(dynamodb, arn) for arn in (ARN, stream, second)] == [{"a": "1"}, {"b": "2"}, {}]
     with pytest.raises(ClientError, match="ResourceNotFoundException"):
         tags(dynamodb, stream + "1")
+
+
+def test_a_stream_of_format_2_can_be_tagged(node: DynamoNode, dynamodb: Any) -> None:
+    node.run(lambda view: old_records.restore(view, "stream of format 2"))
+    stream = dynamodb.describe_table(TableName="abc")["Table"]["LatestStreamArn"]
+    assert tags(dynamodb, stream) == {}
+    dynamodb.tag_resource(ResourceArn=stream, Tags=[{"Key": "a", "Value": "1"}])
+    assert tags(dynamodb, stream) == {"a": "1"}
 
 
 def test_responses_to_changes_of_tags_are_empty(node: DynamoNode, dynamodb: Any) -> None:

@@ -357,8 +357,12 @@ def test_values_of_expressions_can_have_one_more_level_than_attributes(store: Dy
     )
 
 
-def test_a_repeated_request_may_spell_numbers_and_tables_differently(store: DynamoStore) -> None:
-    store.view.format_version = Since.DYNAMODB_EQUAL_REQUESTS
+@pytest.mark.parametrize("is_finalized", [False, True])
+def test_after_finalize_a_repeated_request_may_spell_numbers_and_tables_differently(
+    store: DynamoStore, is_finalized: bool
+) -> None:
+    if not is_finalized:
+        store.view.format_version = Since.DYNAMODB_EQUAL_REQUESTS - 1
     key = {"pk": S("a")}
 
     def requests(table: str, number: str) -> dict[str, dict[str, Any]]:
@@ -369,9 +373,10 @@ def test_a_repeated_request_may_spell_numbers_and_tables_differently(store: Dyna
             "ExecuteTransaction": {"TransactStatements": [statement]},
         }
 
-    for spelling in (("one", "1.0"), ("arn:aws:dynamodb:us-east-1:123456789012:table/one", "1")):
+    first, second = ("one", "1.0"), ("arn:aws:dynamodb:us-east-1:123456789012:table/one", "1")
+    for spelling in (first, second if is_finalized else first):
         for operation, request in requests(*spelling).items():
             store.call(operation, ClientRequestToken="token", **request)
     assert store.call("GetItem", TableName="one", Key=key)["Item"]["n"] == N(2)
-    for operation, request in requests("one", "2").items():
+    for operation, request in requests("one", "2" if is_finalized else "1").items():
         assert "IdempotentParameterMismatch" in store.refuse(operation, ClientRequestToken="token", **request)

@@ -18,6 +18,7 @@ from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, Call
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.formats import SUPPORTED
 from elastickv.kv.views.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView
@@ -33,6 +34,7 @@ class DynamoStore:
     def __init__(self) -> None:
         self.clock = ManualClock(wall_ms=1_700_000_000_000)
         self.view = FakeView(self.clock)
+        self.view.format_version = SUPPORTED.newest
         self.unencrypted_members: list[str] = []
 
     def call(self, operation: str, /, **request: Any) -> dict[str, Any]:

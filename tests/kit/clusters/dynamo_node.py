@@ -5,21 +5,20 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
-from contextlib import asynccontextmanager, contextmanager
-from types import MappingProxyType
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractContextManager, asynccontextmanager
 from typing import Any, TypeVar
 
 import boto3
 import orjson
 
 from elastickv.config import Address, DynamoSettings
-from elastickv.dynamodb_api.http.forwarding import Carrier
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.kv.views.view import View
 from tests.kit.clients.dynamo_client import CREDENTIALS, client, parse, post, read_all
+from tests.kit.clusters.linked_relay import follower_store, linked_relay
 from tests.kit.event_loop import in_thread
-from tests.kit.fakes.relay import lone_relay
+from tests.kit.fakes.network import FakeNetwork
 from tests.kit.fakes.store import FakeStore
 
 T = TypeVar("T")
@@ -28,10 +27,11 @@ T = TypeVar("T")
 class DynamoNode:
     """Tests call these methods from their own thread."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, store: FakeStore, server: DynamoServer) -> None:
-        self.loop = loop
+    def __init__(self, store: FakeStore, server: DynamoServer, network: FakeNetwork) -> None:
+        self.loop = asyncio.get_running_loop()
         self.store = store
         self.server = server
+        self.network = network
 
     @property
     def address(self) -> tuple[str, int]:
@@ -70,27 +70,36 @@ class DynamoNode:
             return parse(read_all(connection))
 
 
-@contextmanager
-def running_node(
-    *,
-    settings: DynamoSettings | None = None,
-    store: FakeStore | None = None,
-    dynamo_map: Mapping[str, str] = MappingProxyType({}),
-    carrier: Carrier | None = None,
-    request_timeout: float = 2.0,
-) -> Iterator[DynamoNode]:
-    @asynccontextmanager
-    async def running() -> AsyncIterator[DynamoNode]:
-        used = store or FakeStore()
-        used.view.format_version = 1  # so that it forwards to `dynamo_map` or `carrier`
-        chosen = settings or DynamoSettings(address=Address("127.0.0.1", 0))
-        server = DynamoServer(
-            chosen, used, lone_relay(used), used.clock, carrier, dynamo_map=dynamo_map, request_timeout=request_timeout
-        )
+@asynccontextmanager
+async def _serving(
+    node_id: str, store: FakeStore, settings: DynamoSettings | None = None, request_timeout: float = 30.0
+) -> AsyncIterator[DynamoNode]:
+    network = FakeNetwork(node_id)
+    async with linked_relay(store, network, request_timeout) as relay:
+        server = DynamoServer(settings or DynamoSettings(address=Address("127.0.0.1", 0)), store, relay, store.clock)
         server.context.router.unencrypted_members = tuple  # like a node with --encryptedDisk
         await server.start()
-        yield DynamoNode(asyncio.get_running_loop(), used, server)
+        yield DynamoNode(store, server, network)
         await server.stop()
 
-    with in_thread(running()) as node:
-        yield node
+
+def running_node(
+    *, settings: DynamoSettings | None = None, store: FakeStore | None = None
+) -> AbstractContextManager[DynamoNode]:
+    return in_thread(_serving("n1", store or FakeStore(), settings, request_timeout=2.0))
+
+
+def running_pair(request_timeout: float = 30.0) -> AbstractContextManager[tuple[DynamoNode, DynamoNode]]:
+    """A leader, and a follower that forwards its requests over the relay."""
+
+    @asynccontextmanager
+    async def running() -> AsyncIterator[tuple[DynamoNode, DynamoNode]]:
+        store = FakeStore()
+        async with (
+            _serving("n1", store) as leader,
+            _serving("n2", follower_store(store, store.known_leader), request_timeout=request_timeout) as follower,
+        ):
+            follower.network.connect(leader.network)
+            yield leader, follower
+
+    return in_thread(running())
