@@ -4,8 +4,7 @@ Methods that only return the state of the node are open to everybody. If there i
 (--grpcTokensFile), RawKV and TransactionalKV need such a token or a certificate for the role read or write. Otherwise
 they are open to all but outsiders (`network.protected_mode`).
 
-Methods that change the members or the leader, stop a node, create a snapshot or forward requests between nodes need one
-of these:
+Methods that change the members or the leader, stop a node or create a snapshot need one of these:
 
 - the metadata `authorization: Bearer <secret>` with the cluster secret from a member's identity.json. Nodes send a
   token that is derived from the secret and valid for one method;

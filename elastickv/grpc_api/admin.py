@@ -73,8 +73,6 @@ _FORGET: Final = Method("/RaftAdmin/Forget", pb.ForgetResponse, write=True, with
 class AdminLimits:
     request_timeout: float = 5.0
     """The time for an operation whose client has set no deadline, in seconds."""
-    join_timeout: float = 300.0
-    """The time that a leader of an earlier release gets for a forwarded AddVoter without a deadline."""
     shutdown_linger: float = 1.0
     """After Shutdown the node waits this long for the client's calls of Await and Forget, in seconds."""
 
@@ -151,7 +149,7 @@ class RaftAdmin:
         """Start an operation that must run on the leader. If the client has set no deadline, it may take the request
         timeout, or, if it `is_long`, as long as it makes progress."""
         self._forward_only_once(context)
-        timeout = time_limit(context, self._limits.join_timeout if is_long else self._limits.request_timeout)
+        timeout = self._timeout(context)
         is_open_ended = is_long and (context.time_remaining() is None or has_metadata(context, OPEN_ENDED_KEY))
         method = Method(f"/RaftAdmin/{type(request).__name__.removesuffix('Request')}", pb.Future, write=True)
 

@@ -31,6 +31,7 @@ from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import STATUS, Context, Relayed, describe, trailers
+from elastickv.grpc_api.node_calls import NodeContext
 from elastickv.process.activity import ACTIVITY, label
 
 log = logging.getLogger(__name__)
@@ -75,10 +76,10 @@ for a stream, which may last as long as the client wants, and for a call that an
 node measures how long the client waits."""
 
 HOP_KEY: Final = "elastickv-forwarded"
-"""Metadata of calls that another node has forwarded."""
+"""Metadata by which release 0.7.0 recognizes a forwarded call. Any client could send it, so see `is_forwarded`."""
 
 OPEN_ENDED_KEY: Final = "elastickv-open-ended"
-"""Metadata of a forwarded call whose client has set no deadline. Its deadline is only meant for earlier releases."""
+"""Metadata of a forwarded call whose client has set no deadline. Its own deadline does not limit the operation."""
 
 DEADLINE_MARGIN_SECONDS: Final = 0.1
 """An operation must end this many seconds before the client's deadline (or a tenth of the time, if that is less), so
@@ -105,8 +106,9 @@ def has_metadata(context: Context, wanted: str) -> bool:
     return any(key == wanted for key, _ in metadata)
 
 
-def is_forwarded(context: Context) -> bool:
-    return has_metadata(context, HOP_KEY)
+def is_forwarded(context: Context | NodeContext) -> bool:
+    """Whether the call has come over the link of another node."""
+    return isinstance(context, NodeContext)
 
 
 class CallLimit:

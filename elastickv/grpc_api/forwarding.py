@@ -1,7 +1,7 @@
-"""Calls the gRPC methods of other nodes: for administration, and in a cluster of format 1 for data (`leader_calls`).
+"""Calls the gRPC methods of other nodes, for administration. Calls for data use the relay instead (`leader_calls`).
 
-Calls use the links between the nodes (`node_calls`). gRPC itself only connects to older nodes, and for
-`Method.without_link`. Calls are sent on established connections only, so that the outcome of a write is rarely unknown.
+Calls use the links between the nodes (`node_calls`). gRPC itself only connects for `Method.without_link`. Calls are
+sent on established connections only, so that the outcome of a write is rarely unknown.
 """
 
 from __future__ import annotations
@@ -114,15 +114,14 @@ class Forwarder:
         loop, network = asyncio.get_running_loop(), self._network
         deadline = loop.time() + timeout
         metadata = ((HOP_KEY, "1"), *metadata, *self._credentials(method.path))
-        if not network.is_older(node.id):
-            try:
-                return await call_node(
-                    network, node.id, method.path, request, metadata, timeout=timeout, silence=self._request_timeout
-                )
-            except (ConnectionError, grpc.aio.AioRpcError) as error:
-                lost = isinstance(error, ConnectionError) or error.code() is grpc.StatusCode.UNAVAILABLE
-                if not (lost and method.without_link):
-                    raise
+        try:
+            return await call_node(
+                network, node.id, method.path, request, metadata, timeout=timeout, silence=self._request_timeout
+            )
+        except (ConnectionError, grpc.aio.AioRpcError) as error:
+            lost = isinstance(error, ConnectionError) or error.code() is grpc.StatusCode.UNAVAILABLE
+            if not (lost and method.without_link):
+                raise
         channel = self._channel(node.address)
         async with asyncio.timeout(min(CONNECT_SECONDS, timeout)):
             await channel.channel_ready()

@@ -7,7 +7,8 @@ separated by spaces. The bodies are its request and its response. A signal names
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
@@ -17,10 +18,10 @@ from google.protobuf.message_factory import GetMessageClass
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since, needs_finalize
-from elastickv.grpc_api.calls import SMALL_RESPONSE_BYTES, is_forwarded, time_limit
+from elastickv.grpc_api.calls import SMALL_RESPONSE_BYTES, time_limit
 from elastickv.grpc_api.disk_waits import wait_within
 from elastickv.grpc_api.errors import Context
-from elastickv.grpc_api.forwarding import Forwarder, Method
+from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.revoked_tokens import MARKS_OF_CALL, Marks, RevokedTokens
 from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.disk_waits import DiskWaits
@@ -88,18 +89,10 @@ class LeaderCalls:
     """Executes calls on the leader, and forwards them on followers. Implements `relay.server.Service`."""
 
     def __init__(
-        self,
-        store: Store,
-        relay: Relay,
-        forwarder: Forwarder,
-        request_timeout: float,
-        scheduler: Scheduler,
-        revoked: RevokedTokens,
+        self, store: Store, relay: Relay, request_timeout: float, scheduler: Scheduler, revoked: RevokedTokens
     ) -> None:
-        """`forwarder` is used until the format of the cluster has the relay."""
         self._store = store
         self._relay = relay.client
-        self._forwarder = forwarder
         self._timeout = request_timeout
         self._revoked = revoked
         self._services: dict[bytes, Callable[[IncomingRequest], None]] = {}
@@ -128,35 +121,26 @@ class LeaderCalls:
     def _serve(self, method: Method, body: Body) -> _Here:
         parse = _parser(method)
 
-        async def execute_later(incoming: IncomingRequest, waits: DiskWaits, disk_seconds: float) -> None:
+        def attempt(incoming: IncomingRequest, waits: DiskWaits) -> bool:
+            """Execute a forwarded request and answer it. Return False instead if it needs the disk."""
+            view = self._store.view
             try:
-                if waits.wanted:
-                    disk_seconds = await wait_within(waits, disk_seconds)
-                if method.write and self._scheduler.writes_wait:
-                    await self._wait_for_turn(self._timeout)
-            except KvError as error:
-                incoming.refuse(error)
-            else:
-                incoming.continue_later(partial(execute_now, incoming, waits, disk_seconds))
-
-        def execute(incoming: IncomingRequest) -> None:
-            waits, disk_seconds = DiskWaits(self._store.view), _disk_seconds(self._timeout, method.write)
-            if method.write and self._scheduler.writes_wait:
-                self._start(incoming, execute_later(incoming, waits, disk_seconds))
-            else:
-                execute_now(incoming, waits, disk_seconds)
-
-        def execute_now(incoming: IncomingRequest, waits: DiskWaits, disk_seconds: float) -> None:
-            request = parse(incoming.body)
-            try:
-                response = self._store.view.atomically(lambda view: waits.attempt(partial(body, view, request)))
+                response = view.atomically(partial(_attempt, waits, partial(body, view, parse(incoming.body))))
             except Cold:
-                self._store.view.dependency = None
-                self._start(incoming, execute_later(incoming, waits, disk_seconds))
+                view.dependency = None
+                return False
             except KvError as error:  # the error depends on data that were read, so it waits like a read
                 incoming.fail(error, self._store.settle())
             else:
                 incoming.answer(b"", [response.SerializeToString()])
+            return True
+
+        def execute(incoming: IncomingRequest) -> None:
+            """Most requests need only one attempt, which is made without the cost of a task."""
+            waits = DiskWaits(self._store.view)
+            if (method.write and self._scheduler.writes_wait) or not attempt(incoming, waits):
+                queued = partial(_in_queue_of_relay, incoming, partial(attempt, incoming, waits))
+                self._start(incoming, partial(self._keep_trying, queued, waits, self._timeout, write=method.write))
 
         self._services[method.path.encode()] = execute
         return partial(self._execute_request, method, body)
@@ -189,22 +173,37 @@ class LeaderCalls:
 
     async def execute_here(self, body: Callable[[View], T], timeout: float, *, write: bool) -> T:
         """Like `Store.execute`, but `body` waits for its turn, and is called again if it has needed the disk."""
-        loop, store = asyncio.get_running_loop(), self._store
-        waits, disk_seconds = DiskWaits(store.view), _disk_seconds(timeout, write)
-        while True:
-            if write and self._scheduler.writes_wait:
-                timeout = await self._wait_for_turn(timeout)
+        store, waits = self._store, DiskWaits(self._store.view)
+
+        async def attempt(timeout: float) -> T:
             if store.turns.is_over:
                 await store.turns.take()
             if write:
                 timeout = await self._before_write(timeout)
             try:
-                return await store.execute(partial(self._attempt, waits, body), timeout=timeout)
+                return await store.execute(partial(self._attempt_in_turn, waits, body), timeout=timeout)
             except Cold:
                 store.view.dependency = None
-            deadline = loop.time() + timeout
-            disk_seconds = await wait_within(waits, disk_seconds)
-            timeout = deadline - loop.time()
+                raise
+
+        return await self._keep_trying(attempt, waits, timeout, write=write)
+
+    async def _keep_trying(
+        self, attempt: Callable[[float], Awaitable[T]], waits: DiskWaits, timeout: float, *, write: bool
+    ) -> T:
+        """Call `attempt` with the rest of the timeout, until it no longer raises Cold. Before each attempt, the call
+        waits for the records that it has missed, and a write also for its turn."""
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + timeout
+        disk_seconds = timeout / 2 if write else timeout  # a write needs half of its time for the commit
+        while True:
+            if waits.wanted:
+                disk_seconds = await wait_within(waits, disk_seconds)
+                timeout = deadline - loop.time()
+            if write and self._scheduler.writes_wait:
+                timeout = await self._wait_for_turn(timeout)
+            with suppress(Cold):
+                return await attempt(timeout)
 
     async def _before_write(self, timeout: float) -> float:
         """Return the rest of the timeout, or raise KvError(NO_QUORUM) if there is none.
@@ -221,12 +220,9 @@ class LeaderCalls:
             raise KvError(Fault.NO_QUORUM, "the deadline has passed before the write began; nothing was changed")
         return timeout
 
-    def _attempt(self, waits: DiskWaits, body: Callable[[View], T], view: View) -> T:
+    def _attempt_in_turn(self, waits: DiskWaits, body: Callable[[View], T], view: View) -> T:
         try:
-            result = waits.attempt(partial(body, view))
-            view.check_size()
-            view.separate_if_large()
-            return result
+            return _attempt(waits, partial(body, view), view)
         finally:
             self._store.turns.worked_until(view.cold.stopwatch_ns())
 
@@ -245,8 +241,14 @@ class LeaderCalls:
             raise KvError(Fault.OVERLOAD, "the leader is behind with earlier writes; nothing was done") from None
         return deadline - loop.time()
 
-    def _start(self, incoming: IncomingRequest, work: Coroutine[None, None, None]) -> None:
-        task = asyncio.create_task(work)
+    def _start(self, incoming: IncomingRequest, work: Callable[[], Awaitable[None]]) -> None:
+        async def work_or_refuse() -> None:
+            try:
+                await work()
+            except KvError as error:
+                incoming.refuse(error)
+
+        task = asyncio.create_task(work_or_refuse())
         self._tasks[task] = incoming
         task.add_done_callback(self._tasks.pop)
 
@@ -255,27 +257,21 @@ class LeaderCalls:
         parse = _parser(method)
 
         async def answer(incoming: IncomingRequest) -> None:
-            try:
-                response = await read(parse(incoming.body), self._timeout)
-            except KvError as error:
-                incoming.refuse(error)
-            else:
-                incoming.send_after(None, b"", [response.SerializeToString()])
+            response = await read(parse(incoming.body), self._timeout)
+            incoming.send_after(None, b"", [response.SerializeToString()])
 
         async def here(marks: Marks, request: Message, timeout: float) -> Message:
             response = await read(request, timeout)
             self._revoked.check(marks)  # only now is it certain that this node has all revocations
             return response
 
-        self._services[method.path.encode()] = lambda incoming: self._start(incoming, answer(incoming))
+        self._services[method.path.encode()] = lambda incoming: self._start(incoming, partial(answer, incoming))
         return partial(self._call, method, here)
 
     async def _call(self, method: Method, here: _Here, request: Message, context: Context) -> Any:
         timeout = time_limit(context, self._timeout)
         if self._store.view.format_version < method.format_version:
             timeout = await self._require_format(method, timeout)
-        if is_forwarded(context):
-            return await here(MARKS_OF_CALL.get(), request, timeout)
         return await self._at_leader(method, here, MARKS_OF_CALL.get(), request, timeout)
 
     async def _at_leader(self, method: Method, here: _Here, marks: Marks, request: Message, timeout: float) -> Any:
@@ -293,15 +289,13 @@ class LeaderCalls:
             raise KvError(Fault.CONFLICT, needs_finalize(method.path.rpartition("/")[2], method.format_version))
         return deadline - loop.time()
 
-    async def _forward(self, method: Method, marks: Marks, message: Message, leader: Leader, timeout: float) -> Any:
+    async def _forward(self, method: Method, marks: Marks, message: Message, _: Leader, timeout: float) -> Any:
         if marks and self._store.view.format_version < Since.REVOCATIONS:
             # The leader may not understand the marks. But the format may also be newer than this node knows.
             loop = asyncio.get_running_loop()
             deadline = loop.time() + timeout
             await self._revoked.confirm(marks, timeout)
             marks, timeout = (), deadline - loop.time()
-        if not self._relay.usable:
-            return await self._forwarder.send(method, message, leader, timeout)
         outcome = _Outcome()
         request = Request(outcome)
         if method.write:
@@ -346,9 +340,28 @@ class LeaderCalls:
                 task.cancel()
 
 
-def _disk_seconds(timeout: float, write: bool) -> float:
-    """How long the waits of a call may take together. A write needs half of its time for the commit."""
-    return timeout / 2 if write else timeout
+def _attempt(waits: DiskWaits, work: Callable[[], T], view: View) -> T:
+    result = waits.attempt(work)
+    view.check_size()
+    view.separate_if_large()
+    return result
+
+
+async def _in_queue_of_relay(incoming: IncomingRequest, attempt: Callable[[], bool], _timeout: float) -> None:
+    """Let the relay call `attempt` after the requests that wait there. Raises Cold if it returns False."""
+    ended: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+
+    def run() -> None:
+        is_done = True  # also after an exception, for which the relay refuses the request
+        try:
+            is_done = ended.cancelled() or attempt()
+        finally:
+            if not ended.cancelled():
+                ended.set_result(is_done)
+
+    incoming.continue_later(run)
+    if not await ended:
+        raise Cold([])
 
 
 def _parser(method: Method) -> Callable[[bytes], Message]:

@@ -12,7 +12,6 @@ from functools import partial
 from typing import Any, Final, Protocol
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.grpc_api.calls import Callers, Methods, Rpc
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
@@ -40,8 +39,8 @@ _GET = Method("/RawKV/RawGet", pb.RawGetResponse, write=False)
 _DELETE = Method("/RawKV/RawDelete", pb.RawDeleteResponse, write=True)
 _LATEST = Method("/RawKV/RawLatestCommitTS", pb.RawLatestCommitTSResponse, write=False)
 _SCAN = Method("/RawKV/RawScanAt", pb.RawScanAtResponse, write=False)
-_BATCH_GET = Method("/RawKV/RawBatchGet", pb.RawBatchGetResponse, write=False, format_version=Since.RAW_BATCHES)
-_BATCH_WRITE = Method("/RawKV/RawBatchWrite", pb.RawBatchWriteResponse, write=True, format_version=Since.RAW_BATCHES)
+_BATCH_GET = Method("/RawKV/RawBatchGet", pb.RawBatchGetResponse, write=False)
+_BATCH_WRITE = Method("/RawKV/RawBatchWrite", pb.RawBatchWriteResponse, write=True)
 
 
 class Mutation(Protocol):
@@ -156,7 +155,6 @@ class RawKv:
         raw.check_key(request.key)
         self._check_group(request.group_id)
         response: pb.RawGetResponse = await self._get(request, context)
-        response.read_at_index = response.read_at_index or self._calls.index  # an older leader leaves it out
         return response
 
     def _read(self, view: View, request: pb.RawGetRequest) -> pb.RawGetResponse:

@@ -32,7 +32,6 @@ from elastickv.grpc_api.announcements import Announcements
 from elastickv.grpc_api.calls import CallLimit, Finished, Hold, Methods, ignore, service, time_limit, unlimited
 from elastickv.grpc_api.console_carrier import ConsoleCarrier, Figures, no_figures
 from elastickv.grpc_api.distribution import Distribution
-from elastickv.grpc_api.dynamodb_carrier import DynamoDbCarrier, Serve, no_dynamodb
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.grpc_api.futures import Futures
@@ -53,7 +52,7 @@ from elastickv.network.nodes import Network
 from elastickv.network.protected_mode import OFF, ProtectedMode
 from elastickv.network.tls import Certificate, Tls
 from elastickv.observability import health
-from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
+from elastickv.pb import console_pb2, distribution_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
 from elastickv.process.budget import FREEING_SECONDS
 from elastickv.relay import Relay
 
@@ -83,7 +82,6 @@ class GrpcServer:
         finished: Finished = ignore,
         clock: Clock | None = None,
         admin_limits: AdminLimits | None = None,
-        serve_dynamodb: Serve = no_dynamodb,
         figures: Figures = no_figures,
         secret: Callable[[], bytes] = lambda: b"",
         client: Callable[[str], str] = client_of_grpc,
@@ -96,7 +94,6 @@ class GrpcServer:
         """
         - `finished` is called after every call.
         - `ready` judges whether a client can do everything at this node.
-        - `serve_dynamodb` handles the DynamoDB requests that other members forward over gRPC.
         - `figures` returns what the web consoles of all members show of this node.
         - `secret` returns the cluster secret, or nothing while the node has none.
         - `client` returns the address of a client, such as 10.0.0.1:4711, for the name that gRPC gives its connection,
@@ -140,7 +137,7 @@ class GrpcServer:
         self._node_calls.handlers[HAS_CREDENTIALS.path] = self.cluster_credentials.answer
         self.renew_connections = self._forwarder.renew_connections
         self.scheduler = Scheduler(store, Jobs(store, clock or SystemClock()))
-        calls = LeaderCalls(store, relay, self._forwarder, request_timeout, self.scheduler, self.revocations)
+        calls = LeaderCalls(store, relay, request_timeout, self.scheduler, self.revocations)
         self.announcements = Announcements(store, control, calls, request_timeout)
         self._health = Health(store, control, lambda: ready().ok)
         raw = RawKv(
@@ -154,7 +151,6 @@ class GrpcServer:
         self.raw_purge = RawPurge(store, self.scheduler, retention_seconds=settings.raw_retention)
         transactional = TransactionalKv(raw, calls)
         distribution = Distribution(calls, settings)
-        self.dynamodb = DynamoDbCarrier(self._forwarder, serve_dynamodb)
         self._admin = RaftAdmin(
             store,
             control,
@@ -171,7 +167,6 @@ class GrpcServer:
             (rawkv_pb2.DESCRIPTOR.services_by_name["RawKV"], raw.methods(), requests),
             (transactionalkv_pb2.DESCRIPTOR.services_by_name["TransactionalKV"], transactional.methods(), requests),
             (distribution_pb2.DESCRIPTOR.services_by_name["Distribution"], distribution.methods(), requests),
-            (dynamodb_pb2.DESCRIPTOR.services_by_name["DynamoDb"], self.dynamodb.methods(), requests),
             (console_pb2.DESCRIPTOR.services_by_name["Console"], self.console.methods(), CONSOLE_CALLS),
             (health_pb2.DESCRIPTOR.services_by_name["Health"], self._health.methods(), WATCH_CALLS),
         ]

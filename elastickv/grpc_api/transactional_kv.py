@@ -1,7 +1,6 @@
 """The TransactionalKV service (`kv.raw_kv.transactions`). Followers forward the calls to the leader.
 
-Put, Get, Delete and Scan are executed and forwarded as the calls of RawKV, so they also work while the leader has a
-release without this service.
+Put, Get, Delete and Scan are executed and forwarded as the calls of RawKV.
 """
 
 from __future__ import annotations
@@ -9,14 +8,12 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Final
 
-import grpc
-
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.grpc_api.calls import Callers, Methods, Rpc
-from elastickv.grpc_api.errors import Context, Relayed
+from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
-from elastickv.grpc_api.leader_calls import Call, LeaderCalls
+from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.grpc_api.raw_kv import RawKv, check_limit, new_values
 from elastickv.kv.raw_kv import transactions
 from elastickv.kv.raw_kv import versions as raw
@@ -44,9 +41,9 @@ _NO_LEADER: Final = frozenset({Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_
 class TransactionalKv:
     def __init__(self, raw_kv: RawKv, calls: LeaderCalls) -> None:
         self._raw = raw_kv
-        self._prewrite = _needing_format_2(calls.add(_PREWRITE, self._execute_prewrite))
-        self._commit = _needing_format_2(calls.add(_COMMIT, self._execute_commit))
-        self._rollback = _needing_format_2(calls.add(_ROLLBACK, self._execute_rollback))
+        self._prewrite = calls.add(_PREWRITE, self._execute_prewrite)
+        self._commit = calls.add(_COMMIT, self._execute_commit)
+        self._rollback = calls.add(_ROLLBACK, self._execute_rollback)
         self._note_refusal = calls.add(_NOTE_REFUSAL, self._execute_note_refusal)
 
     def methods(self) -> Methods:
@@ -87,7 +84,7 @@ class TransactionalKv:
         except KvError as error:
             if request.mutations and error.fault not in _NO_LEADER:
                 refused = transactions.fingerprints(new_values(request.mutations).items())
-                with suppress(KvError, Relayed):  # the client needs the first cause
+                with suppress(KvError):  # the client needs the first cause
                     await self._note_refusal(pb.CommitRequest(start_ts=request.start_ts, keys=refused), context)
             raise
 
@@ -132,18 +129,3 @@ def _key_error(failure: Failure) -> pb.KeyError:
     return pb.KeyError(
         message=failure.message, retryable=failure.retryable, reason=failure.reason.name, key=failure.key
     )
-
-
-def _needing_format_2(call: Call) -> Call:
-    """Wrap a call that needs format 2, so that it fails with the same error whether or not the leader's
-    release knows the method."""
-
-    async def translated(request: Any, context: Context) -> Any:
-        try:
-            return await call(request, context)
-        except Relayed as error:
-            if error.code is grpc.StatusCode.UNIMPLEMENTED:
-                raise KvError(Fault.CONFLICT, transactions.NEEDS_FORMAT) from None
-            raise
-
-    return translated

@@ -19,11 +19,12 @@ from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.access import Access, client_of_grpc, read_tokens
 from elastickv.grpc_api.calls import Rpc
 from elastickv.grpc_api.raw_kv import RawKv
+from elastickv.grpc_api.trust import HAS_CREDENTIALS
 from elastickv.network.machines import Machines
 from elastickv.network.protected_mode import ProtectedMode
 from elastickv.network.tls import Certificate
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node
+from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, leaderless_store
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.store import FakeStore
 
@@ -51,7 +52,7 @@ FOR_MEMBERS = (
     paths_of("RaftAdmin", "AddVoter AddNonvoter DemoteVoter RemoveServer LeadershipTransfer LeadershipTransferToServer")
     | paths_of("RaftAdmin", "Snapshot Shutdown AddLearner PromoteLearner TransferLeadership FinalizeUpgrade")
     | paths_of("RaftAdmin", "CorrectTime Defragment Digest RecordBackup RecordBackupResult RecordArchive")
-    | {"elastickv.console.v1.Console/RecordReport", "elastickv.dynamodb.v1.DynamoDb/Carry"}
+    | {"elastickv.console.v1.Console/RecordReport"}
 )
 FOR_ADMINS = paths_of("RaftAdmin", "Backup Entries SetAccessKey DeleteAccessKey ListAccessKeys") | {
     "elastickv.console.v1.Console/Observe"
@@ -155,21 +156,22 @@ async def test_the_credentials_of_another_api_end_the_trust_in_members() -> None
 
 
 async def test_a_follower_that_lags_behind_does_not_trust_members(node: Node) -> None:
-    """The leader cannot be asked, like one of an earlier release."""
-    store, applied = follower_of(node), []
+    """The leader does not know the question, like one of release 0.7.0."""
+    del node.server._node_calls.handlers[HAS_CREDENTIALS.path]
+    applied = []
 
     async def catch_up(*, timeout: float | None = None) -> None:
         applied.append("password")
 
-    store.read_barrier = catch_up
-    async with grpc_node(store=store, secret=SECRET.encode, other_credentials=lambda: bool(applied)) as follower:
+    async with follower_of(node, secret=SECRET.encode, other_credentials=lambda: bool(applied)) as follower:
+        follower.store.read_barrier = catch_up
         with pytest.raises(grpc.aio.AioRpcError, match="the cluster has credentials"):
             await follower.call("RaftAdmin/AddVoter", id="n9", address="h:9")
     assert node.control.calls == []
 
 
 async def test_a_node_without_a_leader_does_not_trust_members() -> None:
-    async with grpc_node(store=follower_of(None), secret=SECRET.encode, request_timeout=0.05) as node:
+    async with grpc_node(store=leaderless_store(), secret=SECRET.encode, request_timeout=0.05) as node:
         with pytest.raises(grpc.aio.AioRpcError, match=r"only if the leader confirms.*--raftDataDir"):
             await node.call("RaftAdmin/Snapshot")
         assert await code_of(node, "RaftAdmin/Snapshot", SECRET) is grpc.StatusCode.OK
@@ -250,7 +252,7 @@ async def test_without_trust_in_members_all_callers_need_the_secret() -> None:
 
 async def test_a_node_calls_another_without_sending_the_secret(node: Node, caller: list[str]) -> None:
     credentials = node.server._access.credentials
-    path = "/elastickv.dynamodb.v1.DynamoDb/Carry"
+    path = "/RaftAdmin/Snapshot"
     [(_, bearer)] = credentials(path)
     token = bearer.removeprefix("Bearer ")
     assert SECRET not in token
@@ -276,7 +278,7 @@ async def test_the_client_for_administrators(node: Node, caller: list[str]) -> N
 
 
 async def test_a_follower_checks_the_caller_before_it_forwards_a_change(node: Node, caller: list[str]) -> None:
-    async with grpc_node(store=follower_of(node), secret=SECRET.encode, client=lambda _: caller[0]) as follower:
+    async with follower_of(node, secret=SECRET.encode, client=lambda _: caller[0]) as follower:
         change: dict[str, Any] = {"id": "n3", "address": "h:3"}
         with pytest.raises(grpc.aio.AioRpcError, match="refused to strangers"):
             await follower.call("RaftAdmin/AddVoter", **change)
@@ -287,7 +289,7 @@ async def test_a_follower_checks_the_caller_before_it_forwards_a_change(node: No
 
 
 async def test_no_token_is_valid_before_there_is_a_secret(caller: list[str]) -> None:
-    async with grpc_node(store=FakeStore(), client=lambda _: caller[0]) as node:
+    async with grpc_node(store=FakeStore(), secret=bytes, client=lambda _: caller[0]) as node:
         for token in ("", " "):
             assert await code_of(node, "RaftAdmin/Shutdown", token) is grpc.StatusCode.PERMISSION_DENIED
 

@@ -12,7 +12,6 @@ import pytest
 
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.errors import Fault, KvError
-from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.grpc_api.errors import Relayed
 from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.kv.keyspace import BACKUP_KEY, u64
@@ -120,7 +119,7 @@ LOCAL_OPERATIONS = ("Barrier", "Snapshot", "VerifyLeader")
 async def test_a_follower_forwards_changes_to_the_leader(
     node: Node, method: str, fields: dict[str, Any], call: tuple[object, ...], index: int
 ) -> None:
-    async with grpc_node(store=follower_of(node)) as follower:
+    async with follower_of(node) as follower:
         future = await follower.call(f"RaftAdmin/{method}", timeout=None, **fields)
         response = await follower.call("RaftAdmin/Await", operation_token=future.operation_token)
         assert (response.error, response.index) == ("", index)
@@ -158,7 +157,7 @@ async def test_a_follower_never_denies_a_change_that_has_begun(node, monkeypatch
         return await send(self, called, *arguments)
 
     monkeypatch.setattr(Forwarder, "send", failing)
-    async with grpc_node(store=follower_of(node)) as follower:
+    async with follower_of(node) as follower:
         future = await follower.call("RaftAdmin/RemoveServer", id="n3")
         response = await follower.call("RaftAdmin/Await", operation_token=future.operation_token)
     assert response.error == error
@@ -167,14 +166,14 @@ async def test_a_follower_never_denies_a_change_that_has_begun(node, monkeypatch
 
 async def test_a_forwarded_change_that_fails_keeps_its_code(node):
     node.control.fault = KvError(Fault.CONFLICT, "reworded", code=Code.NOT_LEADER)
-    async with grpc_node(store=follower_of(node)) as follower:
+    async with follower_of(node) as follower:
         future = await follower.call("RaftAdmin/RemoveServer", id="n3")
         response = await follower.call("RaftAdmin/Await", operation_token=future.operation_token)
     assert (response.error, response.code) == ("reworded", "not_leader")
 
 
 async def test_a_follower_without_room_for_a_token_does_not_deny_the_change(node):
-    async with grpc_node(store=follower_of(node)) as follower:
+    async with follower_of(node) as follower:
         follower.server._futures._max_count = 0
         error = await refused(follower.call("RaftAdmin/RemoveServer", id="n3"))
     assert error.details() == UNKNOWN
@@ -182,7 +181,7 @@ async def test_a_follower_without_room_for_a_token_does_not_deny_the_change(node
 
 
 async def test_a_forwarded_operation_has_the_same_time_limit(node: Node) -> None:
-    async with grpc_node(store=follower_of(node)) as follower:
+    async with follower_of(node) as follower:
         await follower.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=1000)
         await follower.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
     given, without_deadline = node.control.timeouts
@@ -190,24 +189,17 @@ async def test_a_forwarded_operation_has_the_same_time_limit(node: Node) -> None
     assert without_deadline == math.inf
 
 
-async def test_a_leader_that_ignores_the_mark_of_an_open_ended_call_keeps_its_five_minutes(node, monkeypatch):
-    """This is what earlier releases do."""
-    monkeypatch.setattr("elastickv.grpc_api.admin.has_metadata", lambda *_: False)
-    async with grpc_node(store=follower_of(node)) as follower:
-        await follower.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
-    assert 200 < node.control.timeouts[0] < 310
-
-
 async def test_a_change_is_forwarded_once(node: Node) -> None:
     """Otherwise two nodes that take each other for the leader would send it back and forth."""
-    async with grpc_node(store=follower_of(node)) as follower:
-        follower.control.become(role="follower", leader_id="n2", leader_address="10.0.0.12:50051")
-        error = await refused(follower.call("RaftAdmin/RemoveServer", id="n3", metadata=((HOP_KEY, "1"),)))
-    assert error.code() is grpc.StatusCode.FAILED_PRECONDITION
-    assert error.details() == "node is not the leader; the leader is n2 at 10.0.0.12:50051"
-    metadata: Any = error.trailing_metadata()
-    assert dict(metadata)["leader-address"] == "10.0.0.12:50051"
-    assert node.control.calls == []
+    async with follower_of(node, request_timeout=1) as follower:
+        node.store.change(serving=False, leader=follower.as_leader)
+        node.control.become(role="follower", leader_id="n1", leader_address="10.0.0.11:50051")
+        error = await refused(follower.call("RaftAdmin/RemoveServer", id="n3", timeout=None))
+    assert error.code() is grpc.StatusCode.UNAVAILABLE
+    assert error.details().endswith("node is not the leader; the leader is n1 at 10.0.0.11:50051")
+    assert node.finished[0] == ("/RaftAdmin/RemoveServer", "FAILED_PRECONDITION")
+    assert follower.finished == [("/RaftAdmin/RemoveServer", "UNAVAILABLE")]
+    assert node.control.calls == follower.control.calls == []
 
 
 async def test_a_change_without_a_leader_is_refused_with_a_status(node: Node) -> None:
@@ -266,10 +258,10 @@ async def test_the_clients_deadline_bounds_the_operation(node: Node, monkeypatch
     await node.call("RaftAdmin/Barrier", timeout=100)
     await node.call("RaftAdmin/Barrier", timeout=None)
     await node.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
-    given, request_timeout, join_timeout = node.control.timeouts
+    given, request_timeout, open_ended = node.control.timeouts
     assert 50 < given < 95
     assert request_timeout == 2.0
-    assert join_timeout == math.inf
+    assert open_ended == math.inf
 
 
 @pytest.mark.parametrize(
@@ -379,14 +371,14 @@ async def test_transfer_leadership(node: Node) -> None:
 
 
 async def test_finalize_upgrade(node: Node) -> None:
-    node.control.become(format_version=2)
+    node.control.become(format_version=8)
     answer = await node.call("RaftAdmin/FinalizeUpgrade")
-    assert (answer.format_version, answer.index) == (2, 43)
+    assert (answer.format_version, answer.index) == (8, 43)
     assert node.control.calls == [("finalize_upgrade",)]
 
 
 async def test_a_follower_forwards_a_correction_of_the_time(node: Node) -> None:
-    async with grpc_node(store=follower_of(node)) as follower:
+    async with follower_of(node) as follower:
         answer = await follower.call("RaftAdmin/CorrectTime", dry_run=True)
         assert (answer.previous_unix_ms, answer.unix_ms) == (9000, 1000)
         assert (node.control.calls, follower.control.calls) == ([("correct_time", True)], [])

@@ -3,6 +3,7 @@
 import asyncio
 from contextlib import asynccontextmanager
 from functools import partial
+from unittest.mock import Mock
 
 import grpc
 import pytest
@@ -12,12 +13,10 @@ from elastickv.kv.background.scheduler import Scheduler
 from elastickv.kv.long_requests.jobs import Jobs
 from elastickv.kv.raw_kv import transactions
 from elastickv.kv.raw_kv import versions as raw
-from elastickv.relay import Relay
+from elastickv.relay.frames import GRPC
 from elastickv.thresholds import THRESHOLDS
-from tests.kit.clusters import grpc_node as grpc_nodes
-from tests.kit.clusters.grpc_node import grpc_node, refused
+from tests.kit.clusters.grpc_node import follower_of, grpc_node, refused
 from tests.kit.eventually import eventually
-from tests.kit.fakes.relay import RelayPort, dialer, lone_relay
 from tests.kit.fakes.slow_disk import SlowDisk
 from tests.kit.fakes.store import FakeStore
 
@@ -45,32 +44,14 @@ async def slow_disk(store):
 
 
 @asynccontextmanager
-async def node_with(store, relay):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(grpc_nodes, "lone_relay", lambda _: relay)
-        async with grpc_node(store=store) as node:
-            yield node
-
-
-@asynccontextmanager
-async def entrance(store, relayed):
-    """Yield the node that clients call, which is the leader or a follower, and the leader's relay."""
-    relay = lone_relay(store)
-    async with node_with(store, relay) as leader:
+async def entrance(store, relayed, **options):
+    """Yield the node that clients call, which is the leader or a follower, and the leader."""
+    async with grpc_node(store=store, **options) as leader:
         if not relayed:
-            yield leader, relay
+            yield leader, leader
             return
-        port = RelayPort(relay.server.serve)
-        async with await asyncio.get_running_loop().create_server(port, "127.0.0.1", 0) as listener:
-            follower = FakeStore()
-            follower.serving = False
-            store.followers.append(follower)
-            dial = dialer("n2", lambda *_: listener.sockets[0].getsockname()[1])
-            follower_relay = Relay(follower, follower.clock, dial, b"n2", 60)
-            async with node_with(follower, follower_relay) as node:
-                yield node, relay
-            follower_relay.client.stop()
-            await eventually(lambda: not port.tasks)
+        async with follower_of(leader, request_timeout=60) as node:
+            yield node, leader
 
 
 def calls(stamps):
@@ -156,13 +137,13 @@ async def test_the_largest_transaction_waits_a_few_times_and_never_on_the_event_
 @pytest.mark.parametrize("relayed", [False, True])
 async def test_the_reads_of_a_caller_that_has_left_are_dropped(relayed):
     store, _ = filled_store()
-    async with slow_disk(store) as disk, entrance(store, relayed) as (node, relay):
+    async with slow_disk(store) as disk, entrance(store, relayed) as (node, leader):
         disk.evict()
         with disk.held():
             call = asyncio.create_task(node.call("RawKV/RawScanAt", limit=100))
             await disk.until_reading()
             call.cancel()
-            relay.server.stop()
+            leader.relay.server.stop()
             await eventually(lambda: not disk.fetcher.waiting, timeout=1)
 
 
@@ -180,16 +161,47 @@ async def test_the_leader_drops_a_waiting_write_that_its_follower_has_given_up()
     assert store.engine.data == before
 
 
-async def test_a_write_that_the_disk_delays_too_long_is_refused_without_an_effect():
+@pytest.mark.parametrize("relayed", [False, True])
+async def test_a_write_that_the_disk_delays_too_long_is_refused_without_an_effect(relayed):
     store, _ = filled_store()
     before = dict(store.engine.data)
-    async with slow_disk(store) as disk, grpc_node(store=store, request_timeout=0.02) as node:
+    async with slow_disk(store) as disk, entrance(store, relayed, request_timeout=0.02) as (node, _):
         disk.evict()
         with disk.held():
             error = await refused(node.call("RawKV/RawPut", timeout=None, key=KEYS[0]))
     assert error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
     assert "the disk did not deliver" in error.details()
     assert store.engine.data == before
+
+
+@pytest.mark.parametrize("relayed", [False, True])
+async def test_a_write_waits_for_its_turn_and_then_for_the_disk(relayed, monkeypatch):
+    store, _ = filled_store()
+    async with slow_disk(store) as disk, entrance(store, relayed) as (node, leader):
+        disk.evict()
+        monkeypatch.setattr(Scheduler, "writes_wait", True)
+        call = asyncio.create_task(node.call("RawKV/RawPut", key=KEYS[0], value=b"late"))
+        calls = leader.relay.server.services[GRPC]
+        await eventually(lambda: calls._writes_may_go_on._waiters)
+        assert disk.fetcher.waits.count == 0
+        monkeypatch.undo()
+        leader.server.scheduler.on_writes_wait()
+        assert (await call).success
+        assert disk.fetcher.waits.count == 1
+        assert (await node.call("RawKV/RawGet", key=KEYS[0])).value == b"late"
+
+
+async def test_an_internal_error_after_a_wait_ends_a_forwarded_call(monkeypatch, caplog):
+    store, _ = filled_store()
+    async with slow_disk(store) as disk, entrance(store, relayed=True) as (node, leader):
+        disk.evict()
+        with disk.held():
+            call = asyncio.create_task(node.call("RawKV/RawPut", key=KEYS[0]))
+            await disk.until_reading()
+            monkeypatch.setattr(transactions, "admit_write", Mock(side_effect=ZeroDivisionError))
+        assert "internal error at the leader" in (await refused(call)).details()
+        await eventually(lambda: not leader.relay.server.services[GRPC]._tasks)
+    assert "ZeroDivisionError" in caplog.text
 
 
 async def test_a_scan_ends_its_steps_by_time_even_if_the_last_write_is_older_than_the_history(monkeypatch):

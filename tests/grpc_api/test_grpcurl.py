@@ -41,7 +41,6 @@ async def test_list(node: Node) -> None:
         "RawKV",
         "TransactionalKV",
         "elastickv.console.v1.Console",
-        "elastickv.dynamodb.v1.DynamoDb",
         "grpc.health.v1.Health",
         "grpc.reflection.v1.ServerReflection",
         "grpc.reflection.v1alpha.ServerReflection",

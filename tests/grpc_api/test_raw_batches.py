@@ -5,7 +5,6 @@ import asyncio
 import pytest
 from grpc import StatusCode
 
-from elastickv.formats import Since
 from elastickv.grpc_api.raw_kv import MAX_BATCH_KEYS
 from elastickv.kv.raw_kv.versions import MAX_KEY_BYTES
 from elastickv.pb import transactionalkv_pb2
@@ -116,22 +115,6 @@ async def test_on_a_full_disk_only_batches_of_deletions_work(node):
     assert await read(node, b"a", b"b") == [b"new", None]
     await write(node, {"key": b"a", "delete": True})
     assert await read(node, b"a") == [None]
-
-
-@pytest.mark.parametrize("call", [read, write])
-async def test_batches_wait_for_finalize(node, call):
-    node.store.view.format_version = Since.RAW_BATCHES - 1
-    error = await refused(call(node))
-    assert error.code() is StatusCode.FAILED_PRECONDITION
-    assert "run `elastickv finalize`" in error.details()
-
-
-async def test_a_node_that_has_not_heard_of_finalize_catches_up_first(node):
-    async def catch_up(timeout):
-        node.store.view.format_version = Since.RAW_BATCHES
-
-    node.store.view.format_version, node.store.read_barrier = Since.RAW_BATCHES - 1, catch_up
-    assert (await write(node, PUT)).success
 
 
 @pytest.fixture

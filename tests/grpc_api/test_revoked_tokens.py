@@ -1,10 +1,12 @@
 """Tokens that are still in the file of a node, after another node has revoked them."""
 
 from contextlib import asynccontextmanager
+from functools import partial
 
 import grpc
 import pytest
 
+from elastickv.formats import Since
 from elastickv.grpc_api.access import marks_of_tokens, read_tokens
 from elastickv.metadata import revocations
 from elastickv.metadata.revocations import Announcement
@@ -20,7 +22,7 @@ def stale(tmp_path):
     """A node whose file has `old write` and `boss admin`. `change` lets another node read another file."""
 
     @asynccontextmanager
-    async def start(**options):
+    async def start(new_node=grpc_node):
         def change(text):
             (tmp_path / "other").write_text(text)
             marks = sorted(marks_of_tokens(read_tokens(tmp_path / "other")))
@@ -28,7 +30,7 @@ def stale(tmp_path):
             node.store.run(lambda view: revocations.apply(view, announcement, {"n2"}))
 
         (tmp_path / "own").write_text("old write\nboss admin\n")
-        async with grpc_node(tokens_file=tmp_path / "own", secret=lambda: b"secret", **options) as node:
+        async with new_node(tokens_file=tmp_path / "own") as node:
             change("old write\nboss admin\n")
             yield node, change
 
@@ -74,7 +76,8 @@ async def test_without_a_majority_the_cluster_secret_works_and_a_token_does_not(
 
 
 async def test_a_follower_that_knows_only_an_older_format_catches_up_before_it_forwards(stale):
-    async with grpc_node() as leader, stale(store=follower_of(leader)) as (node, change):
+    async with grpc_node() as leader, stale(partial(follower_of, leader)) as (node, change):
+        node.store.view.format_version = Since.REVOCATIONS - 1
         assert await status(node, PUT, "old") == OK
 
         async def catch_up(timeout=None):

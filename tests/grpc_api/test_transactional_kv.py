@@ -11,7 +11,7 @@ import grpc.aio
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.ports import Leader
+from elastickv.formats import Since
 from elastickv.kv.raw_kv import transactions
 from elastickv.kv.raw_kv.transactions import MAX_KEYS, Reason
 from elastickv.pb import transactionalkv_pb2 as pb
@@ -111,29 +111,29 @@ async def test_each_method_needs_its_role(tmp_path: Path) -> None:
             assert {path.rpartition("/")[2] for path, code in node.finished if code != "PERMISSION_DENIED"} == allowed
 
 
-async def test_format_1_has_single_calls_but_no_transactions(node: Node) -> None:
-    node.store.view.format_version = 1
-    release_before = grpc.aio.server()
-    port = release_before.add_insecure_port("127.0.0.1:0")
-    await release_before.start()
-    try:
-        async with grpc_node(store=follower_of(node)) as follower:
-            await call(follower, "Put", key=b"k", value=b"v")
-            assert node.finished == [("/RawKV/RawPut", "OK")], "a method that every leader has"
-            start = await begin(follower)
-            for leader in (node.address, f"127.0.0.1:{port}"):
-                follower.store.change(serving=False, leader=Leader("n2", leader))
-                for method, fields in (
-                    ("PreWrite", {"mutations": [pb.Kv(key=b"k")]}),
-                    ("Commit", {}),
-                    ("Rollback", {}),
-                ):
-                    error = await refused(call(follower, method, start_ts=start, **fields))
-                    assert error.code() is Code.FAILED_PRECONDITION
-                    assert "elastickv finalize" in error.details()
-    finally:
-        await release_before.stop(None)
-    assert list(node.store.engine.data) == [b"rk"]
+async def test_a_transaction_works_through_a_follower(node: Node) -> None:
+    async with follower_of(node) as follower:
+        await call(follower, "Put", key=b"k", value=b"old")
+        for end, value in (("Rollback", b"old"), ("Commit", b"new")):
+            start, mutations = await begin(follower), [pb.Kv(key=b"k", value=b"new")]
+            assert not (await call(follower, "PreWrite", start_ts=start, mutations=mutations)).errors
+            assert (await call(follower, end, start_ts=start)).success
+            assert await scan(follower, limit=5) == {b"k": value}
+        assert follower.store.engine.data == {}
+
+
+@pytest.mark.parametrize("is_finalized", [False, True])
+async def test_a_follower_catches_up_with_the_format_before_it_notes_a_refusal(node: Node, is_finalized: bool) -> None:
+    async with follower_of(node) as follower:
+        follower.store.view.format_version = Since.REFUSED_PREWRITES - 1
+
+        async def catch_up(timeout: float) -> None:
+            follower.store.view.format_version += is_finalized
+
+        follower.store.read_barrier = catch_up
+        error = await refused(call(follower, "PreWrite", start_ts=await begin(node), mutations=[pb.Kv(value=b"v")]))
+    assert error.code() is Code.INVALID_ARGUMENT
+    assert any(key.startswith(transactions.REFUSED) for key in node.store.engine.data) is is_finalized
 
 
 @pytest.mark.parametrize("cause", ["conflict", "locked", "value", "key", "ttl", "twice", "full disk", "full log"])

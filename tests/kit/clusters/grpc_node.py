@@ -22,16 +22,12 @@ from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.ports import Leader
 from elastickv.observability.health import readiness
+from elastickv.relay import Relay
+from tests.kit.clusters.linked_relay import follower_store, linked_relay
 from tests.kit.eventually import eventually
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.network import FakeNetwork
-from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
-
-
-class _OlderMembers(FakeNetwork):
-    def is_older(self, node_id):
-        return True
 
 
 @dataclass
@@ -39,13 +35,21 @@ class Node:
     server: GrpcServer
     store: FakeStore
     control: FakeControl
+    network: FakeNetwork
+    relay: Relay
     port: int
     channel: grpc.aio.Channel
     finished: list[tuple[str, str]]
+    measured: list[str]
+    """The methods of the finished calls whose duration counts at this node."""
 
     @property
     def address(self) -> str:
         return f"127.0.0.1:{self.port}"
+
+    @property
+    def as_leader(self) -> Leader:
+        return Leader(self.network.id, self.address)
 
     async def call(self, path: str, *, timeout: float | None = 10, metadata: Any = None, **fields: Any) -> Any:
         """Call `Service/Method` with the request's fields."""
@@ -85,7 +89,7 @@ async def grpc_node(
     trust_members: bool = True,
     tokens_file: Path | None = None,
     settings: GrpcSettings | None = None,
-    network: FakeNetwork | None = None,
+    node_id: str = "n2",
     **options: Any,
 ) -> AsyncIterator[Node]:
     if store is None:
@@ -93,42 +97,58 @@ async def grpc_node(
         store.applied.index = 90
     control = control or FakeControl()
     finished: list[tuple[str, str]] = []
+    measured: list[str] = []
+
+    def count(method: str, code: str, ns: int | None) -> None:
+        finished.append((method, code))
+        if ns is not None:
+            measured.append(method)
+
+    options.setdefault("secret", lambda: b"secret")
     options.setdefault("ready", lambda: readiness(control.status(), contact_limit_seconds=5))
-    server = GrpcServer(
-        settings
-        or GrpcSettings(
-            address=Address("127.0.0.1", 0),
-            max_concurrent_requests=max_concurrent_requests,
-            raw_max_value_bytes=raw_max_value_bytes,
-            max_message_bytes=max_message_bytes,
-            trust_members=trust_members,
-            tokens_file=tokens_file,
-        ),
-        store,
-        control,
-        lone_relay(store),
-        network or _OlderMembers(),
-        request_timeout=request_timeout,
-        admin_limits=AdminLimits(shutdown_linger=shutdown_linger),
-        finished=lambda method, code, _: finished.append((method, code)),
-        **options,
-    )
-    port = await server.start()
-    channel = grpc.aio.insecure_channel(
-        f"127.0.0.1:{port}", options=(("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1))
-    )
-    try:
-        yield Node(server, store, control, port, channel, finished)
-    finally:
-        await channel.close(None)
-        await server.stop(0.2)
+    network = FakeNetwork(node_id)
+    async with linked_relay(store, network, request_timeout) as relay:
+        server = GrpcServer(
+            settings
+            or GrpcSettings(
+                address=Address("127.0.0.1", 0),
+                max_concurrent_requests=max_concurrent_requests,
+                raw_max_value_bytes=raw_max_value_bytes,
+                max_message_bytes=max_message_bytes,
+                trust_members=trust_members,
+                tokens_file=tokens_file,
+            ),
+            store,
+            control,
+            relay,
+            network,
+            request_timeout=request_timeout,
+            admin_limits=AdminLimits(shutdown_linger=shutdown_linger),
+            finished=count,
+            **options,
+        )
+        port = await server.start()
+        channel = grpc.aio.insecure_channel(
+            f"127.0.0.1:{port}", options=(("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1))
+        )
+        try:
+            yield Node(server, store, control, network, relay, port, channel, finished, measured)
+        finally:
+            await channel.close(None)
+            await server.stop(0.2)
 
 
-def follower_of(leader: Node | None) -> FakeStore:
-    """The store of a node that takes this one for the leader, and forwards calls to its gRPC server."""
+@asynccontextmanager
+async def follower_of(leader: Node, **options: Any) -> AsyncIterator[Node]:
+    """A node that takes this one for the leader, and has a link to it. `options` are those of `grpc_node`."""
+    async with grpc_node(store=follower_store(leader.store, leader.as_leader), node_id="n1", **options) as follower:
+        follower.network.connect(leader.network)
+        yield follower
+
+
+def leaderless_store() -> FakeStore:
     store = FakeStore()
-    store.view.format_version = 1
-    store.change(serving=False, leader=Leader("n2", leader.address) if leader else None)
+    store.change(serving=False, leader=None)
     return store
 
 
