@@ -18,10 +18,7 @@ from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import Context
 from elastickv.dynamodb_api.http.dispatch import Router
 from elastickv.dynamodb_api.operations import OPERATIONS
-from elastickv.kv.hooks import Hooks
-from elastickv.kv.ports import Store
 from elastickv.kv.views.batch import Batch
-from elastickv.process.budget import Budget
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere, microseconds
 from tests.kit.clients.dynamo_store import DynamoStore
@@ -31,13 +28,11 @@ from tests.kit.fakes.store import FakeStore
 CONNECTIONS = 50
 
 
-class Committing:
+class Committing(FakeStore):
     """The store of a leader. The benchmark decides when a batch is committed."""
 
-    serving = True
-
     def __init__(self, store: DynamoStore) -> None:
-        self.hooks, self.budget = Hooks(), Budget()
+        super().__init__(store.clock)
         self.view = store.view
 
     def settle(self) -> Batch | None:
@@ -57,8 +52,8 @@ async def measure(load: Load) -> float:
     tables = DynamoStore()
     tables.table("bench", "p:S s:N")
     store = Committing(tables)
-    relay = lone_relay(FakeStore()).client
-    context = Context(cast(Store, store), tables.clock, Router(OPERATIONS), relay, max_connections=CONNECTIONS)
+    relay = lone_relay(store).client
+    context = Context(store, tables.clock, Router(OPERATIONS), relay, max_connections=CONNECTIONS)
     connections = []
     for _ in range(CONNECTIONS):
         connection = Connection(context)
