@@ -101,7 +101,6 @@ class Parts:
             request_timeout=settings.node.request_timeout,
             ready=self.readiness.judge,
             finished=self.grpc_counts.finished,
-            serve_dynamodb=self._serve_dynamodb,
             figures=figures,
             secret=lambda: self.data_dir.cluster_secret,
             client=self.port.client,
@@ -139,11 +138,8 @@ class Parts:
             self.store,
             self.relay,
             clock,
-            self.grpc.dynamodb,
-            dynamo_map=raft.dynamo_map,
             unencrypted_members=encryption.unencrypted,
             protected_mode=self.protected_mode,
-            request_timeout=settings.node.request_timeout,
             tls=self.tls,
         )
         revocations = self.grpc.revocations
@@ -200,10 +196,6 @@ class Parts:
         """
         secret = self.data_dir.cluster_secret
         return hmac.digest(secret, b"redis", "sha256").hex().encode() if secret else b""
-
-    async def _serve_dynamodb(self, data: bytes) -> bytes:
-        """Handle a DynamoDB request that came over gRPC. The gRPC server is created before the DynamoDB server."""
-        return await self.dynamo.serve_carried(data)
 
     def _message_obstacles(self) -> list[Problem]:
         return [Problem(Code.MESSAGES_BLOCKED, text) for text in self.redis.obstacles()]

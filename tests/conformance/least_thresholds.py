@@ -36,7 +36,7 @@ async def least_cluster(role: str) -> AsyncIterator[Ports]:
         for name, node in cluster.nodes.items():
             clock = node.store.clock
             clock.jump_wall(now_ms - clock.wall_ms())
-            server = DynamoServer(settings, node.store, node.relay, clock, dynamo_map={}, request_timeout=_TIMEOUT)
+            server = DynamoServer(settings, node.store, node.relay, clock)
             await server.start()
             stack.push_async_callback(server.stop)
             ports[name] = Ports(node.port, server.port, cluster.ports[NODES["leader"]])

@@ -49,9 +49,7 @@ class Browser:
         self.node = node
         self.cluster = FakeCluster()
         self.token = token
-        self.dynamo = DynamoServer(
-            DynamoSettings(), node.store, node.relay, node.store.clock, dynamo_map={}, request_timeout=1.0
-        )
+        self.dynamo = DynamoServer(DynamoSettings(), node.store, node.relay, node.store.clock)
         self.sessions = Sessions(node.server.hub, node.store.clock, lambda: self.token)
         self.trusts_machine = True
         self.leader_has_credentials = False
