@@ -146,7 +146,7 @@ class RedisServer:
 
     def warnings(self) -> list[Problem]:
         state = self.state
-        warnings = self._peers.older.warnings() + self.index_upkeep.warnings() + state.scheduler.warnings()
+        warnings = self.index_upkeep.warnings() + state.scheduler.warnings()
         if state.store.serving and (source := state.view.expiry_suspended_for.decode()):
             text = f"expired Redis keys are not removed until the import from {source} has ended"
             warnings.append(Problem(Code.EXPIRY_SUSPENDED, text))
@@ -158,9 +158,7 @@ class RedisServer:
         self._password.announce()
 
     async def stop(self, grace: float = 0.0) -> None:
-        """Close the listener and then, as far as `grace` seconds allow it, each connection between two commands.
-
-        In format 1, other nodes close the connections over which they forward commands, when they get NOTLEADER."""
+        """Close the listener and then, as far as `grace` seconds allow it, each connection between two commands."""
         loop = self.hub.loop
         deadline = loop.time() + grace
         await self.state.scheduler.stop()
@@ -172,13 +170,8 @@ class RedisServer:
         jobs = self.state.jobs
         jobs.abort_all(KvError(Fault.SHUTTING_DOWN, "the node stops; nothing was done"))
         await until(lambda: jobs.idle, loop.time() + LINGER_SECONDS)
-        nodes = [session for session in clients.values() if session.forwarded_from]
         for session in list(clients.values()):
-            if session.older_follower is not None:
-                session.older_follower.refuse()
-            else:
-                session.link.close_after_replies()
-        await until(lambda: not any(session.id in clients for session in nodes), deadline)
+            session.link.close_after_replies()
         await until(lambda: not clients, loop.time() + min(grace, LINGER_SECONDS))
         self._unwatch()
         await self._password.stop()
@@ -186,7 +179,7 @@ class RedisServer:
         if self._cron is not None:
             self._cron.cancel()
         await until(self._peers.delivered, min(deadline, loop.time() + LAST_MESSAGES_SECONDS))
-        await self._peers.stop()
+        self._peers.stop()
         for session in list(self.hub.clients.values()):
             session.link.abort()
         self.hub.stop()
@@ -266,7 +259,7 @@ class RedisServer:
         state.cursors.tidy()
         self.index_upkeep.notice_new_format()
         state.budget.check_process()
-        self._peers.check()
+        self._peers.follow_cluster()
         self._sentinel_events.update()
         limit = state.limits.timeout_seconds
         for session in list(self.hub.clients.values()):

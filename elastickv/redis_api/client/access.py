@@ -115,7 +115,7 @@ class Access:
                 confirm_login(session, session.provisional)
             return session.provisional is None  # else the connection has ended
         route = self._hub.router.get(argv)
-        if route is None or route.internal or not route.accepts(len(argv)) or session.forwarded_from:
+        if route is None or route.internal or not route.accepts(len(argv)):
             return True
         need = self._need(route, argv)
         if need == NOTHING:

@@ -18,7 +18,6 @@ from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.pending import Answered, Entry, PendingReplies, Restore, Transaction
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.replies import encode
-from elastickv.redis_api.execution.older_follower import OlderFollower
 from elastickv.redis_api.execution.session import SavedSession
 
 
@@ -81,16 +80,13 @@ class Commits:
             for later in [pending.ticket for pending in self._outbox]:
                 if type(later) is Batch:
                     self._share_proof(later)
-        held, follower = self._held, self._owner.session.older_follower
+        held = self._held
         if held is not None and held.ticket is ticket:
             self._undo(held)
-        if leadership_lost and follower is not None:
-            self._refuse_from(ticket, follower)
-        else:
-            for pending in [replies for replies in self._outbox if replies.ticket is ticket]:
-                pending.ticket, pending.retry = None, leadership_lost
-                if not leadership_lost:
-                    self._answer_with(error, pending)
+        for pending in [replies for replies in self._outbox if replies.ticket is ticket]:
+            pending.ticket, pending.retry = None, leadership_lost
+            if not leadership_lost:
+                self._answer_with(error, pending)
         self.proceed()
 
     def _undo(self, held: PendingReplies) -> None:
@@ -100,15 +96,6 @@ class Commits:
         self._output.reply_owed, self._output.owed = False, ()
         self._owner.session.use_settings(held.before.settings)
         self._owner.wake()
-
-    def _refuse_from(self, ticket: Ticket, follower: OlderFollower) -> None:
-        """Drop the replies that wait for this ticket, and all later ones: the node that forwards these commands repeats
-        them at the new leader."""
-        waiting = [pending.ticket is ticket for pending in self._outbox]
-        if any(waiting):
-            for _ in waiting[waiting.index(True) :]:
-                self._outbox.pop()
-            follower.refuse()
 
     def _answer_with(self, error: KvError, pending: PendingReplies) -> None:
         """Replace the replies by an error."""

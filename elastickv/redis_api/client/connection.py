@@ -29,9 +29,7 @@ from elastickv.network.closing import end_output
 from elastickv.process.budget import connection_bytes
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
-from elastickv.redis_api.client.forwarders import forwarder_class
 from elastickv.redis_api.client.forwarding.forwarder import Forwarder
-from elastickv.redis_api.client.forwarding.relay import RelayForwarder
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import HotLoop
@@ -99,15 +97,13 @@ class Connection(asyncio.Protocol):
         self._general_loop = GeneralLoop(hub, self, output, commits, announcements)
         self._access = self._general_loop.access
         self._rules = ForwardingRules(hub.router, session)
-        self.forwarder: Forwarder = RelayForwarder(hub, self, output, self._rules, self._general_loop)
+        self.forwarder = Forwarder(hub, self, output, self._rules, self._general_loop)
         self.input = Input(hub, self, output, self.forwarder)
         self._presence = Presence(self._store.outages, self.input.held, self._input_was_held)
         self._hot_loop = HotLoop(hub, session, output, commits, announcements, self.input.adjust_reading)
         self._reads = ClientReads(hub, self, self._hot_loop, self._general_loop)
         self._fast_path = True
         """New commands may go to the hot loop at once, because nothing is waiting before them. Set by `advance`."""
-        self._closed_by_peer = False
-        """The other side has got the last reply, and will close the connection (`end_with`)."""
         self._continuing = False
         self._own_bytes = 0
         """The memory of the idle connection; 0 once it is closed."""
@@ -152,7 +148,7 @@ class Connection(asyncio.Protocol):
 
     def _goes_on_without_client(self) -> bool:
         """If writes must still be executed (`outages`), go on as after the end of the input, and return True."""
-        if self.input.closed or self.session.closing or self.session.peer is not None:
+        if self.input.closed or self.session.closing:
             return False
         transport = self._presence.replace_client(self, self._has_waiting_write)
         if transport is None:
@@ -200,8 +196,6 @@ class Connection(asyncio.Protocol):
         self._state.pubsub.forget_in_steps(session)
         self._state.tracking.stop(session)
         self._state.monitors.pop(session, None)
-        if session.peer is not None:
-            session.peer.close()
         self.backlog.clear()
         self._access.rest()
         self.output.discard()
@@ -304,12 +298,9 @@ class Connection(asyncio.Protocol):
     def _receive(self, data: bytes, commands: list[Words]) -> None:
         """Handle the commands that were parsed from `data` and that the hot loop has not run."""
         if self.input.closed or self.session.closing:
-            return  # also after NOTLEADER, which promises that no later command was executed
+            return
         self.session.last_active_at = self.session.arrived_at = self._state.stopwatch_ns()
         self._general_loop.refused_bytes = 0
-        if self.session.peer is not None:
-            self.session.peer.handle(commands)
-            return
         if self.input.add(data, commands):
             self.advance()
         if self.input.check_rest(len(data)):
@@ -362,7 +353,7 @@ class Connection(asyncio.Protocol):
             self._access.rest()
             self._rest()
         idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
-        self._fast_path = idle and self.session.plain and self.forwarder.leave()
+        self._fast_path = idle and self.session.plain and not self.forwarder.unanswered
         self.input.adjust_reading()
 
     def _parse_rest(self) -> bool:
@@ -411,7 +402,7 @@ class Connection(asyncio.Protocol):
         """Handle the first entry of the backlog, and maybe more. Return False when it must wait."""
         if leading:
             self._reads.waiting = 0
-        if self._reads.waiting or (leading and not self.forwarder.leave()):
+        if self._reads.waiting or (leading and self.forwarder.unanswered):
             return False
         if not isinstance(entry, list):
             if self.forwarder.unanswered:
@@ -472,18 +463,8 @@ class Connection(asyncio.Protocol):
         forwarder = self.forwarder
         if self.output.outbox:
             return False  # replies from the time when this node was the leader are still waiting
-        if self.session.older_follower is not None:
-            self.session.older_follower.refuse()
-            return False
         if not forwarder.unanswered and self._reads.begin():
             return False
-        kind = forwarder_class(self.hub.relay)
-        if type(forwarder) is not kind:
-            if not forwarder.leave():
-                return False
-            forwarder.close()
-            self.forwarder = self.input.forwarder = kind(self.hub, self, self.output, self._rules, self._general_loop)
-            return True
         if not forwarder.forward():
             return False
         self._reads.must_forward = False
@@ -520,8 +501,6 @@ class Connection(asyncio.Protocol):
         if self.input.ended or self.input.closed:
             self.stop_waiting()  # an element that is sent to the client would be lost
             self.close_after_replies()
-        else:
-            self.input.look_ahead()
 
     def adjust_keepalive(self) -> None:
         """Use a short TCP keepalive while the client is blocked, because an element that is sent to a dead machine is
@@ -590,7 +569,7 @@ class Connection(asyncio.Protocol):
         return size + self.session.held_bytes() + self._general_loop.held_bytes() + self.forwarder.held_bytes()
 
     def is_protected(self) -> bool:
-        return self.session.no_evict or self.session.peer is not None
+        return self.session.no_evict
 
     def shed(self) -> str:
         self._stats.evicted_clients += self._own_bytes > 0
@@ -604,15 +583,6 @@ class Connection(asyncio.Protocol):
         return 0 if self.session.muted or self.session.skipping else self.output.limit.hard_bytes
 
     # the end
-
-    def may_be_node(self) -> bool:
-        tls = self._state.facts.tls
-        return tls is None or self.transport is None or tls.is_node(self.transport)
-
-    def end_with(self, reply: bytes) -> None:
-        self._closed_by_peer = True
-        self.output.send_reply(reply)
-        self.close_after_replies()
 
     def end_without_reply(self) -> None:
         """Send the end of the connection after all replies so far, and ignore what the client still sends. A blocking
@@ -662,14 +632,11 @@ class Connection(asyncio.Protocol):
         transport = self.transport
         if transport is None or transport.is_closing():
             return
-        if not self._closed_by_peer:
-            if self.input.ended or self.session.forwarded_from or not transport.get_write_buffer_size():
-                transport.close()
-                return
-            self.hub.loop.call_later(CLOSE_CHECK_SECONDS, self.close)
-        # To notice when the other node closes the connection, or because the client may read its last replies only
-        # after it has written everything.
-        self.input.resume()
+        if self.input.ended or not transport.get_write_buffer_size():
+            transport.close()
+            return
+        self.hub.loop.call_later(CLOSE_CHECK_SECONDS, self.close)
+        self.input.resume()  # the client may read its last replies only after it has written everything
 
     def abort(self) -> None:
         self._stop()

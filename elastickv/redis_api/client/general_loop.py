@@ -20,7 +20,7 @@ from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NO_REPLY
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import ROLE_CHANGED, BlockedClient
+from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.cold_keys import add_later_keys
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
@@ -233,11 +233,8 @@ class GeneralLoop(Requester):
         self.repeat(argv)
 
     def leader_lost(self, blocked: BlockedClient) -> None:
-        if self.session.forwarded_from:
-            blocked.unblock(ROLE_CHANGED)  # a node of format 1 would repeat the command with its whole timeout
-        else:
-            self.blocking.remove(blocked)
-            self.repeat(blocked.to_repeat())
+        self.blocking.remove(blocked)
+        self.repeat(blocked.to_repeat())
 
     def close(self) -> None:
         """The client has disconnected. As in Redis, a request that has begun to write goes on."""

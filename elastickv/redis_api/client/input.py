@@ -10,7 +10,6 @@ import asyncio
 import logging
 
 from elastickv.network.held_input import HeldInput
-from elastickv.redis_api.client.format_1.unblocking import apply_unblock
 from elastickv.redis_api.client.forwarding.forwarder import Forwarder
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -35,7 +34,7 @@ class Input:
         self._session = owner.session
         self._backlog = owner.backlog
         self._output = output
-        self.forwarder = forwarder
+        self._forwarder = forwarder
         self.transport: asyncio.Transport | None = None
         self.parser = Parser(hub.state.limits.max_bulk_bytes, hub.state.view.most_bytes, hub.refuse_large)
         self.held = HeldInput()
@@ -80,17 +79,11 @@ class Input:
             return False
         whole = not self.unfinished and self.parser.idle and self.parser.error is None
         if whole and not self._backlog and not self._state.store.serving:
-            self.forwarder.raw = (data, commands)
+            self._forwarder.raw = (data, commands)
         self._backlog_bytes = self.unfinished + len(data) + (self._backlog_bytes if self._backlog else 0)
         self.unfinished = 0
         self._backlog.extend(commands)
-        self.look_ahead()
         return True
-
-    def look_ahead(self) -> None:
-        """Execute a command of the backlog that ends the wait of the present one. Only older followers send one."""
-        if self._session.older_follower is not None:
-            apply_unblock(self._session, self._backlog)
 
     def check_rest(self, received: int) -> bool:
         """Handle incomplete and malformed input after a read. Return whether an error was added to the backlog."""
@@ -110,9 +103,6 @@ class Input:
             return False
         commands = parser.resume()
         log_requests(self._session, commands)
-        if self._session.peer is not None:
-            self._session.peer.handle(commands)
-            return False
         self._backlog.extend(commands)
         if parser.error:
             self._refuse_malformed()
@@ -187,8 +177,6 @@ class Input:
     def _takes_commands(self) -> bool:
         """Return whether so little waits that more input may be parsed."""
         session = self._session
-        if session.forwarded_from and type(session.blocked) is BlockedClient:
-            return True  # ELASTICKV.UNBLOCK or the end may follow, and the other node limits what comes before
         return not (
             self._output.paused
             or self.parser.waiting
@@ -202,10 +190,9 @@ class Input:
         """Return whether the next command waits for something that the client may do only after it has written
         everything: read its replies, add the element that it waits for, or end CLIENT PAUSE.
 
-        A node that forwards commands holds the input of its client itself. Clients that have not authenticated get no
-        memory for this."""
+        Clients that have not authenticated get no memory for this."""
         session = self._session
-        if session.forwarded_from or not session.authenticated:
+        if not session.authenticated:
             return False
         paused = bool(self._backlog) and self._state.pause.active
-        return self._output.paused or type(session.blocked) is BlockedClient or paused or self.forwarder.waits_for_keys
+        return self._output.paused or type(session.blocked) is BlockedClient or paused or self._forwarder.waits_for_keys

@@ -207,7 +207,7 @@ class Output:
             pushes.clear()
             self._push_bytes = 0
             return
-        if not pushes or self._mid_reply or not self._owner.forwarder.between_replies:
+        if not pushes or self._mid_reply:
             return
         data = pushes[0] if len(pushes) == 1 else b"".join(pushes)
         pushes.clear()
@@ -219,7 +219,7 @@ class Output:
             self.cut_off()
 
     def count_replies(self, number: int, ns: int, wrote: bool) -> None:
-        """Note how long the client has waited for replies. The node that forwards its commands does this itself."""
+        """Note how long the client has waited for replies."""
         if self._session.measured:
             stats = self._stats
             (stats.writes if wrote else stats.reads).observe(ns, number)

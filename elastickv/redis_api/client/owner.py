@@ -17,9 +17,6 @@ class Forwarded(Protocol):
     @property
     def unanswered(self) -> bool: ...
 
-    @property
-    def between_replies(self) -> bool: ...
-
     def refuse(self, place: int, error: RedisError) -> None: ...
 
 

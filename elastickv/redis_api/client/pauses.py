@@ -53,7 +53,7 @@ def _beside_job(session: Session, route: Route) -> bool | bytes:
     time limit."""
     engine = scripts_of(session.state).engine
     busy = engine.busy
-    if route.allow_busy or route.name == "elastickv.session":
+    if route.allow_busy:
         return route.local or (busy if route.name == "watch" else engine.running) is not None
     if busy is None:
         reached("a request waits for a job")

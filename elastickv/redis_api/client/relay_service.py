@@ -1,4 +1,4 @@
-"""Executes the commands that followers forward over the relay. `forwarding.relay` describes the requests.
+"""Executes the commands that followers forward over the relay. `forwarding.forwarder` describes the requests.
 
 Each request brings the state of its session. So the leader keeps nothing of a client, unless the client watches keys
 or waits for a reply.
@@ -11,11 +11,10 @@ from functools import partial
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.ports import Ticket
 from elastickv.marks import reached
 from elastickv.problems import Code
-from elastickv.redis_api.client.forwarding.relay import (
+from elastickv.redis_api.client.forwarding.forwarder import (
     FENCED,
     LIMIT_SHIFT,
     NO_EVICT,
@@ -263,7 +262,6 @@ class RemoteClient(Requester):
                 break
             self.blocking.serve()
             turn_ends = state.view.batch_is_large or state.stopwatch_ns() > turn_end
-            goes_on = goes_on and not (turn_ends and state.view.format_version < Since.FORWARDED_PIPELINES)
             if not goes_on or self._size + self._interim_size > most:
                 reached("the leader executes only a part of a forwarded pipeline")
                 break
@@ -450,7 +448,7 @@ class RemoteClient(Requester):
         self._disconnect(KvError(Fault.PERMISSION_DENIED, OVER_OUTPUT_LIMIT, code=Code.OVER_OUTPUT_LIMIT))
 
     def _disconnect(self, error: KvError) -> None:
-        """Fail the client's request, and forget the client. Followers of all releases disconnect a client after
+        """Fail the client's request, and forget the client. The follower disconnects a client after
         PERMISSION_DENIED. A client without a request only loses its watches."""
         if self.incoming is not None and not self._ended:
             self.incoming.fail(error)
@@ -464,16 +462,11 @@ class RemoteClient(Requester):
     def waits_at_leader(self) -> bool:
         return False
 
-    def may_be_node(self) -> bool:
-        return False
-
     def stats(self) -> ConnectionStats:
         return _NO_STATS
 
     def close_after_replies(self) -> None:
         """Do nothing, like the following methods: the connection belongs to the client's own node."""
-
-    def end_with(self, reply: bytes) -> None: ...
 
     def push_out(self, data: bytes) -> None: ...
 

@@ -19,7 +19,7 @@ async def close_between_commands(clients: Clients, deadline: float) -> None:
     began: dict[Connection, int] = {}
 
     def all_closed() -> bool:
-        own = [cast(Connection, session.link) for session in clients.values() if not session.forwarded_from]
+        own = [cast(Connection, session.link) for session in clients.values()]
         return not [connection for connection in own if not _try_to_close(connection, began)]
 
     await until(all_closed, deadline)

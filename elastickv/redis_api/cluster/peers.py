@@ -20,7 +20,6 @@ from elastickv.kv.ports import Leader
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
 from elastickv.redis_api.acl.confirmations import Withheld
-from elastickv.redis_api.cluster.older_nodes import OlderNodes
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.streams import IncomingStream, OutgoingStream, Streams
@@ -50,10 +49,9 @@ class Peers:
         )
         state.budget.sources.append(lambda: [state.pubsub.waiting, *self._streams.outgoing.values()])
         state.pubsub.waiting.on_lost = self._waiting_messages_lost
-        self.older = OlderNodes(state, self._streams)
         self._running = False
-        self._members: dict[str, str] = {}
-        """The Redis addresses of the other members, by ID."""
+        self._members: list[str] = []
+        """The IDs of the other members."""
         self._voters: list[str] = []
         self._learners: list[str] = []
         self._term = 0
@@ -77,35 +75,27 @@ class Peers:
             or any(stream.awaited and stream.waiting_bytes for stream in streams)
         )
 
-    async def stop(self) -> None:
+    def stop(self) -> None:
         self._running = False
         self._stop_timer()
-        await self.older.stop()
         for stream in [*self._streams.outgoing.values(), *self._streams.incoming.values()]:
             stream.abort()
 
     def follow_cluster(self) -> None:
-        """Call this when the members or the leader may have changed."""
+        """Call this when the members or the leader may have changed, and once a second."""
         if not self._running:
             return
-        state = self._state
-        status = state.control.raft_status()
-        self._members = {member.id: state.redis_address(member) for member in status.members}
-        self._members.pop(self._id, "")
+        status = self._state.control.raft_status()
+        self._members = [member.id for member in status.members if member.id != self._id]
         self._voters = [member.id for member in status.members if member.voter]
         self._learners = [member.id for member in status.members if not member.voter]
         self._term = status.term
         self._review()
 
-    def check(self) -> None:
-        """Call this once a second."""
-        self.older.check()
-        self.follow_cluster()
-
     def _review(self) -> None:
         if not self._running:
             return
-        self._keep_streams({} if self._state.store.exclusion else self._members)
+        self._keep_streams([] if self._state.store.exclusion else self._members)
         for stream in self._streams.outgoing.values():
             if stream.silent:
                 stream.confirm_again()
@@ -115,19 +105,17 @@ class Peers:
         self._state.tracking.cover(self._source_of_invalidations())
         self._review_subscribers(leader)
 
-    def _keep_streams(self, members: dict[str, str]) -> None:
+    def _keep_streams(self, members: list[str]) -> None:
         network, streams, recipients = self._network, self._streams, self._state.pubsub.recipients
-        self.older.keep({node: address for node, address in members.items() if network.is_older(node)})
         for node in members:
-            if node not in streams.outgoing and network.hears(node) and not network.is_older(node):
+            if node not in streams.outgoing and network.hears(node):
                 with suppress(ConnectionError):  # the network reports why, and calls again when there is a link
                     stream = OutgoingStream(streams, node)
                     network.open(node, SERVICE, stream)
-                    stream.tell_earlier_messages()
                     stream.begin()
         for node in [node for node in streams.outgoing if node not in members]:
             streams.outgoing[node].abort()
-        for node in recipients.keys() - members.keys() - streams.incoming.keys():
+        for node in recipients.keys() - members - streams.incoming.keys():
             del recipients[node]
 
     def _flows(self, node: str) -> bool:
@@ -149,7 +137,7 @@ class Peers:
 
     @property
     def unreachable(self) -> frozenset[str]:
-        return frozenset(node for node in self._members if not self._network.hears(node) or node in self.older.failures)
+        return frozenset(node for node in self._members if not self._network.hears(node))
 
     # caches
 
@@ -171,7 +159,7 @@ class Peers:
 
     def obstacles(self) -> list[str]:
         leader = self._state.leader()
-        if leader is None or self._network.is_older(leader.id):
+        if leader is None:
             return []
         found = self._broken(leader)
         if self._flows(leader.id) and not self._streams.outgoing[leader.id].confirmed:
@@ -180,7 +168,7 @@ class Peers:
 
     def _broken(self, leader: Leader) -> list[str]:
         """Describe the streams between this node and its leader that are missing or silent."""
-        if self._state.store.serving or self._network.is_older(leader.id):
+        if self._state.store.serving:
             return []
         found = []
         for stream, source, target in (

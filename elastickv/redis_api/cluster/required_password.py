@@ -14,10 +14,8 @@ import logging
 from typing import Final
 
 from elastickv.errors import KvError
-from elastickv.kv.ports import Leader
 from elastickv.network.nodes import Network
 from elastickv.process.tasks import cancel
-from elastickv.redis_api.cluster import older_nodes
 from elastickv.redis_api.cluster.line_service import LineService
 from elastickv.redis_api.execution.state import ServerState
 
@@ -30,7 +28,6 @@ RETRY_SECONDS: Final = 0.2
 class RequiredPassword:
     def __init__(self, state: ServerState, network: Network) -> None:
         self._state = state
-        self._network = network
         self._announcing: asyncio.Task[None] | None = None
         self._service = LineService(network, SERVICE, self._apply)
 
@@ -54,7 +51,7 @@ class RequiredPassword:
                     await self._apply(digests, state.facts.id)
                 else:
                     async with asyncio.timeout(state.facts.request_timeout):
-                        reply = await self._send(leader, digests)
+                        reply = await self._service.ask(leader.id, digests)
                     if reply != b"+OK":
                         raise ConnectionRefusedError(reply.decode("utf-8", "replace"))
                     await store.read_barrier()
@@ -67,11 +64,6 @@ class RequiredPassword:
                         error,
                     )
                 await asyncio.sleep(RETRY_SECONDS)
-
-    async def _send(self, leader: Leader, digests: bytes) -> bytes:
-        if self._network.is_older(leader.id):
-            return await older_nodes.send_passwords(self._state, leader, digests)
-        return await self._service.ask(leader.id, digests)
 
     async def _apply(self, digests: bytes, node: str) -> bytes:
         """Runs on the leader."""

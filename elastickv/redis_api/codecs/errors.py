@@ -105,7 +105,7 @@ def require_format(version: int, needed: int, what: str) -> None:
 
 
 _PREFIXES: Final[dict[Fault, bytes]] = {
-    Fault.NOT_LEADER: b"NOTLEADER",  # only between nodes: the follower then forwards the command to the new leader
+    Fault.NOT_LEADER: b"NOTLEADER",
     Fault.NO_QUORUM: b"CLUSTERDOWN",
     Fault.OUTCOME_UNKNOWN: b"ERR",
     Fault.OVERLOAD: b"BUSY",

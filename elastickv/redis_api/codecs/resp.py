@@ -33,7 +33,7 @@ UNAUTHENTICATED_WORDS: Final = 10
 UNAUTHENTICATED_BULK: Final = 16384
 UNAUTHENTICATED_COMMANDS: Final = 256
 """The number of commands that are parsed at once before authentication, because the connection may be closed soon."""
-_MAY_AUTHENTICATE: Final = frozenset({b"auth", b"hello", b"elastickv.session", b"elastickv.peer"})
+_MAY_AUTHENTICATE: Final = frozenset({b"auth", b"hello"})
 
 _INVALID_CRLF: Final = b"invalid CRLF in request"
 

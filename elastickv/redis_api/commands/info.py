@@ -140,7 +140,7 @@ def _clients(call: Call) -> Lines:
     connections = [client.link.stats() for client in clients.values()]
     blocked = [client.blocked for client in clients.with_remote() if type(client.blocked) is BlockedClient]
     yield "connected_clients", len(clients)
-    yield "cluster_connections", sum(bool(client.forwarded_from) for client in clients.values())
+    yield "cluster_connections", 0
     yield "maxclients", call.state.limits.max_clients
     yield "client_recent_max_input_buffer", max((stats.input_bytes for stats in connections), default=0)
     yield "client_recent_max_output_buffer", max((stats.output_bytes for stats in connections), default=0)

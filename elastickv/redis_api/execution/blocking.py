@@ -47,9 +47,6 @@ from elastickv.thresholds import THRESHOLDS
 
 _HAND_OVER: Final[int] = Flag.HAND_OVER.value
 
-ROLE_CHANGED: Final = RedisError(
-    b"UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
-)
 _MAX_TIMER_SECONDS: Final = 365 * 86400.0
 """Seconds; longer timeouts are treated as no timeout."""
 

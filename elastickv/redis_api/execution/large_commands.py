@@ -13,9 +13,9 @@ _FRAME_BYTES = 5
 
 
 def log_requests(session: Session, commands: list[Words]) -> None:
-    """Log the large ones among commands that have just arrived. This is the job of the client's own node."""
+    """Log the large ones among commands that have just arrived."""
     log = session.state.logs.large_requests
-    if session.forwarded_from or session.peer is not None or not session.authenticated:
+    if not session.authenticated:
         return
     for argv in commands:
         # Commands with a million arguments arrive here, so the exact size is only computed where it matters.

@@ -29,15 +29,6 @@ class Link(Holder, Protocol):
         """Execute nothing more, and close the connection after all replies so far have been sent."""
         ...
 
-    def end_with(self, reply: bytes) -> None:
-        """Send a last reply, and let the other side close the connection. If this node closed it, commands that are
-        still on their way would reset it, and the other side might lose the last replies."""
-        ...
-
-    def may_be_node(self) -> bool:
-        """Whether the other side has the certificate of a node, or needs none."""
-        ...
-
     def abort(self) -> None:
         """Close at once."""
         ...

@@ -66,7 +66,7 @@ class KeySample:
 
 def feed(session: Session, commands: Sequence[list[bytes]]) -> None:
     """Show commands of a client that were just executed here or sent to the leader."""
-    if session.forwarded_from or session.peer is not None:
+    if session.forwarded_from:
         return  # the client's own node shows them
     samples, clients = _watchers(session)
     head = _head(session, session.call.db.number, session.address)
@@ -89,7 +89,7 @@ def show(call: Call, route: Route, argv: Sequence[bytes], source: bytes | None) 
         return
     samples, clients = _watchers(session)
     if not source:
-        if session.forwarded_from or session.peer is not None:
+        if session.forwarded_from:
             return  # the client's own node shows it
         source = session.address
         for sample in samples:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.cold.fetching import Span
@@ -25,7 +25,6 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.codecs.resp import encode_in_steps
 from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.link import Link
-from elastickv.redis_api.execution.older_follower import OlderFollower
 from elastickv.redis_api.execution.policy import Policy
 from elastickv.redis_api.execution.provisional import ProvisionalLogin
 from elastickv.redis_api.execution.rdb_request import NO_REQUEST
@@ -43,7 +42,7 @@ from elastickv.thresholds import THRESHOLDS
 GLIDE: Final = b"Glide"
 VALKEY_CLIENT: Final = b"valkey"
 IMPORT_NAME: Final = b"elastickv-import"
-"""The name of the connections of an import. Followers of all releases pass a client's name on to the leader."""
+"""The name of the connections of an import. Followers pass a client's name on to the leader."""
 
 
 class Call:
@@ -292,14 +291,6 @@ class SavedSession:
         return SavedSession(self.settings, self.muted, self.skipping, self.caching, watched)
 
 
-class Receiver(Protocol):
-    """Handles the messages of another node (`cluster.older_nodes`)."""
-
-    def handle(self, commands: list[list[bytes]]) -> None: ...
-
-    def close(self) -> None: ...
-
-
 class Clients(dict[int, "Session"]):
     """All clients of this node by ID, the oldest first."""
 
@@ -353,10 +344,8 @@ class Session:
         "name",
         "no_evict",
         "no_touch",
-        "older_follower",
         "ordinary",
         "origin",
-        "peer",
         "perform",
         "permits",
         "plain",
@@ -462,12 +451,8 @@ class Session:
         # Sessions that serve another node
         self.forwarded_from = ""
         """The node that the client is connected to; empty if that is this node."""
-        self.older_follower: OlderFollower | None = None
-        """Set if the forwarding node has format 1, and so opens a connection for each client."""
         self.origin = b""
         """The cluster-wide name of the client that another node forwards for, if it tracks keys; else empty."""
-        self.peer: Receiver | None = None
-        """Handles the input when another node uses this connection for messages (ELASTICKV.PEER)."""
 
         self.reset()
 
@@ -577,7 +562,6 @@ class Session:
             self.authenticated
             and self.provisional is None
             and self.queue is None
-            and self.peer is None
             and not (self.muted or self.skip_next or self.skipping)
             and not self.in_subscribed_mode
         )
@@ -656,8 +640,7 @@ class Session:
 
     def who(self) -> tuple[str, str]:
         """Return the address and the user of the client."""
-        client = self.address if self.older_follower is None else self.older_follower.client
-        return client.decode("utf-8", "replace"), self.user.name.decode("utf-8", "replace")
+        return self.address.decode("utf-8", "replace"), self.user.name.decode("utf-8", "replace")
 
     def unwatch(self) -> None:
         if self.watched is not None:

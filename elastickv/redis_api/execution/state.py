@@ -53,8 +53,6 @@ class NodeFacts:
     request_timeout: float
     """Seconds."""
     version: str
-    node_secret: Callable[[], bytes]
-    """Returns the secret with which nodes authenticate to each other; empty until this node belongs to a cluster."""
     data_dir: str = ""
     config_file: str = ""
     log_retain: int = 0
@@ -309,10 +307,6 @@ class ServerState:
             with suppress(NotServing):
                 read()
         self.update_growth_refusal()
-
-    @property
-    def node_secret(self) -> bytes:
-        return self.facts.node_secret()
 
     def leader(self) -> Leader | None:
         return self.store.leader()

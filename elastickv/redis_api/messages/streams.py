@@ -1,6 +1,6 @@
 """The *streams* in which one node sends another its messages and its numbers of subscribers. The commands are RESP:
 
-    N number             first, except to older nodes: so many M and S were meant for the receiver before this stream
+    N number             first: so many M and S were meant for the receiver before this stream
     I kind name count    the sender has this number of subscribers to the channel or pattern
     M channel message    a message for subscribers to a channel
     S channel message    a message for subscribers to a shard channel
@@ -32,7 +32,7 @@ from elastickv.network.nodes import MonitoredLink
 from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.acl.confirmations import Withheld
 from elastickv.redis_api.acl.users import Users
-from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
+from elastickv.redis_api.codecs.resp import INT_MAX, Parser, encode_command
 from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
 from elastickv.thresholds import THRESHOLDS
 
@@ -126,12 +126,10 @@ class OutgoingStream(_Stream):
         """The digest in the last command U."""
 
     def begin(self) -> None:
+        write_or_abort(self.transport, encode_command([b"N", b"%d" % self.streams.pubsub.meant[self.node]]))
         self.streams.outgoing[self.node] = self
         self._list = starmap(_count, self.streams.pubsub.own())
         self.confirm_again()
-
-    def tell_earlier_messages(self) -> None:
-        write_or_abort(self.transport, encode_command([b"N", b"%d" % self.streams.pubsub.meant[self.node]]))
 
     def connection_lost(self, error: Exception | None) -> None:
         self.release(self.asked)
@@ -178,13 +176,10 @@ class OutgoingStream(_Stream):
     def data_received(self, data: bytes) -> None:
         *lines, self._input = (self._input + data).split(b"\r\n")
         for line in lines:
-            self.take_reply(line)
-
-    def take_reply(self, line: bytes) -> None:
-        self.answered = int(line[1:])
-        self.release(self.answered)
-        if self.answered == self._confirming:
-            self.streams.changed()
+            self.answered = int(line[1:])
+            self.release(self.answered)
+            if self.answered == self._confirming:
+                self.streams.changed()
 
     # sending
 
@@ -294,9 +289,6 @@ class IncomingStream(_Stream):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
-        self.begin()
-
-    def begin(self) -> None:
         streams = self.streams
         if earlier := streams.incoming.get(self.node):
             earlier.abort()
@@ -314,16 +306,10 @@ class IncomingStream(_Stream):
             streams.changed()
 
     def data_received(self, data: bytes) -> None:
-        self.handle(self._parser.feed(data))
-
-    def reply(self, data: bytes) -> None:
-        write_or_abort(self.transport, data)
-
-    def handle(self, commands: list[Words]) -> None:
         pubsub, arrived, node, users = self.streams.pubsub, self.streams.arrived, self.node, self.streams.users
         events: list[Event] = []
         confirm = False
-        for argv in commands:
+        for argv in self._parser.feed(data):
             match argv:
                 case [b"M" | b"S" as op, channel, message]:
                     arrived[node] = arrived.get(node, 0) + 1
@@ -338,7 +324,7 @@ class IncomingStream(_Stream):
                         pubsub.tracked_changed()
                 case [b"A", number]:
                     pubsub.recipients[node] = self.subscribers
-                    self.reply(b":%b\r\n" % number)
+                    write_or_abort(self.transport, b":%b\r\n" % number)
                 case [b"N", number]:
                     if node in arrived and arrived[node] < int(number):
                         reached("messages were lost with a stream")

@@ -44,13 +44,11 @@ class ForwardingRules:
             # Only the leader knows whether the keys that it watches have changed, so it also gets an empty queue.
             needed = bool(session.queue) or session.remote_watch
             return needed and session.queue is not None and not session.queue_failed and not session.dirty
-        if session.queue is not None or (route.internal and not session.forwarded_from):
+        if session.queue is not None or route.internal:
             return False
         return not route.is_local(argv) and session.call.denial(route.command, argv) is None
 
-    def take_run(
-        self, backlog: deque[Entry], most: int, *, follows: bool = False, transactions: bool = False
-    ) -> tuple[list[Words], bool, bool]:
+    def take_run(self, backlog: deque[Entry], most: int, *, follows: bool = False) -> tuple[list[Words], bool, bool]:
         """Remove the commands from the head of the backlog that can be sent together; a blocking one is sent alone.
         Return them, whether one of them must not be repeated, and whether all are commands for the hot loop.
 
@@ -58,7 +56,7 @@ class ForwardingRules:
         run: list[Words] = []
         call = self._session.call
         plain = self._router.plain
-        writes, all_plain = False, True
+        writes, all_plain, transactions = False, True, True
         if self._session.state.some_wait:
             most = min(most, 0 if follows else 1)  # each command must be admitted
         while backlog and len(run) < most:
