@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs import bits
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
@@ -226,12 +225,11 @@ def bitop(call: Call) -> Reply:
             call.db.notify(events.GENERIC, b"del", destination)
         return 0
     parts = _combined(call, operation, records, length)
-    if length > THRESHOLDS.string_bytes and call.view.format_version >= Since.STRING_CHUNKS:
+    if length > THRESHOLDS.string_bytes:
         chunks = call.db.new_chunks(b"")
         chunks.fill(parts)
         strings.save(call.db, destination, None, chunks)
     else:
-        strings.check_whole(call.view, length)
         call.db.store(destination, RecordType.STRING, b"".join(parts), edited=True)
     call.db.notify(events.STRING, b"set", destination)
     return length

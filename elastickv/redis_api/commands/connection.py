@@ -11,6 +11,7 @@ from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK, PONG, Simple
 from elastickv.redis_api.codecs.resp import INT_MAX
+from elastickv.redis_api.execution import versions
 from elastickv.redis_api.execution.login import log_in
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table import modules
@@ -136,12 +137,12 @@ def hello(call: Call) -> Reply:
     zone = call.state.availability_zone
     return {
         b"server": b"redis",
-        b"version": call.state.versions.redis.encode(),
+        b"version": versions.REDIS.encode(),
         b"proto": call.protocol,
         b"id": session.id,
         b"mode": call.state.mode.encode(),
         b"role": b"master" if call.state.store.serving else b"replica",
-        b"modules": modules.announced(call.state.routes.has_modules, call.view.format_version),
+        b"modules": modules.announced(call.state.routes.has_modules),
         **({b"availability_zone": zone.encode()} if zone else {}),
     }
 

@@ -56,7 +56,6 @@ def _fields(argv: list[bytes], at: int, words_each: int = 1, error: RedisError =
 def _deadline(call: Call, option: bytes, text: bytes) -> int:
     """Convert a time to a deadline, which is never 0."""
     deadline = deadline_of(option, text, call.view.now_ms, call.argv[0], least_ms=0)
-    hashes.check_format(call.view)
     return 1 if is_over_at_once(option, deadline, call.view.now_ms, call.view.due_ms) else deadline
 
 

@@ -6,7 +6,6 @@ import re
 from itertools import islice
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import EXPIRY, FIELD_EXPIRY, LONG_KEY, SUSPENDED_EXPIRY_KEY, prefix_end, u64
 from elastickv.redis_api.codecs.arguments import integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
@@ -40,7 +39,6 @@ _NOT_THE_IMPORT: Final = RedisError(
     keys=NO_KEYS,
     group="generic",
     categories=("dangerous",),
-    format_version=Since.SUSPENDED_EXPIRY,
 )
 def expirymode(call: Call) -> Reply:
     """Reply with the source for which expiry is suspended afterwards, or with nil. CHECK only replies like SUSPEND."""
@@ -69,7 +67,7 @@ def expirymode(call: Call) -> Reply:
     example: EXPIRYSCAN 0 KEYS 0
     large: none
 """)
-@COMMANDS.command("expiryscan", arity=4, flags=Flag.READONLY, group="generic", format_version=Since.SUSPENDED_EXPIRY)
+@COMMANDS.command("expiryscan", arity=4, flags=Flag.READONLY, group="generic")
 def expiryscan(call: Call) -> Reply:
     """Reply like SCAN, in the order of the deadlines. Keys that have expired may be among them."""
     _, cursor, kind, time = call.argv

@@ -27,6 +27,7 @@ from elastickv.problems import Code
 from elastickv.redis_api.cluster.topology import run_id
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.commands.server import redis_address, replicas
+from elastickv.redis_api.execution import versions
 from elastickv.redis_api.execution.blocking import BlockedClient
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.messages.pubsub import Kind
@@ -101,11 +102,10 @@ def _figure(call: Call, name: str, read: Callable[[], T]) -> T | None:
 def _server(call: Call) -> Lines:
     state = call.state
     uptime = int(state.clock.monotonic() - state.started_at)
-    yield "redis_version", state.versions.redis
-    if state.versions.valkey:
-        yield "server_name", "valkey"
-        yield "valkey_version", state.versions.valkey
-        yield "valkey_release_stage", "ga"
+    yield "redis_version", versions.REDIS
+    yield "server_name", "valkey"
+    yield "valkey_version", versions.VALKEY
+    yield "valkey_release_stage", "ga"
     yield "redis_git_sha1", "00000000"
     yield "redis_git_dirty", 0
     yield "redis_build_id", f"elastickv-{state.facts.version}"
@@ -384,7 +384,7 @@ def _cpu(_: Call) -> Lines:
 
 
 def _modules(call: Call) -> Lines:
-    for name, version in modules.usable(call.state.routes.has_modules, call.view.format_version).items():
+    for name, version in modules.usable(call.state.routes.has_modules).items():
         yield "module", f"name={name},ver={version},api=1,filters=0,usedby=[],using=[],options=[]"
 
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer
 from elastickv.redis_api.codecs.replies import Verbatim
+from elastickv.redis_api.execution import versions
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -33,5 +34,5 @@ def lolwut(call: Call) -> Reply:
     for _ in range(3):
         shift = chance.randrange(len(_WATER))
         lines.append((_WATER * 5)[shift : shift + _WIDTH])
-    lines += ["", f"Redis ver. {call.state.versions.redis}", ""]
+    lines += ["", f"Redis ver. {versions.REDIS}", ""]
     return Verbatim(b"txt", "\n".join(lines).encode())

@@ -10,7 +10,6 @@ from collections.abc import Callable, Collection
 from functools import partial
 from typing import Final
 
-from elastickv.formats import Since, needs_finalize
 from elastickv.redis_api.codecs.arguments import integer_between
 from elastickv.redis_api.codecs.errors import SYNTAX, UNBLOCKED, RedisError
 from elastickv.redis_api.codecs.replies import OK, Verbatim
@@ -153,18 +152,13 @@ def _unblock(session: Session | None, how: bytes) -> int:
 
 
 def _needs_members(call: Call, ids: Collection[int] | None) -> bool:
-    """Return whether the other members must be asked, and raise RedisError if that is not possible now.
+    """Return whether the other members must be asked.
 
     `ids` are those of the only clients that the command can concern; None if it can concern any."""
     state, clients = call.state, call.session.clients
     if not state.settings.cluster_wide_clients or (ids is not None and all(id in clients for id in ids)):
         return False
-    if not state.members.exist():
-        return False
-    if state.view.format_version < Since.CLUSTER_WIDE_CLIENTS:
-        name = f"CLIENT {call.argv[1].upper().decode()} with --redisClusterWideClients"
-        raise RedisError(f"ERR {needs_finalize(name, Since.CLUSTER_WIDE_CLIENTS)}".encode())
-    return True
+    return state.members.exist()
 
 
 def _ask_members(

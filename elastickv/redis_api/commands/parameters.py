@@ -17,7 +17,6 @@ from operator import attrgetter
 from typing import Final, cast
 
 from elastickv.config import OutputLimit, named_output_limits, parse_size
-from elastickv.formats import Since
 from elastickv.redis_api.acl.rules import hash_password
 from elastickv.redis_api.codecs.arguments import string_to_float, string_to_integer
 from elastickv.redis_api.commands.fixed_parameters import FIXED
@@ -166,8 +165,7 @@ def _eviction(name: str, attribute: str, parse: Callable[[str], object]) -> Para
 
 
 def _query_default(name: str, attribute: str, parse: Callable[[str], object]) -> Parameter:
-    parameter = _attribute(name, f"query_defaults.{attribute}", parse, shared=True)
-    return replace(parameter, format_version=Since.EXTENDED_SEARCH)
+    return _attribute(name, f"query_defaults.{attribute}", parse, shared=True)
 
 
 def _offer_modules(state: ServerState, value: object) -> None:
@@ -348,17 +346,13 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         _eviction("lfu-decay-time", "decay_minutes", _integer(0, _INT_MAX)),
         _attribute("maxmemory-eviction-tenacity", "memory.tenacity", _integer(0, 100), shared=True),
         Parameter("cluster-enabled", lambda state: "yes" if state.settings.cluster_enabled else "no"),
-        replace(
-            _attribute("rdb-dialect", "rdb_dialect", _one_of(*DIALECTS), shared=True),
-            format_version=Since.FIELD_DEADLINES,
-        ),
+        _attribute("rdb-dialect", "rdb_dialect", _one_of(*DIALECTS), shared=True),
         Parameter(
             modules.SETTING,
             lambda state: "yes" if state.routes.has_modules else "no",
             _yes_or_no,
             _offer_modules,
             shared=True,
-            format_version=Since.JSON,
         ),
         _query_default("search-default-dialect", "dialect", _integer(1, 4)),
         _query_default("search-timeout", "timeout_ms", _integer(0, _INT_MAX)),
@@ -368,7 +362,6 @@ PARAMETERS: Final[dict[str, Parameter]] = {
             _integer(1, _INT_MAX),
             lambda state, value: state.indexes.set_erase_delay(cast(int, value)),
             shared=True,
-            format_version=Since.ERASE_DELAY,
         ),
         _fixed("aclfile", ""),
         Parameter(

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError
@@ -38,7 +37,6 @@ _MESSAGE: Final = re.compile(rb"[0-9a-f]{%d}" % (2 * MESSAGE_BYTES))
     flags=Flag.WRITE | Flag.DENYOOM,
     group="stream",
     key_access=("RW UPDATE",),
-    format_version=Since.STREAM_DETAILS,
 )
 def xrestore(call: Call) -> Reply:
     _, key, detail, *words = call.argv

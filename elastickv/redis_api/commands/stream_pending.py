@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
@@ -115,7 +114,6 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
     arity=-7,
     flags=Flag.WRITE | Flag.GROWS_LITTLE | Flag.FAST,
     key_access=("RW UPDATE",),
-    format_version=Since.STREAM_RECORDS,
 )
 def xnack(call: Call) -> Reply:
     stream, group = _needed_group(call)

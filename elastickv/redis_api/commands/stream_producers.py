@@ -5,7 +5,6 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, RedisError
 from elastickv.redis_api.codecs.options import Options, Syntax
@@ -17,7 +16,7 @@ from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.producers import MAX_DURATION, MAX_SIZE, Producers, message_of
 from elastickv.redis_api.values.stream.streams import Stream, open_stream
 
-command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",), format_version=Since.STREAM_RECORDS)
+command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",))
 
 _SYNTAX: Final = Syntax("IDMP-DURATION seconds", "IDMP-MAXSIZE entries")
 _SETTINGS: Final = {b"IDMP-DURATION": (MAX_DURATION, b"seconds"), b"IDMP-MAXSIZE": (MAX_SIZE, b"entries")}

@@ -7,10 +7,9 @@ from itertools import islice
 from math import inf
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import timeout_milliseconds, wrap_int64
-from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
 from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, entry_reply, range_reply
@@ -204,8 +203,6 @@ def xread(call: Call) -> Reply:
 )
 def xreadgroup(call: Call) -> Reply:  # noqa: C901
     request = _parse(call, grouped=True)
-    if request.min_idle_ms >= 0:
-        require_format(call.view.format_version, Since.STREAM_RECORDS, "XREADGROUP with CLAIM")
     wanted: list[tuple[bytes, Stream, Group, int | None]] = []
     opened: dict[bytes, tuple[Stream, Group]] = {}
     assert request.group is not None

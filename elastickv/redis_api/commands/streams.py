@@ -6,9 +6,8 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format, wrong_arity
+from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.options import NO_OPTIONS, Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution.session import Call
@@ -238,8 +237,6 @@ def xadd(call: Call) -> Reply:  # noqa: C901
     given = None if argv[options.next] == b"*" else ids.parse_for_adding(argv[options.next])
     if given == (0, False):
         raise _ZERO_ID
-    if options.producer:
-        require_format(call.view.format_version, Since.STREAM_RECORDS, "XADD with IDMP or IDMPAUTO")
     stream = open_stream(call.db, argv[1])
     if stream is None:
         if not options.create:

@@ -96,7 +96,7 @@ _refuse("module|unload", 3, _NO_MODULES, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag
 """)
 @COMMANDS.command("module|list", arity=2, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL, group="server")
 def module_list(call: Call) -> Reply:
-    return modules.announced(call.state.routes.has_modules, call.view.format_version)
+    return modules.announced(call.state.routes.has_modules)
 
 
 def _secrets_of_migrate(argv: Sequence[bytes]) -> range:

@@ -26,7 +26,6 @@ from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.execution.memory_limit import OUT_OF_MEMORY, MemoryLimit
 from elastickv.redis_api.execution.queue_guesses import QueueGuesses
 from elastickv.redis_api.execution.route import Routes
-from elastickv.redis_api.execution.versions import Versions, versions_of
 from elastickv.redis_api.messages.notifications import Notifier
 from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
@@ -282,10 +281,6 @@ class ServerState:
     def sealing_is_behind(self) -> bool:
         """Whether writes wait, because too many rows of search indexes are not sealed."""
         return any(chore.holds_writers for chore in self.scheduler.chores if chore.name == "sealing")
-
-    @property
-    def versions(self) -> Versions:
-        return versions_of(self.view.format_version)
 
     @property
     def mode(self) -> str:

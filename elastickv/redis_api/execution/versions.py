@@ -5,31 +5,17 @@ docs/decisions/0094-sentinel-and-cluster-clients.md#versions has the reasons for
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
 
-from elastickv.formats import Since
-
-
-class Versions(NamedTuple):
-    redis: str
-    valkey: str
-    """Empty if none is reported."""
-
-    def for_scripts(self) -> dict[bytes, bytes | int]:
-        """Return the constants of the Lua table `server`."""
-        found: dict[bytes, bytes | int] = {b"SERVER_NAME": b"valkey" if self.valkey else b"redis"}
-        for name, version in ((b"REDIS_VERSION", self.redis), (b"VALKEY_VERSION", self.valkey)):
-            if version:
-                major, minor, patch = map(int, version.split("."))
-                found[name] = version.encode()
-                found[name + b"_NUM"] = major << 16 | minor << 8 | patch
-        return found
+REDIS: Final = "7.4.0"
+VALKEY: Final = "9.1.0"
 
 
-NEWEST: Final = Versions("7.4.0", "9.1.0")
-_OF_FORMAT_1: Final = Versions("7.2.4", "")
-"""Until `elastickv finalize`, hash fields cannot expire, and the leader may be a node of the release before."""
-
-
-def versions_of(format_version: int) -> Versions:
-    return NEWEST if format_version >= Since.REDIS_7_4 else _OF_FORMAT_1
+def for_scripts() -> dict[bytes, bytes | int]:
+    """Return the constants of the Lua table `server`."""
+    found: dict[bytes, bytes | int] = {b"SERVER_NAME": b"valkey"}
+    for name, version in ((b"REDIS_VERSION", REDIS), (b"VALKEY_VERSION", VALKEY)):
+        major, minor, patch = map(int, version.split("."))
+        found[name] = version.encode()
+        found[name + b"_NUM"] = major << 16 | minor << 8 | patch
+    return found

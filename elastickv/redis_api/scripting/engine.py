@@ -18,6 +18,7 @@ from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
 from elastickv.redis_api.codecs.errors import CountedError, RedisError
 from elastickv.redis_api.codecs.replies import Raw, Simple
+from elastickv.redis_api.execution import versions
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.state import ServerState
@@ -80,8 +81,6 @@ class Engine:
         self._bridge = Bridge(state, router)
         self.running: RunningScript | None = None
         self._lua: LuaState | None = None
-        self._format_version = 0
-        """The cluster's format version for which the constants in Lua were set."""
         self._load_until = self._kept_bytes = 0
         self._compiling = False
         self.call = self._bridge.call
@@ -92,9 +91,7 @@ class Engine:
     def lua(self) -> LuaState:
         if self._lua is None:
             self._lua = LuaState(self, self._state.script_memory, self._state.databases.rng.getrandbits(32))
-        if self._format_version != self._state.view.format_version:
-            self._format_version = self._state.view.format_version
-            self._lua.set_constants(self._state.versions.for_scripts())
+            self._lua.set_constants(versions.for_scripts())
         return self._lua
 
     @property

@@ -17,7 +17,6 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import META, prefix_end
 from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import RedisError
@@ -147,8 +146,6 @@ class Functions:
         loaded, problem, compiling = self._engine.load_library(head.text)
         if problem:
             kind = b"Error compiling function: " if compiling else b"Error registering functions: "
-            if self._view.format_version < Since.REDIS_7_4 and b"global variable 'server'" in problem:
-                problem += b"; use `redis`, or upgrade all nodes and run `elastickv finalize`"
             raise RedisError(b"ERR " + kind + problem)
         if not loaded:
             raise _NO_FUNCTIONS

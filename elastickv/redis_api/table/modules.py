@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv.formats import Since
-
 SETTING: Final = "json-and-search"
 HOW_TO_TURN_ON: Final = (
     b"JSON and search are turned off; turn them on for the whole cluster with CONFIG SET json-and-search yes, "
@@ -23,15 +21,14 @@ VERSIONS: Final = {JSON: 20803, SEARCH: 21005, BLOOM: 20802}
 """The module versions of Redis Stack 7.4, because that is the version of Redis that the server reports."""
 
 
-def usable(turned_on: bool, format_version: int) -> dict[str, int]:
+def usable(turned_on: bool) -> dict[str, int]:
     """The `VERSIONS` of the modules whose commands work at present."""
-    has_bloom = format_version >= Since.BLOOM_FILTERS
-    return {name: version for name, version in VERSIONS.items() if turned_on and (has_bloom or name != BLOOM)}
+    return VERSIONS if turned_on else {}
 
 
-def announced(turned_on: bool, format_version: int) -> list[dict[bytes, object]]:
+def announced(turned_on: bool) -> list[dict[bytes, object]]:
     """The reply to MODULE LIST, and the field `modules` of HELLO."""
     return [
         {b"name": name.encode(), b"ver": version, b"path": b"", b"args": []}
-        for name, version in usable(turned_on, format_version).items()
+        for name, version in usable(turned_on).items()
     ]

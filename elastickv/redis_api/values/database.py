@@ -326,9 +326,8 @@ class Database:
         """Set the key, whatever its type was. `deadline` 0: it does not expire. This is the hot path of SET."""
         if len(value) > THRESHOLDS.string_bytes:
             self.view.check_size(len(value))
-            if self.view.format_version >= Since.STRING_CHUNKS:
-                self._set_chunks(key, value, deadline)
-                return
+            self._set_chunks(key, value, deadline)
+            return
         if len(key) <= LONG_KEY and not deadline:
             physical = self.physical(key)
             old = self._get(physical)
@@ -366,7 +365,6 @@ class Database:
             or record.type is not RecordType.STRING
             or record.chunked
             or record.length > self.view.most_bytes
-            or self.view.format_version < Since.STRING_CHUNKS
         ):
             return record
         old, start = record.raw, record.start

@@ -49,7 +49,7 @@ def scan_step(
         if visited + 1 >= count:
             bucket = cursors.bucket_of(physical, PREFIX_LENGTH)
             if visited >= count and bucket != last_bucket:
-                return cursors.next_cursor(db.view, cursor, bucket), found
+                return bucket, found
             last_bucket = bucket
         if has_expired(raw, now):
             db.view.confirm_expiry()

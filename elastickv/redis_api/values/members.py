@@ -65,7 +65,7 @@ def scan_step(view: View, prefix: bytes, cursor: int, count: int) -> tuple[int, 
         if visited + 1 >= count:
             bucket = cursors.bucket_of(physical, at)
             if visited >= count and bucket != last_bucket:
-                return cursors.next_cursor(view, cursor, bucket), found
+                return bucket, found
             last_bucket = bucket
         found.append(member_of(physical, stored, at))
     return 0, found

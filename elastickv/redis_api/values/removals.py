@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import META
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import elements
@@ -55,6 +54,6 @@ def marker_of(incarnation: bytes, type: RecordType, detail: bytes = b"") -> byte
     return REMOVAL_PREFIX + incarnation + bytes((type,)) + detail
 
 
-def is_left_to_purge(view: View, records: int) -> bool:
+def is_left_to_purge(records: int) -> bool:
     """Whether a command hides this many records, instead of deleting them."""
-    return records > THRESHOLDS.deleted_singly and view.format_version >= Since.LARGE_REMOVALS
+    return records > THRESHOLDS.deleted_singly

@@ -5,8 +5,7 @@ once.
 
     record    SPLIT incarnation:8 count:8 encoding:1 stamp:8
 
-The stamp is a new random number after every change, even if only the value of a field changes. Release 0.1.0 keeps a
-copy of all members as long as the header is the same.
+The stamp is a new random number after every change, even if only the value of a field changes.
 """
 
 from __future__ import annotations

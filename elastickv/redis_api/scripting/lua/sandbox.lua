@@ -690,6 +690,7 @@ end
 local script_globals, script_world = world(evaluating)
 local function_globals, function_world, function_behaviour = world(calling)
 local loading_globals = setmetatable({ redis = proxy_of(loading, missing_global) }, { __index = missing_global })
+loading_globals.server = loading_globals.redis
 script_globals.KEYS, script_globals.ARGV = {}, {}
 
 -- Methods of strings, such as text:sub(1), use the real library.
@@ -802,10 +803,6 @@ end
 
 function exports.set_constant(name, value)
     evaluating[name], calling[name], loading[name] = value, value, value
-    if name == "VALKEY_VERSION" then
-        -- Not before format 2: a leader of the release before could not load such a library.
-        rawset(loading_globals, "server", loading_globals.redis)
-    end
 end
 
 -- Reset the state after an interrupted script.

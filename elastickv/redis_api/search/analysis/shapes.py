@@ -19,10 +19,9 @@ import shapely
 from numpy.typing import NDArray
 from shapely.affinity import translate
 
-from elastickv.formats import Since
 from elastickv.kv.long_requests.library_calls import call_off_loop
 from elastickv.kv.views.view import View
-from elastickv.redis_api.codecs.errors import LimitError, RedisError, require_format
+from elastickv.redis_api.codecs.errors import LimitError, RedisError
 from elastickv.redis_api.search.schema.arguments import shown
 from elastickv.redis_api.search.schema.definition import SPHERICAL
 from elastickv.thresholds import THRESHOLDS
@@ -35,7 +34,6 @@ Points: TypeAlias = NDArray[np.float64]
 
 MAX_WKT_BYTES: Final = 512 << 10
 """Enough for MAX_POINTS with all digits that a library writes."""
-_MAX_WKT_BYTES_OF_FORMAT_5: Final = 128 << 10
 MAX_POINTS: Final = 4096
 MAX_COORDINATE: Final = 1e15
 MAX_OUTLINE_DEGREES: Final = 1440
@@ -60,8 +58,6 @@ def parse_shape(view: View, text: bytes, coordinate_system: bytes) -> Shape:
 
 def bounds_of(view: View, text: bytes, coordinate_system: bytes, *, is_valid: bool = False) -> Box:
     """Return the bounds of `parse_shape`, without its most expensive steps. A shape that `is_valid` is not checked."""
-    if _MAX_WKT_BYTES_OF_FORMAT_5 < len(text) <= MAX_WKT_BYTES:
-        require_format(view.format_version, Since.LONG_SHAPES, "a shape of more than 128 KB")
     is_spherical = coordinate_system == SPHERICAL
     return _parsed(view, text, is_spherical, partial(_bounds, text, is_spherical, is_valid))
 

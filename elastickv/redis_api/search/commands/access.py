@@ -7,7 +7,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import NotServing
-from elastickv.formats import Since
 from elastickv.kv.interruptions import NotReady, TooLong
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
@@ -35,12 +34,9 @@ if TYPE_CHECKING:
     from elastickv.redis_api.search.execution.context import SearchContext
     from elastickv.redis_api.search.execution.searcher import Searcher
 
-command = partial(COMMANDS.command, group="search", keys=NO_KEYS, module=modules.SEARCH, format_version=Since.SEARCH)
+command = partial(COMMANDS.command, group="search", keys=NO_KEYS, module=modules.SEARCH)
 read_command = partial(command, flags=Flag.READONLY | Flag.SEARCH)
 search_command = partial(command, flags=Flag.READONLY | Flag.SEARCH | Flag.USES_INDEX)
-extended_search_command = partial(search_command, format_version=Since.EXTENDED_SEARCH)
-extended_command = partial(command, format_version=Since.EXTENDED_SEARCH)
-extended_read_command = partial(read_command, format_version=Since.EXTENDED_SEARCH)
 
 RunQuery = Callable[[Call, Index, bytes, QueryOptions], "Searcher"]
 

@@ -11,7 +11,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
 
-from elastickv.formats import Since
 from elastickv.redis_api.acl.permissions import refused_prefix
 from elastickv.redis_api.acl.rules import READ
 from elastickv.redis_api.codecs.errors import RedisError
@@ -67,7 +66,7 @@ manual("""
     DEL <index> <cursor>                                           - deletes a cursor before its end
     HELP                                                           - this message
 """)
-container("ft.cursor", group="search", module=modules.SEARCH, format_version=Since.SEARCH)
+container("ft.cursor", group="search", module=modules.SEARCH)
 
 
 @manual("""

@@ -14,9 +14,9 @@ from elastickv.redis_api.search.aggregation.syntax import Group, Limit, Load, re
 from elastickv.redis_api.search.commands.access import (
     begin_search,
     default_options,
-    extended_search_command,
     find_index,
     parse,
+    search_command,
 )
 from elastickv.redis_api.search.commands.aggregates import will_hold
 from elastickv.redis_api.search.expressions.effort import ResourceMeter
@@ -51,7 +51,7 @@ _DEFAULT_LIMIT: Final = 10
     many (varies): FT.CREATE many SCHEMA v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2 =>
         FT.HYBRID many SEARCH * VSIM @v a INKEYS {n} [k{j}]
 """)
-@extended_search_command("ft.hybrid", arity=-7)
+@search_command("ft.hybrid", arity=-7)
 def ft_hybrid(call: Call) -> Reply:
     began_ns, index = call.state.stopwatch_ns(), find_index(call, call.argv[1])
     arguments = Arguments(call.argv, 2)

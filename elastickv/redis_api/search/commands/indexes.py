@@ -5,9 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.acl.rules import READ, WRITE
-from elastickv.redis_api.codecs.errors import RedisError, require_format
+from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import AwaitsWork, Call
 from elastickv.redis_api.execution.state import ServerState
@@ -19,7 +18,6 @@ from elastickv.redis_api.search.rows.documents import delete_documents
 from elastickv.redis_api.search.rows.filtering import parse_filter
 from elastickv.redis_api.search.rows.layout import read_head, read_manifest
 from elastickv.redis_api.search.schema.arguments import Arguments, not_supported
-from elastickv.redis_api.search.schema.definition import Definition
 from elastickv.redis_api.search.schema.syntax import parse_definition, with_fields
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import Flag, Reply
@@ -57,13 +55,6 @@ def _check_parts(call: Call, added: int) -> None:
         raise RedisError(text % MAX_PARTS)
 
 
-def _check_extensions(call: Call, definition: Definition) -> None:
-    if option := definition.extension:
-        require_format(call.view.format_version, Since.EXTENDED_SEARCH, option)
-    if definition.filter:
-        parse_filter(definition.filter)
-
-
 @manual("""
     FT.CREATE index:string [ON <data-type: HASH | JSON>] [prefixes: PREFIX count prefix...] [LANGUAGE language]
         [FILTER filter] [LANGUAGE_FIELD language-field] [SCORE_FIELD score-field] [TEMPORARY seconds]
@@ -88,7 +79,8 @@ def ft_create(call: Call) -> Reply:
         raise RedisError(b"ERR a cluster may have %d indexes at most" % MAX_INDEXES)
     _check_new_name(call, name)
     _check_parts(call, definition.parts)
-    _check_extensions(call, definition)
+    if definition.filter:
+        parse_filter(definition.filter)
     loading.check()
     index = indexes.create(call.db, name, definition)
     if b"SKIPINITIALSCAN" not in definition.options:
@@ -114,7 +106,6 @@ def ft_alter(call: Call) -> Reply:
         raise RedisError(b"ERR FT.ALTER needs SCHEMA ADD and the new fields after the name of the index")
     definition = with_fields(index.definition, call.argv[arguments.at :])
     _check_parts(call, definition.parts - index.definition.parts)
-    _check_extensions(call, definition)
     begin_backfill(call.state.indexes, call.db, call.state.indexes.redefine(index.listing, definition))
     return OK
 

@@ -10,7 +10,7 @@ from elastickv.redis_api.search.aggregation.cursors import MAX_CURSORS
 from elastickv.redis_api.search.commands.access import find_index, read_command, wants_maps
 from elastickv.redis_api.search.rows.backfill import backfilled_share
 from elastickv.redis_api.search.rows.catalog import read_catalog
-from elastickv.redis_api.search.rows.layout import read_head, read_manifest, segment_version
+from elastickv.redis_api.search.rows.layout import SEGMENT_VERSION, read_head, read_manifest
 from elastickv.redis_api.search.rows.writing import last_failure
 from elastickv.redis_api.search.schema.definition import HNSW, STOP_WORDS, TAG, TEXT, VECTOR, Definition, Field
 from elastickv.redis_api.table.documentation import manual
@@ -118,7 +118,7 @@ def ft_info(call: Call) -> Reply:
         b"aliases": list(index.listing.aliases),
         b"segments": len(manifest.segments),
         b"incomplete_segments": len(manifest.building),
-        b"outdated_segments": sum(entry.version < segment_version(call.view) for entry in manifest.segments),
+        b"outdated_segments": sum(entry.version < SEGMENT_VERSION for entry in manifest.segments),
         b"unsealed_rows": manifest.unsealed_rows(head),
     }
     if manifest.oversized:

@@ -9,10 +9,10 @@ from elastickv.redis_api.search.aggregation.syntax import read_request
 from elastickv.redis_api.search.commands.access import (
     begin_search,
     default_options,
-    extended_read_command,
-    extended_search_command,
     find_index,
     parse,
+    read_command,
+    search_command,
 )
 from elastickv.redis_api.search.commands.aggregates import aggregate
 from elastickv.redis_api.search.commands.queries import query_options, search
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     example: FT.EXPLAINCLI index m1|m2
     large: none
 """)
-@extended_read_command("ft.explain", arity=-3)
-@extended_read_command("ft.explaincli", arity=-3)
+@read_command("ft.explain", arity=-3)
+@read_command("ft.explaincli", arity=-3)
 def ft_explain(call: Call) -> Reply:
     from elastickv.redis_api.search.query.plan import Plan
 
@@ -98,7 +98,7 @@ class _Profile:
     example (linear, varies): FT.PROFILE index SEARCH QUERY m{i}
     large (varies): FT.PROFILE index AGGREGATE QUERY m* LOAD 1 @text
 """)
-@extended_search_command("ft.profile", arity=-5)
+@search_command("ft.profile", arity=-5)
 def ft_profile(call: Call) -> Reply:
     profile, index, arguments = _Profile(call), find_index(call, call.argv[1]), Arguments(call.argv, 2)
     is_search = arguments.choice(b"the command of FT.PROFILE", (b"SEARCH", b"AGGREGATE")) == b"SEARCH"

@@ -9,13 +9,13 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.commands.access import (
+    command,
     default_options,
-    extended_command,
-    extended_read_command,
-    extended_search_command,
     find_index,
     parse,
+    read_command,
     run_query,
+    search_command,
 )
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
 from elastickv.redis_api.search.query.nodes import PatternKind, Query, Word, nodes_in
@@ -84,7 +84,7 @@ def _checked_words(query: Query) -> dict[bytes, Word]:
     example (linear): FT.SPELLCHECK index x{i}
     large: FT.DICTADD checked [d{j}] ; FT.SPELLCHECK index x1 DISTANCE 4 [TERMS INCLUDE checked]*2
 """)
-@extended_search_command("ft.spellcheck", arity=-3)
+@search_command("ft.spellcheck", arity=-3)
 def ft_spellcheck(call: Call) -> Reply:
     index, request = find_index(call, call.argv[1]), _read_request(call, Arguments(call.argv, 3))
     words = _checked_words(parse(call, index, call.argv[2], request.options))
@@ -111,7 +111,7 @@ def ft_spellcheck(call: Call) -> Reply:
     example: FT.DICTADD added d{i}
     large: FT.DICTADD large [d{j}]
 """)
-@extended_command("ft.dictadd", arity=-3, flags=Flag.WRITE | Flag.DENYOOM)
+@command("ft.dictadd", arity=-3, flags=Flag.WRITE | Flag.DENYOOM)
 def ft_dictadd(call: Call) -> Reply:
     return add_terms(call.databases, call.db, call.argv[1], call.argv[2:])
 
@@ -123,7 +123,7 @@ def ft_dictadd(call: Call) -> Reply:
     example: FT.DICTADD deleted d{i} ; FT.DICTDEL deleted d{i}
     large: FT.DICTADD deleted [d{j}] ; FT.DICTDEL deleted [d{j}]
 """)
-@extended_command("ft.dictdel", arity=-3, flags=Flag.WRITE | Flag.NEVER_GROWS)
+@command("ft.dictdel", arity=-3, flags=Flag.WRITE | Flag.NEVER_GROWS)
 def ft_dictdel(call: Call) -> Reply:
     dictionary = find_dictionary(call.db, call.argv[1])
     return 0 if dictionary is None else delete_terms(call.view, dictionary, call.argv[2:])
@@ -136,7 +136,7 @@ def ft_dictdel(call: Call) -> Reply:
     example: FT.DICTADD small a b => FT.DICTDUMP small
     large: FT.DICTADD dumped [d{j}] ; FT.DICTDUMP dumped
 """)
-@extended_read_command("ft.dictdump", arity=2)
+@read_command("ft.dictdump", arity=2)
 def ft_dictdump(call: Call) -> Reply:
     dictionary, terms, size = find_dictionary(call.db, call.argv[1]), [], 0
     for term in () if dictionary is None else dictionary.terms(call.view):

@@ -6,7 +6,7 @@ from elastickv.redis_api.acl.rules import READ, WRITE
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.search.commands.access import extended_command, extended_read_command, find_index
+from elastickv.redis_api.search.commands.access import command, find_index, read_command
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
 from elastickv.redis_api.search.rows.synonyms import add_synonyms, all_synonyms
 from elastickv.redis_api.search.schema.arguments import Arguments
@@ -22,7 +22,7 @@ from elastickv.redis_api.table.registry import Flag, Reply
     large: FT.SYNUPDATE index large [s{j}]*{min(n,256)}
     many: FT.CREATE many SCHEMA text TEXT => FT.SYNUPDATE many group [s{j}]*{min(n,256)}
 """)
-@extended_command("ft.synupdate", arity=-4, flags=Flag.WRITE | Flag.DENYOOM)
+@command("ft.synupdate", arity=-4, flags=Flag.WRITE | Flag.DENYOOM)
 def ft_synupdate(call: Call) -> Reply:
     index, arguments = find_index(call, call.argv[1], READ | WRITE), Arguments(call.argv, 3)
     arguments.accept(b"SKIPINITIALSCAN")  # no scan is ever needed
@@ -39,7 +39,7 @@ def ft_synupdate(call: Call) -> Reply:
     example: FT.SYNDUMP index
     large: [FT.SYNUPDATE index g{j} s{j}] ; FT.SYNDUMP index
 """)
-@extended_read_command("ft.syndump", arity=2)
+@read_command("ft.syndump", arity=2)
 def ft_syndump(call: Call) -> Reply:
     groups_by_term, size = {}, 0
     for term, groups in all_synonyms(call.view, find_index(call, call.argv[1])):

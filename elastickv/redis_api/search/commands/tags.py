@@ -10,9 +10,9 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.search.analysis.tokenizer import shown_tag
 from elastickv.redis_api.search.commands.access import (
     default_options,
-    extended_search_command,
     find_index,
     run_query,
+    search_command,
 )
 from elastickv.redis_api.search.expressions.effort import VALUE_BYTES
 from elastickv.redis_api.search.schema.definition import TAG
@@ -28,7 +28,7 @@ from elastickv.redis_api.values.paced_sorting import paced_sorted
     example (linear): FT.TAGVALS index tag
     large: FT.TAGVALS index tag
 """)
-@extended_search_command("ft.tagvals", arity=3)
+@search_command("ft.tagvals", arity=3)
 def ft_tagvals(call: Call) -> Reply:
     index = find_index(call, call.argv[1])
     field = index.definition.by_name.get(call.argv[2])

@@ -8,7 +8,6 @@ from elastickv.marks import reached
 from elastickv.redis_api.search.execution.context import Matches, SearchContext
 from elastickv.redis_api.search.execution.due_rows import due_rows
 from elastickv.redis_api.search.rows.content import MAX_ROW_BYTES, NotIndexable
-from elastickv.redis_api.search.rows.layout import segment_version
 from elastickv.redis_api.search.rows.oversized import lacks_document
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
 from elastickv.redis_api.search.rows.writing import body_of
@@ -35,7 +34,7 @@ def hide_expired(context: SearchContext) -> Matches:
             context.view.confirm_expiry()
             changed += _present_rows(context, segment, doc_ids)
     if changed:
-        rows = Rows(changed, [], 0, segment_version(context.view))
+        rows = Rows(changed, [], 0)
         context.segments.append(UnsealedSegment(context.view, context.definition, rows))
     return expired
 

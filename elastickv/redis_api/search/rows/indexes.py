@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.background.steps import limits_of
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import read_u64, redis_prefix, u64
@@ -262,9 +261,9 @@ class Indexes(Indexing):
     def drop_in_steps(self, index: Index) -> bool:
         """Take the names of an index, and leave its documents to `upkeep.dropping`. Return False if that is impossible.
 
-        The index becomes TEMPORARY, because a leader of release 0.5.0 continues the deletion only for such an index."""
+        The index becomes TEMPORARY, because that belongs to the stored form of a dropped index."""
         definition = as_temporary(index.definition)
-        if definition is None or self._view.format_version < Since.EXTENDED_SEARCH:
+        if definition is None:
             return False
         listing = index.listing
         digest = write_definition(self._view, listing.incarnation, definition)

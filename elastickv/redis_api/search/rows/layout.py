@@ -21,7 +21,7 @@ An oversized document exceeds a limit of the index, and has no row. Searches fai
 Rows are numbered from 1. Successive rows form *blocks*. The newest block is open; the leader seals the others.
 
 The deadlines of a document are beside its row, so that a new TTL writes no row, and leaves nothing to erase from a
-segment. Format 5 does this only for the key of a large row. Other rows of older formats contain their deadlines.
+segment. Rows that were written before format 6 may contain their deadlines.
 """
 
 from __future__ import annotations
@@ -33,7 +33,6 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import u64
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.collections import elements
@@ -89,6 +88,10 @@ def read_settled(view: View, prefix: bytes) -> Settled | None:
     return None if record is None else Settled(*SETTLED_FORMAT.unpack(record)) if record else Settled()
 
 
+SEGMENT_VERSION: Final = 1
+"""The version of newly sealed segments (`segments.stored`)."""
+
+
 class SegmentEntry(NamedTuple):
     incarnation: int
     digest: int
@@ -105,7 +108,7 @@ class SegmentEntry(NamedTuple):
     deleted: int = 0
     deleted_digest: int = 0
     version: int = 0
-    """Its stored format (`segments.stored`). A version of 0 is not stored, so that release 0.4.0 can read the entry."""
+    """Its stored format (`segments.stored`). A version of 0 is not stored."""
 
     @property
     def live(self) -> int:
@@ -148,11 +151,6 @@ class Manifest:
         fields = (segments, new.first_unsealed, new.blocks, new.building, new.backfill_from)
         further = (new.oversized, new.check_from) if new.oversized or new.check_from != "" else ()
         view.put(prefix + MANIFEST, orjson.dumps((*fields, *further)))
-
-
-def segment_version(view: View) -> int:
-    """Return the version of the segments that the cluster writes."""
-    return int(view.format_version >= Since.SEGMENT_VERSIONS)
 
 
 def read_head(view: View, prefix: bytes) -> Head:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.views.view import View
 from elastickv.redis_api.codecs.errors import RedisError
@@ -51,7 +50,7 @@ def add_synonyms(view: View, index: Index, group: bytes, terms: list[bytes]) -> 
             )
     for term, groups in groups_by_term.items():
         view.put(index.prefix + SYNONYM + term, b"\0".join([*groups, group]))
-        if not groups and spellings[term] != with_final_sigmas(term) and view.format_version >= Since.SYNONYM_SPELLINGS:
+        if not groups and spellings[term] != with_final_sigmas(term):
             view.put(index.prefix + SYNONYM_SPELLING + term, spellings[term])
     if groups_by_term:
         view.put(index.prefix + SYNONYM_GROUP + group, b"\0".join([*known, *groups_by_term]))

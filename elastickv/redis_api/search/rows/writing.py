@@ -111,7 +111,7 @@ def index_key(
                 list_oversized(view, index, key_record(index, physical), unfit.reason)
                 return has_work
         if body:
-            body, beside = _with_deadlines_beside(view, body, content.record.raw)
+            body, beside = _with_deadlines_beside(body)
     return _replace_row(db, index, physical, body, beside, renew)
 
 
@@ -162,7 +162,7 @@ def remove_keys(db: Database, index: Index, physical_keys: list[bytes]) -> bool:
 def _has_expired(view: View, known: bytes) -> bool:
     """Whether the document of a KEY record has expired, and is written again. It then gets a new row if there is room,
     because a cache that is being filled again would otherwise end the era of `Settled` all the time."""
-    if len(known) == KEY_FORMAT.size or view.reserve_is_low or view.format_version < Since.SETTLED_DEADLINES:
+    if len(known) == KEY_FORMAT.size or view.reserve_is_low:
         return False
     return 0 < read_u64(known, KEY_FORMAT.size) <= view.due_ms
 
@@ -178,15 +178,11 @@ def _is_indexed(view: View, index: Index, physical: bytes) -> bool:
     return known not in (None, OVERSIZED_KEY_RECORD) and read_manifest(view, index.prefix).backfill_from is None
 
 
-def _with_deadlines_beside(view: View, body: bytes, raw: bytes) -> tuple[bytes, bytes]:
-    """Return the row, and the deadlines that its KEY record gets instead, as far as the cluster's format allows.
+def _with_deadlines_beside(body: bytes) -> tuple[bytes, bytes]:
+    """Return the row, and the deadlines that its KEY record gets instead.
 
     A large row gets a deadline of 0, too. That tells `index_edit` that EXPIRE need not read the document."""
     is_large = len(body) >= THRESHOLDS.large_row_bytes
-    if view.format_version < Since.ALL_DEADLINES_BESIDE_ROWS and (
-        view.format_version < Since.DEADLINES_BESIDE_ROWS or not is_large or raw[0] & FIELD_DEADLINES
-    ):
-        return body, b""
     expires, changes, timeless = split_deadlines(body)
     if changes:
         return timeless, u64(expires) + u64(changes)
@@ -251,7 +247,7 @@ def _settle(view: View, index: Index, removed_ms: int, added_ms: int, keeps_row:
     era, until_ms = settled
     if added_ms <= until_ms or (keeps_row and removed_ms <= until_ms):
         view.put(key, SETTLED_FORMAT.pack(era + 1, 0))
-    elif until_ms < view.due_ms and removed_ms <= view.due_ms and view.format_version >= Since.SETTLED_DEADLINES:
+    elif until_ms < view.due_ms and removed_ms <= view.due_ms:
         view.put(key, SETTLED_FORMAT.pack(era, view.due_ms))
 
 

@@ -110,20 +110,6 @@ class Definition:
     """The argument of TEMPORARY; 0 for an index that never expires."""
 
     @property
-    def extension(self) -> str:
-        """The name of an option of this index that needs `Since.EXTENDED_SEARCH`, or ""."""
-        used = {
-            "FILTER": self.filter,
-            "SCORE_FIELD": self.score_field,
-            "LANGUAGE_FIELD": self.language_field,
-            "TEMPORARY": self.max_idle_seconds,
-            "LANGUAGE chinese": self.language == CHINESE,
-            "PHONETIC": any(indexed.phonetic for indexed in self.fields),
-            "GEOSHAPE": self.has_shapes,
-        }
-        return next((option for option, value in used.items() if value), "")
-
-    @property
     def text_fields(self) -> list[Field]:
         return [indexed for indexed in self.fields if indexed.type == TEXT and indexed.is_searchable]
 

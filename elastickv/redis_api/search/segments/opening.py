@@ -11,7 +11,7 @@ from elastickv.kv.keyspace import u64
 from elastickv.kv.views.view import View
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.layout import ROW, Head, Manifest, existing, read_head, segment_version
+from elastickv.redis_api.search.rows.layout import ROW, Head, Manifest, existing, read_head
 from elastickv.redis_api.search.rows.row import LINK
 from elastickv.redis_api.search.segments.arrays import EMPTY_ARRAY
 from elastickv.redis_api.search.segments.segment import Segment
@@ -27,7 +27,7 @@ _STEPS_PER_SEGMENT: Final = 8
 def open_segments(view: View, cache: Cache, index: Index, manifest: Manifest) -> list[Segment]:
     head = read_head(view, index.prefix)
     stored = [StoredSegment(view, cache, entry) for entry in manifest.segments]
-    unsealed = [cached_rows(view, cache, index, *span, segment_version(view)) for span in _spans(manifest, head)]
+    unsealed = [cached_rows(view, cache, index, *span) for span in _spans(manifest, head)]
     segments: list[Segment] = [
         *stored,
         *[UnsealedSegment(view, index.definition, span_rows) for span_rows in unsealed if span_rows.rows],
@@ -71,12 +71,12 @@ def _spans(manifest: Manifest, head: Head) -> Iterator[tuple[object, int, int]]:
         yield "recent", middle, head.next_number
 
 
-def cached_rows(view: View, cache: Cache, index: Index, slot: object, first: int, end: int, version: int = 0) -> Rows:
-    """The `slot` of a closed block is its first number. `version` is the format of the segment that the rows become."""
+def cached_rows(view: View, cache: Cache, index: Index, slot: object, first: int, end: int) -> Rows:
+    """The `slot` of a closed block is its first number."""
     stamp = LINK.unpack_from(existing(view, index.prefix + ROW + u64(end - 1)))[0]
-    key, contents = (index.prefix, slot), (first, stamp, index.listing.digest, version)
+    key, contents = (index.prefix, slot), (first, stamp, index.listing.digest)
     rows: Rows | None = cache.get(key, contents)
     if rows is None:
-        rows = read_rows(view, index, first, end, version)
+        rows = read_rows(view, index, first, end)
         cache.put(key, rows, _GROWTH * rows.size_bytes, contents)
     return rows

@@ -17,7 +17,7 @@ from elastickv.redis_api.search.analysis.stemming import stems_of
 from elastickv.redis_api.search.analysis.tokenizer import as_tag, tags_of, words_in_language, words_of
 from elastickv.redis_api.search.rows.catalog import Index
 from elastickv.redis_api.search.rows.content import TEXT_SEPARATOR
-from elastickv.redis_api.search.rows.layout import ROW, existing
+from elastickv.redis_api.search.rows.layout import ROW, SEGMENT_VERSION, existing
 from elastickv.redis_api.search.rows.row import LINK, Row, decode_row
 from elastickv.redis_api.search.rows.sort_values import sort_head
 from elastickv.redis_api.search.schema.definition import CHINESE, GEO, GEOSHAPE, TAG, VECTOR, Definition, Field
@@ -32,7 +32,6 @@ from elastickv.redis_api.search.segments.vectors import (
     CodesInMemory,
     centres_of,
     origin_of,
-    quantize,
     quantize_residuals,
     rows_per_piece,
     vectors_in,
@@ -52,9 +51,8 @@ _TEXT_START: Final = b"_0_"
 class Rows:
     """Successive rows, without the removals among them."""
 
-    def __init__(self, rows: list[Row], replaced: list[int], size_bytes: int, version: int = 0) -> None:
+    def __init__(self, rows: list[Row], replaced: list[int], size_bytes: int) -> None:
         self.rows = rows
-        self.version = version
         self.replaced: Array = np.array(replaced, np.intp)
         """The numbers of the earlier rows that these rows and the removals have replaced."""
         self.size_bytes = size_bytes
@@ -62,7 +60,7 @@ class Rows:
         self.made: dict[tuple[str, int], Any] = {}
 
 
-def read_rows(view: View, index: Index, first: int, end: int, version: int = 0) -> Rows:
+def read_rows(view: View, index: Index, first: int, end: int) -> Rows:
     rows, replaced, size = [], [], 0
     prefix, fields = index.prefix + ROW, len(index.definition.fields)
     view.expect(prefix + u64(number) for number in range(first, end))
@@ -74,7 +72,7 @@ def read_rows(view: View, index: Index, first: int, end: int, version: int = 0) 
         if (row := decode_row(number, record, fields)) is not None:
             rows.append(row)
     view.count((end - first) * (2 + fields // 8))
-    return Rows(rows, replaced, size, version)
+    return Rows(rows, replaced, size)
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,7 +127,7 @@ class UnsealedSegment(Segment):
         self._rows = rows.rows
         self._centres = centres or {}
         self._made = {} if centres else rows.made
-        self.version = rows.version
+        self.version = SEGMENT_VERSION
         self.size = len(rows.rows)
         self.first, self.last = rows.rows[0].number, rows.rows[-1].number
         self.first_deadline = rows.first_deadline
@@ -173,7 +171,7 @@ class UnsealedSegment(Segment):
             lengths = np.zeros(self.size)
             for field in self._definition.text_fields:
                 words = np.bincount(self._occurrences(field).doc_ids, minlength=self.size)
-                lengths += words * field.weight if self.version else words
+                lengths += words * field.weight
             return Column(lengths, cached_arange(self.size), True)
         if not self.first_deadline:
             return EMPTY_COLUMN
@@ -216,18 +214,16 @@ class UnsealedSegment(Segment):
             vectors, squares = vectors_in(field, packed[start : start + piece_bytes])
             masks.append(usable := np.isfinite(squares))
             vectors, squares = vectors[usable], squares[usable]
-            if len(vectors) and self.version:
+            if len(vectors):
                 centres = centres_of(field, vectors) if centres is None else centres
                 pieces.append(quantize_residuals(field, vectors, squares, centres))
-            elif len(vectors):
-                pieces.append(quantize(vectors, squares))
             self._view.count(6 * steps_for(vectors))
         if not pieces:
             return EMPTY_COLUMN, CodesInMemory(EMPTY_ARRAY), origin_of(field)
         codes, factors = map(np.concatenate, zip(*pieces, strict=True))
         doc_ids = np.repeat(doc_ids, [len(part) // field.vector_bytes for part in parts])[np.concatenate(masks)]
         used = origin_of(field)
-        if self.version and centres is not None and factors[:, CENTRE].any():
+        if centres is not None and factors[:, CENTRE].any():
             used = np.concatenate([used, centres])
         return column_of(factors, doc_ids, self.size), CodesInMemory(codes), used
 
@@ -247,7 +243,7 @@ class UnsealedSegment(Segment):
     def _invert(self, component: Component, field: Field) -> TermDictionary:
         found = self._tags(field) if field.type == TAG else self._occurrences(field)
         terms, term_ids = found.terms, found.term_ids
-        if self.version and field.ignores_case and not all(map(bytes.isascii, terms)):
+        if field.ignores_case and not all(map(bytes.isascii, terms)):
             terms, term_ids = self._mapped(terms, term_ids, lambda words: folded(b"\0".join(words)).split(b"\0"))
         if component is Component.STEMS:
             terms, term_ids = self._stemmed(terms, term_ids, found.doc_ids)

@@ -40,7 +40,6 @@ FEW_DIMENSIONS: Final = 16
 _CENTRE_SAMPLE: Final = 32
 _TIGHTNESS: Final = 16
 """Within a tight cluster, squared distances are so many times smaller than those from the centre of all vectors."""
-_FLOAT32_ERROR: Final = 2.0**-23
 _HADAMARD: Final[Array] = (reduce(np.kron, [np.array([[1, 1], [1, -1]])] * 6) / 8).astype(np.float32)
 _ROTATIONS: Final = 3
 
@@ -64,15 +63,6 @@ def vectors_in(field: Field, packed: bytes) -> tuple[Array, Array]:
             vectors /= np.sqrt(np.where(squares > 0, squares, 1))[:, None]
             squares = np.where(np.isfinite(squares), squares > 0, squares)
     return vectors, squares
-
-
-def quantize(vectors: Array, squares: Array) -> tuple[Array, Array]:
-    """Return the codes and the factors of usable vectors, for a segment of version 0."""
-    scales = np.maximum(np.abs(vectors).max(axis=1, initial=0), 1e-300) / 127
-    codes = np.rint(vectors / scales[:, None])
-    rest = vectors - codes * scales[:, None]
-    rounding = (vectors.shape[1] + 2) * _FLOAT32_ERROR * np.sqrt(squares)  # of a query's product in 32 bits
-    return codes.astype(np.int8), np.stack([scales, np.sqrt(np.vecdot(rest, rest)) + rounding, squares], axis=1)
 
 
 def code_type(field: Field, version: int) -> np.dtype[Any]:

@@ -24,7 +24,7 @@ from elastickv.kv.views.view import BATCH_SIZE_DIVISOR, Reader, View
 from elastickv.marks import reached
 from elastickv.redis_api.search.cache import Cache
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.layout import ROW, Manifest, SegmentEntry, read_manifest, segment_version
+from elastickv.redis_api.search.rows.layout import ROW, Manifest, SegmentEntry, read_manifest
 from elastickv.redis_api.search.rows.row import LINK
 from elastickv.redis_api.search.schema.definition import VECTOR, Field
 from elastickv.redis_api.search.segments.arrays import MAX_DOCUMENTS, Array
@@ -176,12 +176,12 @@ class SealingWriter(SegmentWriter):
     def _sources(self) -> list[Segment]:
         view, index = self._view, self.index
         manifest = read_manifest(view, index.prefix)
-        self._blocks, self._end, version = [], manifest.first_unsealed, segment_version(view)
+        self._blocks, self._end = [], manifest.first_unsealed
         sources: list[Segment] = []
         for count in _sealed_together(manifest, view.most_bytes, self.max_bytes or THRESHOLDS.merged_page_bytes):
             first, self._end = self._end, self._end + count
             # Searches share these rows, so that their words are split only once.
-            self._blocks.append(rows := cached_rows(view, self._cache, index, first, first, self._end, version))
+            self._blocks.append(rows := cached_rows(view, self._cache, index, first, first, self._end))
             if rows.rows:
                 is_small = first // THRESHOLDS.centre_rows == self._end // THRESHOLDS.centre_rows
                 sources.append(UnsealedSegment(view, index.definition, rows, self._last_centres if is_small else None))

@@ -26,7 +26,7 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.backfill import backfill_step, check_step, needs_check, scan_group
 from elastickv.redis_api.search.rows.catalog import Index
-from elastickv.redis_api.search.rows.layout import Manifest, SegmentEntry, segment_version
+from elastickv.redis_api.search.rows.layout import SEGMENT_VERSION, Manifest, SegmentEntry
 from elastickv.redis_api.search.rows.tallies import Tally
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.thresholds import THRESHOLDS
@@ -147,8 +147,7 @@ class Rewriting:
         return sum([entry.live for entry in self._outdated(tally.manifest)])
 
     def _outdated(self, manifest: Manifest) -> list[SegmentEntry]:
-        version = segment_version(self._state.view)
-        return [entry for entry in manifest.segments if entry.version < version and entry.live]
+        return [entry for entry in manifest.segments if entry.version < SEGMENT_VERSION and entry.live]
 
     def forget(self, prefix: bytes) -> None:
         self._next_docs.pop(prefix, None)

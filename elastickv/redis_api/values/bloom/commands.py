@@ -21,7 +21,7 @@ from elastickv.redis_api.values.records import Record, RecordType
 
 _BLOOM: Final = RecordType.BLOOM
 _GROWS: Final = Flag.WRITE | Flag.DENYOOM
-_command = partial(COMMANDS.command, group="bf", module=KIND.module, format_version=KIND.format_version)
+_command = partial(COMMANDS.command, group="bf", module=KIND.module)
 _reading = partial(_command, flags=Flag.READONLY, key_access=("RO ACCESS",))
 _writing = partial(_command, flags=_GROWS | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 

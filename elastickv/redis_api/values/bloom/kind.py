@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any, Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.table import modules
 from elastickv.redis_api.values.bloom import chunks, filters
 from elastickv.redis_api.values.database import Database
@@ -66,6 +65,5 @@ KIND: Final = BloomKind(
     (b"BF.MADD", b"BF.CARD", b"BF.DEBUG"),
     {BloomKind.rdb_type: ("", None)},
     following=ReplicationRules(refused=dict.fromkeys(_WRITES, "a Bloom filter of another server")),
-    format_version=Since.BLOOM_FILTERS,
     module=modules.BLOOM,
 )

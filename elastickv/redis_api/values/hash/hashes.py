@@ -9,9 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
-from elastickv.formats import Since
-from elastickv.kv.views.view import View
-from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.values import events, members, paced_draws
 from elastickv.redis_api.values.collections import HASHTABLE, INLINE, MAX_ITEM_BYTES, encoding_of
 from elastickv.redis_api.values.database import Database
@@ -22,12 +19,6 @@ from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of, summary_of
 from elastickv.redis_api.values.split_members import split
 from elastickv.thresholds import THRESHOLDS
-
-
-def check_format(view: View) -> None:
-    """Check that the cluster's format allows field deadlines. A command that sets one must call this before
-    it writes."""
-    require_format(view.format_version, Since.FIELD_DEADLINES, "a hash field that expires")
 
 
 class ExpiringHash:

@@ -27,7 +27,7 @@ from elastickv.redis_api.values.collections import ENCODINGS, elements, encoding
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash.deadlines import BY_FIELD, SplitDeadlines, TimedField, decode_inline
 from elastickv.redis_api.values.hash.following import REPLICATION_RULES
-from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
+from elastickv.redis_api.values.hash.hashes import ExpiringHash, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
 from elastickv.redis_api.values.kind import ElementCost, Kind
 from elastickv.redis_api.values.pieces import Piece, RdbValue
@@ -64,7 +64,6 @@ class HashKind(Kind):
         if len(value[0]) == 2:
             create(db, key, [word for pair in value for word in pair], deadline)
             return
-        check_format(db.view)
         restored = new(db, key)
         restored.key_deadline = deadline
         for field, text, expires in db.view.counted(value):

@@ -9,7 +9,6 @@ import json
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs import rdb, rdb_foreign
 from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.table import modules
@@ -124,7 +123,6 @@ KIND: Final = JsonKind(
     (b"JSON.SET", b"", b"JSON.TYPE $"),
     {rdb_foreign.MODULE: ("", None)},
     following=REPLICATION_RULES,
-    format_version=Since.JSON,
     module=modules.JSON,
     browsing=(b"JSON.GET", b"JSON.OBJKEYS", b"JSON.OBJLEN", b"JSON.ARRLEN", b"JSON.STRLEN"),
 )

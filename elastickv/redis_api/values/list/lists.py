@@ -300,7 +300,7 @@ class List:
             return 0
         directory = self._middle()
         pages = directory.pages_within(most, left=left)
-        if not is_left_to_purge(self.db.view, pages * THRESHOLDS.page_chunks):
+        if not is_left_to_purge(pages * THRESHOLDS.page_chunks):
             return 0
         taken, removed = directory.cut_off(pages, left=left)
         leave_to_purge(self.db.databases, self._incarnation, taken)

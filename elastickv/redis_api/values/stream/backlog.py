@@ -3,7 +3,7 @@
     a          position  checked:16 floor:16
     a <ID:16>  an entry up to `checked` that a group has acknowledged since, empty; there is none below `floor`
 
-Every other entry up to `checked` is pending in a group. A stream has these records (format 2) only while many entries
+Every other entry up to `checked` is pending in a group. A stream has these records only while many entries
 at its start are pending.
 """
 
@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.streams import Stream
 from elastickv.thresholds import THRESHOLDS
@@ -54,7 +53,7 @@ class Backlog:
         )
         read = 0
         for entry in stream.stored(0, end):
-            if to_read <= 0 and self._view.format_version >= Since.STREAM_RECORDS:
+            if to_read <= 0:
                 break
             count = stream.count
             yield entry

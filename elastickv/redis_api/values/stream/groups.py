@@ -13,11 +13,11 @@ All records are under the prefix of the stream's incarnation. Groups and consume
 A delivery or an acknowledgement thus writes two small records, however many entries are pending. No entry below `floor`
 is pending, so scans begin there and skip deleted records. Long names are shortened in keys.
 
-Format 2 has added the fields in brackets and the records `t`. An entry that XNACK has released belongs to the consumer
-number 0, which has no record. Only XREADGROUP CLAIM needs the order of delivery, so a group has the records `t` from
-its first CLAIM on. The highest bit of a group's number says whether it has the further fields, and the next bit
-whether it reports its acknowledgements to `backlog`. Format 7 has added a third bit: pending entries of deleted
-consumers may wait for the purge (`pending_records`).
+Records that were written in format 1 lack the fields in brackets. An entry that XNACK has released belongs to the
+consumer number 0, which has no record. Only XREADGROUP CLAIM needs the order of delivery, so a group has the records
+`t` from its first CLAIM on. The highest bit of a group's number says whether it has the further fields, and the next
+bit whether it reports its acknowledgements to `backlog`. A third bit says that pending entries of deleted consumers may
+wait for the purge (`pending_records`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,6 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, read_u32, u32
 from elastickv.marks import reached
 from elastickv.redis_api.values.collections import folded
@@ -37,7 +36,6 @@ from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.backlog import Backlog
 from elastickv.redis_api.values.stream.pending_records import (
     ORDERED,
-    PENDING,
     PendingEntry,
     leave_to_purge,
     read_pending,
@@ -201,7 +199,7 @@ class Group:
         stream = self._stream
         if consumer.pending == self.pending > THRESHOLDS.deleted_singly:
             self._delete_all_pending()
-        elif is_left_to_purge(self._view, consumer.pending):
+        elif is_left_to_purge(consumer.pending):
             has_places, self._has_orphans = self._indexed > 0, True
             leave_to_purge(
                 stream.db.databases, stream.incarnation, self._number, consumer.number, has_places=has_places
@@ -241,9 +239,6 @@ class Group:
         """Store the changes to a pending entry, except a change of the consumer (`change_owner`)."""
         view = self._view
         consumer, delivered_ms, count = pending.consumer, pending.delivered_ms, pending.count
-        if view.format_version < Since.STREAM_RECORDS:
-            view.put(self._pending_key(pending.id), PENDING.pack(consumer, delivered_ms, count))
-            return
         if new and self._has_orphans and self._indexed and (orphan := view.get(self._pending_key(pending.id))):
             self._unplace(read_pending(pending.id, orphan))
         order = view.timestamp()

@@ -8,9 +8,7 @@ from functools import partial
 from itertools import chain, groupby
 from typing import Any, Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs import rdb
-from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.codecs.rdb import Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.database import Database
@@ -64,10 +62,6 @@ class StreamKind(Kind):
         return StreamValue(entries, stream.last, stream.max_deleted, stream.added, groups)
 
     def save(self, db: Database, key: bytes, value: StreamValue, deadline: int) -> None:
-        if value.producers is not None or any(group.released for group in value.groups):
-            require_format(
-                db.view.format_version, Since.STREAM_RECORDS, "a stream with idempotent IDs or released entries"
-            )
         stream = Stream(db, key, None)
         for id, words in value.entries:
             stream.append(id, words)

@@ -1,4 +1,4 @@
-"""What XADD IDMP and IDMPAUTO remember, so that they add a repeated message only once. This needs format 2.
+"""What XADD IDMP and IDMPAUTO remember, so that they add a repeated message only once.
 
 A message is named by the hashes of its producer ID and of its idempotent ID, 16 bytes each. All records are under the
 prefix of the stream's incarnation, and a stream that does not use these options has none of them.

@@ -2,7 +2,7 @@
 
     record    SPLIT incarnation:8 count:8  last ID:16 greatest deleted ID:16 first ID:16 added:8
               node:4 node entries:4 node bytes:8  first node:4 its entries:4 its last ID:16  groups:4 next number:4
-              [bytes of all fields and values:8], in format 2, unless the stream still has entries of format 1
+              [bytes of all fields and values:8], unless the stream still has entries of format 1
     or        SPLIT incarnation:8 count:8  last ID:16 first ID:16 node bytes:4
               for a young stream: no entry was ever deleted, all fit into the first node, and there are no groups
     entries   e <ID:16>  ->  node:4  number of words:4  their lengths:4 each  words, which are the fields and values
@@ -23,7 +23,6 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, EncodingLimits, elements
 from elastickv.redis_api.values.database import Database
@@ -160,7 +159,7 @@ class Stream:
                 ids.key_of(self._first_node_last),
                 u32(self.groups) + u32(self.next_number),
             )
-            if self.word_bytes is not None and self.db.view.format_version >= Since.STREAM_RECORDS:
+            if self.word_bytes is not None:
                 payload += u64(self.word_bytes)
         if self._record is None:
             self.db.store(self.key, RecordType.STREAM, payload)

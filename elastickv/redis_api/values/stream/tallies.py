@@ -1,4 +1,4 @@
-"""Counts the entries of a stream in blocks, so that a trim can remove a block without reading it (format 7).
+"""Counts the entries of a stream in blocks, so that a trim can remove a block without reading it.
 
     u          the last ID that has been counted:16
     u <ID:16>  the block that ends with this ID: its entries:8, the bytes of their fields and values:8

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
@@ -46,9 +45,8 @@ class Cut:
         entries_before = self._skip_blocks()
         if self._advance(self._end, THRESHOLDS.uncounted_units):
             return
-        if self._view.format_version >= Since.LARGE_REMOVALS:
-            counting = Counting(self._incarnation, self._most_entries - entries_before, self._end)
-            self._view.reader.prepare(counting.step)
+        counting = Counting(self._incarnation, self._most_entries - entries_before, self._end)
+        self._view.reader.prepare(counting.step)
         self._advance(self._end, _UNLIMITED)
 
     def _advance(self, end: int, units: int) -> bool:

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.keyspace import read_u64
 from elastickv.kv.views.view import View
 from elastickv.redis_api.values.database import Database
@@ -46,16 +44,6 @@ def number_in(view: View, record: Record) -> bytes:
     return part_of(view, record, 0, _NO_NUMBER)
 
 
-def check_whole(view: View, length: int) -> None:
-    """Raise KvError(TOO_LARGE) if a string of this length cannot be written as one record."""
-    if length > view.most_bytes:
-        raise KvError(
-            Fault.TOO_LARGE,
-            f"until `elastickv finalize` has completed the upgrade, a string is written as a whole: the request writes "
-            f"{length} bytes, and {view.most_bytes} are allowed (--raftMaxEntryBytes); nothing was done",
-        )
-
-
 def chunks_to_edit(db: Database, record: Record | None, end: int) -> Chunks | None:
     """Prepare an edit that ends at the offset `end`. Returns None if the string stays in one record. Otherwise the
     caller edits the result, and must call `save`."""
@@ -64,9 +52,6 @@ def chunks_to_edit(db: Database, record: Record | None, end: int) -> Chunks | No
         return opened(view, record)
     length = end if record is None else max(end, record.length)
     if length <= THRESHOLDS.edited_string_bytes:
-        return None
-    if view.format_version < Since.STRING_CHUNKS:
-        check_whole(view, length)
         return None
     if record is None:
         return db.new_chunks(b"")

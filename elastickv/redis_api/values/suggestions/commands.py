@@ -19,7 +19,7 @@ from elastickv.redis_api.values.suggestions.dictionary import Dictionary
 from elastickv.redis_api.values.suggestions.entries import check_payload, decoded, rounded, sort_key, text_of
 from elastickv.redis_api.values.suggestions.kind import KIND
 
-_command = partial(COMMANDS.command, group="suggestion", module=KIND.module, format_version=KIND.format_version)
+_command = partial(COMMANDS.command, group="suggestion", module=KIND.module)
 
 _OF_ADD: Final = Syntax("INCR", "PAYLOAD payload")
 _OF_GET: Final = Syntax("FUZZY", "WITHSCORES", "WITHPAYLOADS", "MAX max")

@@ -10,7 +10,6 @@ from functools import partial
 from struct import Struct
 from typing import Any, Final
 
-from elastickv.formats import Since
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.rdb import BadFormat
 from elastickv.redis_api.table import modules
@@ -87,6 +86,5 @@ KIND: Final = SuggestionsKind(
     (b"FT.SUGADD", b"FT.SUGLEN", b"FT.SUGGET  MAX 100"),  # the prefix is empty
     {SuggestionsKind.rdb_type: ("", None)},
     following=ReplicationRules(refused={b"FT.SUGADD": "a dictionary of suggestions of another server"}),
-    format_version=Since.SUGGESTIONS,
     module=modules.SEARCH,
 )

@@ -9,7 +9,7 @@ deletes the key when no members are left.
             m <hash> <member>  the score key of a member (see `collections.member_key`)
 
 `encoding` is the one that Redis would use, for OBJECT ENCODING. The layout depends only on the size in bytes, because
-every change writes the complete inline record. From format 7 on, its highest bit says that the records of removed
+every change writes the complete inline record. Its highest bit says that the records of removed
 members may still exist (`removed_ranges`).
 """
 
@@ -334,7 +334,7 @@ class SplitSet(SortedSet):
             return
         if not self._changed:
             self._changes()
-        if is_left_to_purge(self._view, stop - start) and not ((ranges := self._removed_ranges()) and ranges.is_full):
+        if is_left_to_purge(stop - start) and not ((ranges := self._removed_ranges()) and ranges.is_full):
             removed = self._cut_off(start, stop)
         else:
             removed = self._ordered().cut(start, stop)

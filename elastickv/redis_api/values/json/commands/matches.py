@@ -18,7 +18,7 @@ from elastickv.redis_api.values.json.selection import select
 from elastickv.redis_api.values.json.stored import type_of
 from elastickv.redis_api.values.records import RecordType
 
-command = partial(COMMANDS.command, group="json", module=KIND.module, format_version=KIND.format_version)
+command = partial(COMMANDS.command, group="json", module=KIND.module)
 read_command = partial(command, flags=Flag.READONLY, key_access=("RO ACCESS",))
 growing_command = partial(command, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 changing_command = partial(

@@ -329,7 +329,7 @@ manual("""
     MEMORY <key> [path] - reports the bytes of the JSON text at a path
     HELP                - this message
 """)
-container("json.debug", group="json", module=KIND.module, format_version=KIND.format_version)
+container("json.debug", group="json", module=KIND.module)
 
 
 @manual("""
