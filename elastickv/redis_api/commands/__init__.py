@@ -6,9 +6,8 @@ from importlib import import_module
 from elastickv.redis_api.commands.internal import INTERNAL
 from elastickv.redis_api.table.registry import COMMANDS
 
-for _package in (__name__, "elastickv.redis_api.values", "elastickv.redis_api.search.commands"):
+for _package in (__name__, "elastickv.redis_api.search.commands"):
     for _module in pkgutil.walk_packages(import_module(_package).__path__, f"{_package}."):
-        if "commands" in _module.name.split("."):  # a data type may bring its own
-            import_module(_module.name)
+        import_module(_module.name)
 
 __all__ = ["COMMANDS", "INTERNAL"]

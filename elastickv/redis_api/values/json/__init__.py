@@ -1,6 +1,5 @@
 """JSON documents (docs/decisions/0107-strings-in-chunks.md#json-documents).
 
-commands                  JSON.SET, JSON.GET and the others
 kind                      DUMP, RESTORE, MEMORY USAGE and the tools
 pieces                    the commands with which `import` and `undo` write a large document
 selection                 what a path such as `$.users[0].name` selects

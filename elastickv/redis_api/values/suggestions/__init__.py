@@ -1,6 +1,5 @@
 """Dictionaries of suggestions for autocomplete (docs/autocomplete.md).
 
-commands    FT.SUGADD, FT.SUGGET, FT.SUGDEL and FT.SUGLEN
 kind        DUMP, RESTORE, MEMORY USAGE and the tools
 completion  finds the best suggestions for a prefix
 dictionary  the stored B+ tree, and the payloads

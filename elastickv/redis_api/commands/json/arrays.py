@@ -6,10 +6,7 @@ from typing import Any, Final
 
 from elastickv.redis_api.codecs.arguments import integer
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import Reply
-from elastickv.redis_api.values.json.commands.matches import (
+from elastickv.redis_api.commands.json.matches import (
     NO_KEY,
     answer_each,
     edit_each,
@@ -22,7 +19,10 @@ from elastickv.redis_api.values.json.commands.matches import (
     save,
     shrinking_command,
 )
-from elastickv.redis_api.values.json.commands.reads import length
+from elastickv.redis_api.commands.json.reads import length
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.registry import Reply
 from elastickv.redis_api.values.json.document import Location, argument
 from elastickv.redis_api.values.json.path_syntax import parse_path
 from elastickv.redis_api.values.json.stored import ARRAY

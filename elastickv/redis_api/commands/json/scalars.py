@@ -9,10 +9,7 @@ from typing import Any, Final
 
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
-from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import Reply
-from elastickv.redis_api.values.json.commands.matches import (
+from elastickv.redis_api.commands.json.matches import (
     changing_command,
     edit_each,
     existing,
@@ -22,7 +19,10 @@ from elastickv.redis_api.values.json.commands.matches import (
     save,
     wrong_type,
 )
-from elastickv.redis_api.values.json.commands.reads import length
+from elastickv.redis_api.commands.json.reads import length
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.registry import Reply
 from elastickv.redis_api.values.json.document import Location, argument
 from elastickv.redis_api.values.json.path_syntax import parse_path
 from elastickv.redis_api.values.json.stored import BOOLEAN, INTEGER, NUMBER, STRING, length_of, type_of

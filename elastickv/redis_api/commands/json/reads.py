@@ -11,10 +11,7 @@ from elastickv.redis_api.codecs.errors import SYNTAX
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Simple
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import KeySpan, Reply
-from elastickv.redis_api.values.json.commands.matches import (
+from elastickv.redis_api.commands.json.matches import (
     NO_KEY,
     answer_each,
     no_such_path,
@@ -22,6 +19,9 @@ from elastickv.redis_api.values.json.commands.matches import (
     read,
     read_command,
 )
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.registry import KeySpan, Reply
 from elastickv.redis_api.values.json.document import Document, inline_text
 from elastickv.redis_api.values.json.kind import KIND
 from elastickv.redis_api.values.json.parts import BYTES_PER_STEP

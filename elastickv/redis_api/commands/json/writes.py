@@ -9,11 +9,7 @@ from typing import Any, Final
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK
-from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import Flag, KeySpan, Reply
-from elastickv.redis_api.values import events
-from elastickv.redis_api.values.json.commands.matches import (
+from elastickv.redis_api.commands.json.matches import (
     command,
     existing,
     growing_command,
@@ -22,6 +18,10 @@ from elastickv.redis_api.values.json.commands.matches import (
     shrinking_command,
     to_edit,
 )
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
+from elastickv.redis_api.table.registry import Flag, KeySpan, Reply
+from elastickv.redis_api.values import events
 from elastickv.redis_api.values.json.document import Document, Location, argument
 from elastickv.redis_api.values.json.locations import Locations
 from elastickv.redis_api.values.json.path_syntax import Path, parse_path
