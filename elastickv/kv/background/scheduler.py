@@ -16,6 +16,8 @@ Each kind of work, such as expiry or sealing, is a *chore* (`kv.background.chore
 - **Precedence.** Writers and chores wait briefly for a search that a bulk load would delay (`search_priority`).
 - **Short slices.** A new request waits for the slices of the present turn. So while searches arrive during a bulk load,
   pipelines and the steps that write segments get shorter slices.
+- **Rests.** A step that is a job holds up all writers. So while clients write, such steps are short and have rests
+  between them, and most writes meet none.
 
 A chore that fails holds up no writer, so that writers get their own errors.
 
@@ -55,6 +57,11 @@ _OPEN_SHARE: Final = 64
 """While chores stay behind, writers get this fraction of the time."""
 _SHORT_SLICE_DIVISOR: Final = 4
 _SHORT_SLICES_SECONDS: Final = 1.0
+_WRITING_NS: Final = 1_000_000_000
+"""Clients count as writing for this long after a write."""
+_SHORTEST_REST_NS: Final = 1_000_000
+"""Timers are not more exact."""
+_LONGEST_REST_NS: Final = 100_000_000
 _TEMPORARY: Final = frozenset(
     {Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.DISK_FULL, Fault.SHUTTING_DOWN}
 )
@@ -131,6 +138,11 @@ class Scheduler:
         self.chores: list[Chore] = []
         self.on_writes_wait: Callable[[], None] = lambda: None
         """Called after each change of `Jobs.writes_wait`."""
+        self.count_writes: Callable[[], int] = lambda: 0
+        """Returns a number that changes when clients of the API write."""
+        self._writes = self._writing_until_ns = 0
+        self._waiting_since_ns: dict[Chore, int] = {}
+        """When each chore's last rest has ended, less the time that its last step has waited for its commit."""
         self._tasks: list[asyncio.Task[None]] = []
         self._turns: dict[asyncio.Future[None], None] = {}
         """One future for each step that waits for a job or for the log."""
@@ -152,6 +164,7 @@ class Scheduler:
 
     def add(self, chore: Chore) -> Chore:
         self.chores.append(chore)
+        self._waiting_since_ns[chore] = self._jobs.stopwatch_ns()
         chore.on_change = self._update_writes_wait
         return chore
 
@@ -277,6 +290,30 @@ class Scheduler:
         chore.is_failing = False
         unfinished = self._unfinished.get(task)
         return pause if unfinished is None or unfinished is unfinished_before else 0
+
+    # rests
+
+    def short_step_ns(self, chore: Chore) -> int | None:
+        """Return after how long the chore's next step should end; None if no client writes."""
+        now_ns, writes = self._jobs.stopwatch_ns(), self.count_writes()
+        if writes != self._writes:
+            self._writes, self._writing_until_ns = writes, now_ns + _WRITING_NS
+        if now_ns >= self._writing_until_ns:
+            return None
+        # If each step waits long for its turn and its commit, the shortest steps would hardly get on.
+        waited_ns = now_ns - self._waiting_since_ns[chore]
+        return max(THRESHOLDS.filling_step_ns, waited_ns // max(THRESHOLDS.filling_rest_factor, 1))
+
+    async def commit_and_rest(self, chore: Chore, spent_ns: int) -> None:
+        """Wait for the commit of a step, and rest in proportion to `spent_ns`, which is 0 if it needs no rest."""
+        began_ns = self._jobs.stopwatch_ns()
+        await self._store.execute(View.depend_on_all)
+        commit_ns = self._jobs.stopwatch_ns() - began_ns
+        rest_ns = min(THRESHOLDS.filling_rest_factor * spent_ns - commit_ns, _LONGEST_REST_NS)
+        if rest_ns >= _SHORTEST_REST_NS:
+            reached("steps that add rows rest while clients write")
+            await asyncio.sleep(rest_ns / 1e9)
+        self._waiting_since_ns[chore] = self._jobs.stopwatch_ns() - commit_ns
 
     # space
 

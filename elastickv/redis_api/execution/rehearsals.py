@@ -8,7 +8,6 @@ Decision: docs/decisions/0133-cold-reads.md#writes-that-need-the-disk
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable
 from random import Random
@@ -33,7 +32,6 @@ class _Rehearsal(Job):
         self._call = call
         self._commands = commands
         self.preparation: Callable[[View], bool] | None = None
-        self.end: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
     def work(self, view: View) -> None:
         live = self._call
@@ -60,24 +58,6 @@ class _Rehearsal(Job):
         self.preparation = step
         raise Aborted
 
-    def ended(self) -> None:
-        if not self.end.done():
-            self.end.set_result(None)
-
-    async def run(self) -> None:
-        """Raises what the commands have raised, except their errors for the client."""
-        reached("a write is rehearsed")
-        self.jobs.add(self)
-        try:
-            await self.end
-        finally:
-            if not self.done:  # the client has gone
-                self.abort(KvError(Fault.SHUTTING_DOWN))
-        if self.fault is not None:
-            raise self.fault
-        if isinstance(self.result, Exception):
-            raise self.result
-
 
 async def get_ready(call: Call, waiting: AwaitsDisk) -> KvError | None:
     """Do what makes the job of a request short. Return the reply if the request is one command that is too large.
@@ -88,8 +68,11 @@ async def get_ready(call: Call, waiting: AwaitsDisk) -> KvError | None:
         for _ in range(1 + len(waiting.commands)):
             while step is not None and await call.state.scheduler.execute(step):
                 pass
+            reached("a write is rehearsed")
             rehearsal = _Rehearsal(call, waiting.commands)
             await rehearsal.run()
+            if isinstance(failure := rehearsal.fault or rehearsal.result, Exception):
+                raise failure
             if (step := rehearsal.preparation) is None:
                 break
     except KvError as error:

@@ -2,12 +2,11 @@
 
 Other writers wait while a step runs, so a step does not wait for the disk: it ends at a cold record. If it has not got
 on until then, it is *rehearsed* by a job that only reads, which fetches all its records, and then it begins again.
-While clients write, the steps are also short and have rests between them, so that most writes meet none.
+While clients write, the scheduler also makes the steps short, and gives them rests.
 """
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable
 from random import Random
@@ -21,7 +20,6 @@ from elastickv.kv.long_requests.jobs import Job
 from elastickv.kv.views.view import View
 from elastickv.marks import reached
 from elastickv.redis_api.execution.jobs import enter_databases, leave_databases
-from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.backfill import backfill_step, check_step, needs_check, scan_group
@@ -41,11 +39,6 @@ _UNREAD: Final = -1
 """Instead of the next document of a segment of which it is not known yet whether its content changes."""
 _MAX_REHEARSALS: Final = 3
 """Then the records of the step do not stay in the cache, and it waits for the disk itself."""
-_WRITING_NS: Final = 1_000_000_000
-"""Clients count as writing for this long after a write."""
-_SHORTEST_REST_NS: Final = 1_000_000
-"""Timers are not more exact."""
-_LONGEST_REST_NS: Final = 100_000_000
 
 _Step = Callable[[Database, int | None], T]
 """Gets the nanoseconds after which it should end, or None for no limit."""
@@ -63,20 +56,7 @@ class RowSteps:
         self._rehearsals = 0
         self._spent_ns = 0
         """The time of the event loop that the present step and its rehearsals have taken."""
-        self._writes = [route for route in state.commands.values() if isinstance(route, Route) and route.write]
-        self._writes_ns = self._writing_until_ns = 0
-        self._commit_ns = 0
-        """How long the last step has waited for its commit."""
-        self._ready_ns = state.stopwatch_ns()
-        """When the last step and its rest have ended."""
         self._newest_index, self._hurries_until_ns = b"", 0
-
-    def _are_clients_writing(self) -> bool:
-        """The statistics of the commands also have the writes that followers forward, and those of scripts."""
-        now_ns, writes_ns = self._state.stopwatch_ns(), sum([route.ns for route in self._writes])
-        if writes_ns != self._writes_ns:
-            self._writes_ns, self._writing_until_ns = writes_ns, now_ns + _WRITING_NS
-        return now_ns < self._writing_until_ns
 
     def _hurries(self, index: Index) -> bool:
         """A program that has just created an index often searches it at once, and that search waits only briefly."""
@@ -85,35 +65,28 @@ class RowSteps:
             self._newest_index, self._hurries_until_ns = index.prefix, now_ns + THRESHOLDS.filling_hurry_ns
         return now_ns < self._hurries_until_ns
 
-    async def execute(self, index: Index, step: _Step[T]) -> T:
+    async def execute(self, chore: Chore, index: Index, step: _Step[T]) -> T:
         """Return the result of the step when its writes are committed. Raises Rehearsed."""
         rehearsals, self._rehearsals = self._rehearsals, 0
-        hurries = self._hurries(index)
-        gives_way = self._are_clients_writing() and not hurries
-        # If each step waits long for its turn and its commit, the shortest steps would hardly get on.
-        factor = THRESHOLDS.filling_rest_factor
-        waited_ns = self._commit_ns + self._state.stopwatch_ns() - self._ready_ns
-        most_ns = max(THRESHOLDS.filling_step_ns, waited_ns // max(factor, 1)) if gives_way else None
-        job = _RowsJob(self._state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
+        state = self._state
+        most_ns = state.scheduler.short_step_ns(chore)
+        if self._hurries(index):
+            most_ns = None
+        state.view.now_ms = state.clock.wall_ms()
+        job = _RowsJob(state, index, step, most_ns, rehearsals >= min(_MAX_REHEARSALS, THRESHOLDS.disk_waits))
         await job.run()
         self._spent_ns += job.spent_ns
         if job.is_cold:
             reached("a step that adds rows is rehearsed")
-            rehearsal = _Rehearsal(self._state, index, step)
+            rehearsal = _Rehearsal(state, index, step)
             await rehearsal.run()
             self._spent_ns += rehearsal.spent_ns
             self._rehearsals = rehearsals + 1
             raise Rehearsed
         if job.fault is not None:
             raise job.fault
-        began_ns = self._state.stopwatch_ns()
-        await self._state.store.execute(View.depend_on_all)
-        self._commit_ns = self._state.stopwatch_ns() - began_ns
-        rest_ns, self._spent_ns = min(factor * self._spent_ns - self._commit_ns, _LONGEST_REST_NS), 0
-        if gives_way and rest_ns >= _SHORTEST_REST_NS:
-            reached("steps that add rows rest while clients write")
-            await asyncio.sleep(rest_ns / 1e9)
-        self._ready_ns = self._state.stopwatch_ns()
+        spent_ns, self._spent_ns = self._spent_ns, 0
+        await state.scheduler.commit_and_rest(chore, 0 if most_ns is None else spent_ns)
         return job.step_result
 
 
@@ -127,10 +100,10 @@ async def backfill(state: ServerState, steps: RowSteps, chore: Chore, index: Ind
         return False
     most_bytes = _claim_rows(state, chore)
     if is_filled:
-        await steps.execute(index, lambda db, ns: check_step(indexes, db, index, most_bytes, ns))
+        await steps.execute(chore, index, lambda db, ns: check_step(indexes, db, index, most_bytes, ns))
     else:
         first, followers = scan_group(indexes, index)
-        await steps.execute(index, lambda db, ns: backfill_step(indexes, db, first, followers, most_bytes, ns))
+        await steps.execute(chore, index, lambda db, ns: backfill_step(indexes, db, first, followers, most_bytes, ns))
     return True
 
 
@@ -168,14 +141,14 @@ class Rewriting:
         indexes, cache, first_doc = state.indexes, state.search_cache, next_docs[entry.incarnation]
         if first_doc == _UNREAD:
             is_kept = await self._steps.execute(
-                index, lambda db, _: keep_if_unchanged(indexes, db.view, cache, index, entry)
+                chore, index, lambda db, _: keep_if_unchanged(indexes, db.view, cache, index, entry)
             )
             next_docs[entry.incarnation] = entry.size if is_kept else 0
             return True
         # A segment is only begun if it fits, because half a copy would take room from the clients for nothing.
         most_bytes = _claim_rows(state, chore, 0 if first_doc else entry.size_bytes - entry.garbage_bytes)
         next_docs[entry.incarnation] = await self._steps.execute(
-            index, lambda db, ns: rewrite_step(indexes, db, cache, index, entry, first_doc, most_bytes, ns)
+            chore, index, lambda db, ns: rewrite_step(indexes, db, cache, index, entry, first_doc, most_bytes, ns)
         )
         return True
 
@@ -199,21 +172,9 @@ class _StepJob(Job, Generic[T]):
         self._state = state
         self._generation = index.listing.generation
         self._step = step
-        self._end: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-
-    async def run(self) -> None:
-        state = self._state
-        state.view.now_ms = state.clock.wall_ms()
-        state.jobs.start(self)
-        if not self.done:
-            await self._end
 
     def _database_in(self, databases: Databases) -> Database:
         return next(db for db in databases.numbered if db.generation == self._generation)
-
-    def ended(self) -> None:
-        if not self._end.done():
-            self._end.set_result(None)
 
 
 class _Rehearsal(_StepJob[T]):

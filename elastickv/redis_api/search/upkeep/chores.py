@@ -13,6 +13,7 @@ from elastickv.kv.disk_waits import DiskWaits
 from elastickv.kv.interruptions import Cold
 from elastickv.problems import Code, Problem
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.backfill import needs_check
@@ -50,6 +51,9 @@ class IndexUpkeep:
     def __init__(self, state: ServerState) -> None:
         self._state = state
         self._compaction = compaction = Compaction(state)
+        # The statistics of the commands also have the writes that followers forward, and those of scripts.
+        writes = [route for route in state.commands.values() if isinstance(route, Route) and route.write]
+        state.scheduler.count_writes = lambda: sum([route.ns for route in writes])
         self._tasks: list[Visits] = []
         self._rewriting = rewriting = Rewriting(state)
         fill = partial(backfill, state, RowSteps(state))
