@@ -4,7 +4,6 @@ from collections.abc import AsyncIterator, Iterator
 
 import pytest
 
-from elastickv.formats import SUPPORTED
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -30,24 +29,14 @@ async def client(node: RedisNode) -> DirectClient:
 
 
 @pytest.fixture
-def format_version() -> int:
-    return SUPPORTED.newest
-
-
-@pytest.fixture
-def older() -> bool:
-    return False
-
-
-@pytest.fixture
 def request_timeout() -> float:
     """A busy machine does not reach it. Tests in which it must elapse choose a shorter one."""
     return 60.0
 
 
 @pytest.fixture
-async def cluster(format_version: int, older: bool, request_timeout: float) -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster(format_version=format_version, older=older, request_timeout=request_timeout)
+async def cluster(request_timeout: float) -> AsyncIterator[RedisCluster]:
+    cluster = RedisCluster(request_timeout=request_timeout)
     await cluster.start()
     yield cluster
     await cluster.stop()

@@ -337,8 +337,7 @@ async def test_subscriptions_change_in_steps(cluster):
     await eventually(lambda: not list(pubsub.own()))
 
 
-@pytest.mark.parametrize(("format_version", "modes"), [(2, b"0"), (3, b"268435464")])
-async def test_the_limits_of_a_client_are_forwarded_from_format_3_on(cluster, modes):
+async def test_the_limits_of_a_client_are_forwarded(cluster):
     heads, server = [], cluster.nodes["n1"].relay.server
     service = server.services[16]
 
@@ -354,4 +353,4 @@ async def test_the_limits_of_a_client_are_forwarded_from_format_3_on(cluster, mo
         await client.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0")
         await client.ask("CLIENT NO-EVICT ON", "+OK")
         await client.ask("DEL k", ":0")
-    assert heads[0].split(b"\0")[2:] == [b"0", b"2", modes, b"0", b"", b"default"]
+    assert heads[0].split(b"\0")[2:] == [b"0", b"2", b"268435464", b"0", b"", b"default"]

@@ -24,8 +24,8 @@ def cluster_wide():
 
 
 @pytest.fixture
-async def cluster(cluster_wide, format_version, request_timeout):
-    cluster = RedisCluster(RedisSettings(cluster_wide_clients=cluster_wide), format_version, request_timeout)
+async def cluster(cluster_wide, request_timeout):
+    cluster = RedisCluster(RedisSettings(cluster_wide_clients=cluster_wide), request_timeout)
     await cluster.start()
     yield cluster
     await cluster.stop()
@@ -185,13 +185,6 @@ async def test_a_node_that_has_stopped_has_no_client_to_close(cluster, workers, 
     await cluster.stop("n3")
     cluster.nodes["n2"].network.link_faults = [LinkFault("n2", "n3", Cause.REFUSED, "the connection is refused")]
     assert await admin.call("CLIENT", "KILL", "USER", "default") == 2
-
-
-@pytest.mark.parametrize("format_version", [3])
-async def test_before_finalize_nothing_is_done_halfway(workers, admin):
-    for command in (["LIST"], ["KILL", "TYPE", "normal"], ["UNBLOCK", workers["n1"].id]):
-        assert "needs format version 4" in str(await admin.call("CLIENT", *command))
-    assert await names(admin, "ID", workers["n2"].id) == ["n2"]
 
 
 async def test_a_user_needs_the_permission_on_its_own_node(workers, admin):

@@ -271,34 +271,6 @@ async def test_quit_answers_and_drops_the_rest(client: DirectClient, rest: bytes
     assert client.wire.closed
 
 
-async def test_nothing_is_executed_after_notleader(client: DirectClient, node: RedisNode) -> None:
-    assert client.send("ELASTICKV.SESSION n2 0 2 name 0 default o word between-nodes") == b"+OK\r\n"
-    node.store.hold = True
-    client.send("SET a 1")
-    node.store.change(serving=False, leader=Leader("n3", "10.0.0.3:50051"))
-    client.send("SET b 1")
-    node.store.tickets[0].fail(KvError(Fault.NOT_LEADER))
-    node.store.change(serving=True, leader=Leader("n1", "127.0.0.1:50051"))
-    assert client.send("SET c 1") == b"-NOTLEADER word\r\n"
-    assert client.send("SET c 1") == b""
-    assert DirectClient(node).send("EXISTS b c") == b":0\r\n"
-
-
-async def test_a_former_leader_reads_until_the_other_node_has_closed_the_connection(
-    client: DirectClient, node: RedisNode
-) -> None:
-    client.send("ELASTICKV.SESSION n2 0 2 name 0 default o word between-nodes")
-    node.store.hold = True
-    for _ in range(THRESHOLDS.outbox_turns + 10):
-        client.send("SET a 1")
-    assert not client.wire.reading
-    node.store.change(serving=False, leader=Leader("n3", "10.0.0.3:50051"))
-    for ticket in node.store.tickets:
-        ticket.fail(KvError(Fault.NOT_LEADER))
-    assert client.wire.take().endswith(b"-NOTLEADER word\r\n")
-    assert client.wire.reading
-
-
 async def test_the_end_of_input_waits_for_the_replies(client: DirectClient, node: RedisNode) -> None:
     node.store.hold = True
     client.send("SET a 1")

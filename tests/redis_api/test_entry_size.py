@@ -134,22 +134,6 @@ def test_a_transaction_that_writes_too_much(client: DirectClient) -> None:
     assert client.ask("DBSIZE") == b":2\r\n"
 
 
-@pytest.mark.parametrize(
-    "command", ["SETRANGE k 400000000 x", "SETBIT k 4000000000 1", "BITFIELD k SET u8 4000000000 1"]
-)
-def test_in_format_1_strings_that_would_be_too_large_are_not_created(client: DirectClient, command: str) -> None:
-    client.store.view.format_version = 1
-    tracemalloc.start()
-    try:
-        reply = client.ask(*command.split())
-        assert b"`elastickv finalize`" in reply
-        assert reply.endswith(b"are allowed (--raftMaxEntryBytes); nothing was done\r\n")
-        _, peak = tracemalloc.get_traced_memory()
-    finally:
-        tracemalloc.stop()
-    assert peak < 10_000_000
-
-
 @pytest.mark.parametrize("name", ["n1", "n2"], ids=["leader", "follower"])
 @pytest.mark.parametrize("start", [b"SET k", b"HSET k f", b"RESTORE k 0", b"SCRIPT LOAD"])
 async def test_a_value_is_refused_at_its_length_and_not_kept(cluster: RedisCluster, name: str, start: bytes) -> None:

@@ -181,14 +181,6 @@ async def test_a_dry_run_lists_all_problems_and_writes_nothing(node: RedisNode, 
     assert "database 3 cannot be selected" in shown
 
 
-@pytest.mark.parametrize("format_version", [1])
-async def test_a_dry_run_knows_that_fields_need_format_2(cluster: Any, saved: Any, capsys: Any) -> None:
-    assert await run(cluster.nodes["n1"], saved[Server.VALKEY], "--dryRun") == 1
-    assert capsys.readouterr().out.count("its fields expire, which needs `elastickv finalize`") == 2
-    assert await run(cluster.nodes["n1"], saved[Server.REDIS_8], "--dryRun") == 1
-    assert '"stream" of database 0 would not fit: it has released entries' in capsys.readouterr().out
-
-
 async def test_collections_may_be_larger_than_a_write(node: RedisNode, tmp_path: Path) -> None:
     node.store.view.most_bytes = 400_000
     elements = [b"%01000d" % number for number in range(1200)]
@@ -206,14 +198,6 @@ async def test_strings_may_be_larger_than_a_write(node: RedisNode, tmp_path: Pat
     for name, value in values.items():
         assert (await one(node, f"GET {name}"), await one(node, f"PEXPIRETIME {name}")) == (value, FUTURE)
     assert await one(node, "MEMORY USAGE sparse") < 2000
-
-
-async def test_such_strings_need_format_2(node: RedisNode, tmp_path: Path, capsys: Any) -> None:
-    node.store.view.most_bytes, node.store.view.format_version = 400_000, 1
-    for flags in ["--dryRun"], []:
-        assert await run(node, file_with(tmp_path, k=rdb.dump_string(b"x" * 1_100_000)), *flags) == 1
-        assert "`elastickv finalize`" in "".join(capsys.readouterr())
-        assert await one(node, "DBSIZE") == 0
 
 
 @pytest.mark.parametrize(

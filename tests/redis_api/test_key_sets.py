@@ -15,11 +15,6 @@ QUEUED = b"+OK\r\n+QUEUED\r\n"
 COMMITTED, ABORTED = QUEUED + b"*1\r\n+OK\r\n", QUEUED + b"*-1\r\n"
 
 
-@pytest.fixture(params=[1, 2])
-def format_version(request):
-    return request.param
-
-
 @pytest.fixture(autouse=True)
 def three_keys_are_many():
     set_thresholds(watched_singly=2, many_arguments=2, slice_ns=0, units_between_pauses=1)

@@ -2,7 +2,6 @@
 
 import pytest
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.values.removals import REMOVAL_PREFIX
 from elastickv.redis_api.values.stream.streams import open_stream
@@ -122,15 +121,6 @@ def test_the_key_may_be_deleted_before_the_purge(fill, command):
     while redis.store.run(lambda _: redis.databases.purge(100)):
         pass
     assert (markers(redis), redis.stored_elements()) == ([], 0)
-
-
-@pytest.mark.parametrize(("fill", "command"), REMOVALS.values(), ids=REMOVALS)
-def test_before_finalize_the_records_are_deleted_at_once(fill, command):
-    redis = filled(fill, 1000)
-    redis.store.view.format_version, records = Since.LARGE_REMOVALS - 1, redis.stored_elements()
-    assert redis.run(*command(1000)) in (500, b"OK")
-    assert markers(redis) == []
-    assert redis.stored_elements() < 0.62 * records
 
 
 @pytest.mark.parametrize("trim", [("MINID", 4001), ("MAXLEN", 4000), ("MINID", "~", 4001, "LIMIT", 0)], ids=str)

@@ -23,9 +23,11 @@ from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
+from tests.kit.old_layouts import load_recorded
 from tests.kit.thresholds import set_thresholds
 
 VALUE = Random(1).randbytes(2_000_000)
+RECORDED_VALUE = bytes(range(251)) * 8000
 LAST_BIT = (1 << 32) - 1
 PAGE, BLOCK = THRESHOLDS.page_bytes, THRESHOLDS.block_bytes
 
@@ -192,33 +194,27 @@ def test_a_new_value_replaces_the_blocks_of_the_old_one(redis: DirectClient) -> 
 
 
 @pytest.mark.parametrize("edit", ["SETRANGE k 0 x", "APPEND k x", "SETBIT k 0 1", "EXPIRE k 9", "RENAME k l"])
-def test_a_string_of_format_1_stays_whole_until_it_is_edited_in_format_2(redis: DirectClient, edit: str) -> None:
-    old = DirectClient.alone()
-    for each in (redis, old):
-        each.store.view.format_version = 1
-        each.run("SET", "k", VALUE, "EX", 100)
-        each.run("BITOP", "NOT", "k2", "k")
-    redis.store.view.format_version = 2
-    assert redis.run("GET", "k") == VALUE
+def test_a_string_of_format_1_stays_whole_until_it_is_edited(redis: DirectClient, edit: str) -> None:
+    load_recorded(redis, "whole-strings")
+    new = DirectClient.alone()
+    new.run("SET", "k", RECORDED_VALUE, "EX", 100)
+    assert redis.run("GET", "k") == RECORDED_VALUE
     assert not chunks(redis)
-    assert redis.run(*edit.split()) == old.run(*edit.split())
+    assert redis.run(*edit.split()) == new.run(*edit.split())
     assert chunks(redis)
-    assert not chunks(old)
     for question in ("MGET k l", "TTL k", "TTL l"):
-        assert redis.run(*question.split()) == old.run(*question.split())
+        assert redis.run(*question.split()) == new.run(*question.split())
 
 
 def test_only_the_first_edit_of_a_string_of_format_1_writes_all_of_it() -> None:
     redis = DirectClient.alone(batch=100)
-    view = redis.store.view
-    view.format_version = 1
-    redis.run("SET", "k", VALUE)
-    view.format_version, written = 2, []
+    load_recorded(redis, "whole-strings")
+    view, written = redis.store.view, []
     for tail in ("", "x"):
         redis.store.settle()
-        redis.run("APPEND", "k", tail)
+        redis.run("APPEND", "plain", tail)
         written.append(sum(map(len, view.forming.puts.values())))
-    assert written[0] > len(VALUE) > 100 * written[1]
+    assert written[0] > len(RECORDED_VALUE) > 100 * written[1]
 
 
 def test_other_readers_of_strings(redis: DirectClient) -> None:

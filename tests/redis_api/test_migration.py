@@ -338,15 +338,13 @@ async def test_all_databases_are_exported_through_any_node(behind: RedisNode, tm
     assert [key[:2] for key in RdbReader(io.BytesIO(file.read_bytes()))] == [(0, b"a"), (15, b"b")]
 
 
-@pytest.mark.parametrize(("format_version", "scans"), [(7, False), (6, True)])
-async def test_finishing_reads_only_the_keys_with_a_ttl(node: RedisNode, format_version: int, scans: bool) -> None:
-    node.store.view.format_version = format_version
+async def test_finishing_reads_only_the_keys_with_a_ttl(node: RedisNode) -> None:
     await ask(node, f"SET a 1 PXAT {FUTURE + POSTPONED_MS}")
     await ask(node, f"HSETEX h PXAT {FUTURE + POSTPONED_MS} FIELDS 1 a 1")
     await ask(node, f"HSETEX h PXAT {FUTURE} FIELDS 1 done 1")
     assert await run(node, import_, "--finish") == 0
     assert [await ask(node, line) for line in ("PEXPIRETIME a", "HPEXPIRETIME h FIELDS 1 a")] == [FUTURE, [FUTURE]]
-    assert ("cmdstat_scan" in str(await ask(node, "INFO commandstats"))) == scans
+    assert "cmdstat_scan" not in str(await ask(node, "INFO commandstats"))
 
 
 async def test_no_command_hides_a_suspension_that_it_leaves(node: RedisNode, tmp_path: Path, capsys) -> None:

@@ -2,8 +2,6 @@
 
 import re
 
-import pytest
-
 from elastickv.redis_api.execution.monitor import KeySample, quoted
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -76,7 +74,6 @@ async def test_scripts_are_shown_before_what_they_call(node: RedisNode) -> None:
         ]
 
 
-@pytest.mark.parametrize("format_version", [1, 3])
 async def test_clients_are_shown_by_their_own_node(cluster: RedisCluster) -> None:
     async with cluster.client("n1") as at_leader, cluster.client("n2") as at_follower, cluster.client("n2") as client:
         await at_leader.ask("MONITOR", "+OK")

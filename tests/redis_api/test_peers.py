@@ -1,7 +1,6 @@
 """Messages between nodes whose links are slow, silent or replaced, and what their clients are told."""
 
 import asyncio
-import logging
 from dataclasses import replace
 
 import pytest
@@ -18,11 +17,9 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RAFT
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
-from tests.kit.ports import free_port
 
 SUBSCRIBED = "*3 $9 subscribe $1 c :1"
 BIG = "x" * 10_000
-with_older_nodes = pytest.mark.parametrize("older", [True])
 
 
 @pytest.fixture
@@ -281,81 +278,3 @@ async def test_obstacles_are_only_those_between_a_follower_and_its_leader(cluste
     await eventually(lambda: obstacles() == [[], [], both])
     cluster.lead(None)
     assert obstacles() == [[], [], []]
-
-
-@with_older_nodes
-async def test_the_closed_port_of_an_older_leader_is_a_warning_that_does_not_stop_the_upgrade(cluster):
-    server, closed = cluster.nodes["n2"].server, f"127.0.0.1:{free_port()}"
-    assert not server.obstacles()
-    change_facts(cluster, "n2", redis_map={**server.state.facts.redis_map, RAFT["n1"]: closed})
-    await eventually(lambda: server.state.pubsub.nodes.unreachable == {"n1"})
-    (warning,) = server.warnings()
-    assert f"needs its Redis listener at {closed}" in warning
-    assert not server.obstacles()
-    assert not server.state.tracking.covered
-
-
-@with_older_nodes
-async def test_an_older_node_that_hangs_is_awaited_once_and_then_dialled_again(cluster, subscriber):
-    links = state_of(cluster, "n2").pubsub.links
-    stream = links["n3"]
-    stream.transport.pause_reading()
-    await subscriber.ask("SUBSCRIBE c", SUBSCRIBED)
-    assert not stream.awaited
-    for _ in range(6):
-        stream.check()
-    await eventually(lambda: links.get("n3", stream) is not stream)
-
-
-@with_older_nodes
-async def test_an_older_node_that_reads_slowly_is_not_taken_for_dead(cluster):
-    stream = state_of(cluster, "n2").pubsub.links["n3"]
-    for _ in range(6):
-        stream.check()
-        stream.resume_writing()
-    assert not stream.transport.is_closing()
-
-
-@with_older_nodes
-async def test_the_stream_of_an_older_node_that_sends_nothing_is_closed(cluster):
-    peers = state_of(cluster, "n2").pubsub.nodes
-    stream = peers._streams.incoming["n3"]
-    cluster.store("n2").clock.advance(6)
-    peers.check()
-    await eventually(lambda: peers._streams.incoming.get("n3", stream) is not stream)
-
-
-@with_older_nodes
-async def test_an_older_node_that_closes_each_connection_is_reported_once(cluster, caplog):
-    caplog.set_level(logging.INFO)
-    attempts, node = [], cluster.nodes["n2"].server
-
-    async def close(reader, writer):
-        attempts.append(writer.close())
-
-    async with await asyncio.start_server(close, "127.0.0.1", 0) as listener:
-        address = f"127.0.0.1:{listener.sockets[0].getsockname()[1]}"
-        change_facts(cluster, "n2", redis_map={**node.state.facts.redis_map, RAFT["n1"]: address})
-        await eventually(lambda: len(attempts) >= 3)
-        assert f"needs its Redis listener at {address}" in node.warnings()[0]
-    assert caplog.text.count(f"at {address} cannot be reached") == 1
-
-
-@with_older_nodes
-async def test_an_older_leader_without_an_address_gets_no_passwords(cluster, caplog):
-    change_facts(cluster, "n2", redis_map={}, request_timeout=0.01)
-    cluster.nodes["n2"].server.use_passwords("pw")
-    await eventually(lambda: "n1 has no Redis listener that other nodes can reach" in caplog.text)
-
-
-@with_older_nodes
-async def test_nodes_change_to_channels_after_an_upgrade(cluster, subscriber, publisher):
-    for name, other in (("n1", "n2"), ("n2", "n1")):
-        cluster.nodes[name].network.older.remove(other)
-        cluster.nodes[name].control.become()
-    await eventually(lambda: type(state_of(cluster, "n1").pubsub.links.get("n2")) is streams.OutgoingStream)
-    await cluster.linked()
-    async with cluster.client("n3") as at_older:
-        for client in (publisher, at_older):
-            await client.ask("PUBLISH c x", ":1")
-            await subscriber.expect(message("x"))

@@ -171,9 +171,9 @@ async def test_client_list_knows_subscribers(client: SocketClient, other: Socket
 # ---- several nodes --------------------------------------------------------------------------------------------------
 
 
-@pytest.fixture(params=["channels", "older"])
-async def cluster(request: pytest.FixtureRequest) -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster(RedisSettings(require_pass="secret"), request_timeout=60, older=request.param == "older")
+@pytest.fixture
+async def cluster() -> AsyncIterator[RedisCluster]:
+    cluster = RedisCluster(RedisSettings(require_pass="secret"), request_timeout=60)
     await cluster.start()
     yield cluster
     await cluster.stop()
@@ -281,10 +281,3 @@ async def test_redis_py_can_subscribe(cluster: RedisCluster) -> None:
     await pubsub.aclose()
     await client.aclose()
     await publisher.aclose()
-
-
-async def test_a_client_without_the_secret_is_not_accepted_as_a_node() -> None:
-    async with RedisNode(settings=RedisSettings(require_pass="secret")) as node, connected(node.port) as stranger:
-        stranger.send("ELASTICKV.PEER n9 secret")
-        assert (await stranger.reader.readline()).startswith(b"-WRONGPASS")
-        assert not node.server.state.pubsub.remote_subscribers

@@ -215,10 +215,6 @@ def test_everything_in_a_payload_of_redis_8_is_restored() -> None:
         assert ours("XINFO GROUPS older") == theirs("XINFO GROUPS older")
         assert restore(older) == (RecordType.STREAM, SAMPLE)
 
-    redis.store.view.format_version = 1
-    assert b"elastickv finalize" in redis.error("RESTORE", "k", 0, payload, "REPLACE")
-    assert redis.run("XLEN", "k") == 9
-
 
 @pytest.mark.parametrize("empty_name", [False, True])
 def test_released_entries_go_to_valkey_and_back(redis_reference: RedisReference, empty_name: bool) -> None:

@@ -8,7 +8,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.replication.replicator import ReadRound
 from elastickv.kv.views.batch import Batch
-from elastickv.redis_api.client.forwarding.relay import LEADER_HUNG
+from elastickv.redis_api.client.forwarding.forwarder import LEADER_HUNG
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.relay import frames
 from elastickv.relay.client import MAX_LOSSES, Request
@@ -123,14 +123,6 @@ async def test_a_script_goes_to_the_next_leader_if_the_former_one_has_not_hung(c
     await unanswered(cluster, peer, "EVAL return(1) 0", hangs=False)
     cluster.lead("n3")
     await peer.expect_only(b":1\r\n")
-
-
-@pytest.mark.parametrize("older", [True])
-@pytest.mark.parametrize("request_timeout", [1.0])
-async def test_a_silent_stream_to_an_older_leader_is_replaced(cluster, peer):
-    cluster.nodes["n1"].relay.server.followers["n2"].link.stream._transport.pause_reading()
-    await peer.ask("INCR a", ":1")
-    assert relay_of(cluster).streams == 2
 
 
 async def test_a_transaction_with_watch_that_was_committed(cluster, peer):
@@ -303,23 +295,6 @@ async def test_the_session_is_part_of_each_request(cluster, peer):
         await other.ask("GET a", "_")
         await peer.ask("GET b", "$-1")
         await peer.ask("APPEND a !", ":5")
-
-
-@pytest.mark.parametrize("request_timeout", [3600])
-async def test_a_client_changes_to_the_relay_when_the_format_has_it(cluster):
-    for node in cluster.nodes.values():
-        node.store.view.format_version = 1
-    async with cluster.client("n2") as client:
-        await client.ask("INCR a", ":1")
-        assert len(cluster.nodes["n1"].server.hub.clients) == 1
-        ticket = await logged(cluster, client, "INCR a")
-        for node in cluster.nodes.values():
-            node.store.view.format_version = 2
-        client.send("INCR a")
-        await eventually(lambda: cluster.nodes["n2"].server.hub.clients[only_client(cluster)].link.backlog)
-        ticket.release()
-        await client.expect_only(b":2\r\n:3\r\n")
-        await eventually(lambda: not cluster.nodes["n1"].server.hub.clients)
 
 
 @pytest.mark.parametrize(
@@ -603,7 +578,7 @@ async def test_a_malformed_request_fails_alone(cluster, peer, head, body):
 
 @pytest.mark.parametrize(
     ("command", "reply"),
-    [("ELASTICKV.PEER n3 between-nodes", b"-WRONGPASS"), ("ELASTICKV.QUEUED 1", b"+OK\r\n+QUEUED\r\n")],
+    [("ELASTICKV.EXEC", b"*0\r\n"), ("ELASTICKV.QUEUED 1", b"+OK\r\n+QUEUED\r\n")],
 )
 async def test_a_request_that_is_only_an_internal_command(cluster, peer, command, reply):
     caller = submit(cluster, HEAD, pipeline(command))
@@ -679,15 +654,12 @@ def increments(count):
     return commands, b"".join(b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:%d\r\n$-1\r\n" % (n + 1) for n in range(count))
 
 
-@pytest.mark.parametrize(("version", "requests"), [(2, 20), (3, 1)])
-async def test_pipelined_transactions_share_a_request_if_the_leader_knows_how(cluster, peer, version, requests):
-    for node in cluster.nodes.values():
-        node.store.view.format_version = version
+async def test_pipelined_transactions_share_a_request(cluster, peer):
     before = relay_of(cluster)._last_id
     commands, replies = increments(20)
     peer.send(*commands)
     await peer.expect_only(replies)
-    assert relay_of(cluster)._last_id - before == requests
+    assert relay_of(cluster)._last_id - before == 1
     assert cluster.nodes["n2"].server.router.stats["multi"].calls == 20
 
 
@@ -742,15 +714,12 @@ async def test_transactions_within_a_pipeline_are_answered_as_by_the_leader(clus
     assert answers[0] == answers[1]
 
 
-@pytest.mark.parametrize(("version", "requests"), [(2, 10), (3, 1)])
-async def test_a_long_pipeline_is_one_request_of_several_turns(cluster, peer, monkeypatch, version, requests):
-    for node in cluster.nodes.values():
-        node.store.view.format_version = version
+async def test_a_long_pipeline_is_one_request_of_several_turns(cluster, peer, monkeypatch):
     monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     before = relay_of(cluster)._last_id
     peer.send(*["INCR a"] * 10)
     await peer.expect_only(b"".join(b":%d\r\n" % (n + 1) for n in range(10)))
-    assert relay_of(cluster)._last_id - before == requests
+    assert relay_of(cluster)._last_id - before == 1
 
 
 async def test_a_pipeline_that_loses_its_stream_between_turns_takes_effect_once(cluster, peer, monkeypatch):

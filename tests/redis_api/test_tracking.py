@@ -11,6 +11,7 @@ from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
+from tests.kit.fakes.network import FakeNetwork
 from tests.kit.references.redis_server import RedisReference
 
 SAME_AS_REDIS = [
@@ -174,7 +175,6 @@ async def test_a_lower_limit_takes_effect_at_once(node: RedisNode) -> None:
         await client.expect(">2 $10 invalidate *1 $1 a")
 
 
-@pytest.mark.parametrize(("older", "format_version"), [(False, 3), (True, 1)])
 async def test_through_a_follower(cluster: RedisCluster) -> None:
     async with cluster.client("n2") as client, cluster.client("n3") as other, cluster.client("n1") as at_leader:
         await resp3(client)
@@ -196,7 +196,6 @@ async def test_through_a_follower(cluster: RedisCluster) -> None:
         await client.expect(">2 $10 invalidate *1 $1 a")
 
 
-@pytest.mark.parametrize(("older", "format_version"), [(False, 3), (True, 1)])
 async def test_a_transaction_within_a_pipeline_through_a_follower(cluster):
     async with cluster.client("n2") as client, cluster.client("n1") as other:
         await track(client)
@@ -263,7 +262,7 @@ async def test_an_invalidation_does_not_overtake_the_reply(cluster: RedisCluster
 
 A = ">2 $10 invalidate *1 $1 a"
 ALL = ">2 $10 invalidate _"
-on_every_path = pytest.mark.parametrize(("name", "format_version"), [("n1", 3), ("n2", 3), ("n2", 1)])
+on_every_path = pytest.mark.parametrize("name", ["n1", "n2"])
 
 
 async def track(client, options=""):
@@ -357,14 +356,6 @@ async def test_a_client_may_be_disconnected_while_its_reply_waits_for_invalidati
     assert not [record for record in caplog.records if record.levelname == "ERROR"]
 
 
-@pytest.mark.parametrize("format_version", [6])
-async def test_no_fence_is_sent_while_a_member_may_not_know_fences(cluster):
-    async with cluster.client("n2") as client:
-        await track(client)
-        await client.ask("SET a 1 XX", "_")
-        assert cluster.nodes["n1"].server.state.pubsub.published == 0
-
-
 @on_every_path
 @pytest.mark.parametrize("command", ["BLPOP a 0", "XREAD BLOCK 0 STREAMS a $", "WAIT 9 0"])
 async def test_an_invalidation_does_not_wait_for_a_blocking_command(cluster, name, command):
@@ -439,11 +430,20 @@ async def test_a_write_with_an_unknown_outcome_invalidates(cluster, name, writes
         await client.expect(A)
 
 
-# In format 1, a follower forwards its reads although its channels are silent.
-without_relay = pytest.mark.parametrize("format_version", [1])
+@pytest.fixture
+async def separate_relay(cluster):
+    """Give the relay of n2 a link of its own, so that n2 forwards its reads while its streams of messages fail."""
+    follower, leader = FakeNetwork("n2"), FakeNetwork("n1")
+    leader.listen("relay", lambda _: cluster.nodes["n1"].relay_port())
+    follower.connect(leader)
+    node = cluster.nodes["n2"]
+    await eventually(lambda: node.relay.client.works)
+    node.relay_network = follower
+    cluster.nodes["n1"].relay.server.followers["n2"].close()
+    await eventually(lambda: node.relay.client.streams == 2 and node.relay.client.works)
 
 
-@without_relay
+@pytest.mark.usefixtures("separate_relay")
 @pytest.mark.parametrize("name", ["n1", "n2"])
 @pytest.mark.parametrize("options", ["", "BCAST", "OPTIN", "OPTOUT NOLOOP"])
 async def test_nothing_stays_cached_while_invalidations_may_be_missed(cluster, name, options):
@@ -466,7 +466,7 @@ async def test_nothing_stays_cached_while_invalidations_may_be_missed(cluster, n
         await client.ask("PING", "+PONG")
 
 
-@without_relay
+@pytest.mark.usefixtures("separate_relay")
 async def test_a_redirected_invalidation_follows_the_reply_on_the_other_connection(cluster):
     store = cluster.store("n1")
     async with cluster.client("n2") as client, cluster.client("n2") as target:
@@ -482,7 +482,7 @@ async def test_a_redirected_invalidation_follows_the_reply_on_the_other_connecti
         await target.expect(A)
 
 
-@without_relay
+@pytest.mark.usefixtures("separate_relay")
 async def test_nothing_stays_cached_before_the_leader_knows_of_tracking(cluster):
     async with cluster.client("n2") as client:
         await resp3(client)

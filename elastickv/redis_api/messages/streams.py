@@ -32,7 +32,7 @@ from elastickv.network.nodes import MonitoredLink
 from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.acl.confirmations import Withheld
 from elastickv.redis_api.acl.users import Users
-from elastickv.redis_api.codecs.resp import INT_MAX, Parser, encode_command
+from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
 from elastickv.thresholds import THRESHOLDS
 
@@ -306,10 +306,13 @@ class IncomingStream(_Stream):
             streams.changed()
 
     def data_received(self, data: bytes) -> None:
+        self.handle(self._parser.feed(data))
+
+    def handle(self, commands: list[Words]) -> None:
         pubsub, arrived, node, users = self.streams.pubsub, self.streams.arrived, self.node, self.streams.users
         events: list[Event] = []
         confirm = False
-        for argv in self._parser.feed(data):
+        for argv in commands:
             match argv:
                 case [b"M" | b"S" as op, channel, message]:
                     arrived[node] = arrived.get(node, 0) + 1

@@ -21,8 +21,6 @@ class Piece(NamedTuple):
     """The number of elements that the command adds."""
     expiring: bool = False
     """Whether the added elements have a deadline."""
-    needs_format_2: str = ""
-    """The reason why the command needs format version 2; empty if it does not."""
 
 
 class Edit(NamedTuple):

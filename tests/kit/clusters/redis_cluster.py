@@ -5,18 +5,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from functools import partial
 
 from elastickv.config import RedisSettings
-from elastickv.formats import SUPPORTED
 from elastickv.kv.ports import Leader
 from elastickv.observability.status import MemberStatus
-from elastickv.process.tasks import cancel
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.fakes.relay import RelayPort
 from tests.kit.fakes.store import FakeStore
 from tests.kit.ports import free_port
 
@@ -25,19 +21,10 @@ MEMBERS = tuple(MemberStatus(name, address, True, name, name == "n1") for name, 
 
 
 class RedisCluster:
-    """At first n1 is the leader. With `older`, the nodes use no channels, like those of earlier releases."""
+    """At first n1 is the leader."""
 
-    def __init__(
-        self,
-        settings: RedisSettings | None = None,
-        format_version: int = SUPPORTED.newest,
-        request_timeout: float = 1.0,
-        older: bool = False,
-    ) -> None:
-        self._older = older
+    def __init__(self, settings: RedisSettings | None = None, request_timeout: float = 1.0) -> None:
         self._stopped = {}
-        self._relay_ports = {}
-        self._listeners = {}
         self.ports = {name: free_port() for name in RAFT}
         redis_map = {RAFT[name]: f"127.0.0.1:{port}" for name, port in self.ports.items()}
         self.nodes = {
@@ -47,7 +34,6 @@ class RedisCluster:
                 settings=settings,
                 port=port,
                 request_timeout=request_timeout,
-                relay_ports=self._relay_ports,
             )
             for name, port in self.ports.items()
         }
@@ -55,7 +41,6 @@ class RedisCluster:
         for store in stores:
             store.engine.data = stores[0].engine.data
             store.view.use_flushed(store.engine)
-            store.view.format_version = format_version
             store.followers = [other for other in stores if other is not store]
         self.lead("n1")
 
@@ -75,19 +60,14 @@ class RedisCluster:
     async def start(self) -> None:
         for name in self.nodes:
             self._join(name)
-        for name, node in self.nodes.items():
+        for node in self.nodes.values():
             await node.server.start()
-            port = RelayPort(partial(self._serve_relay, name))
-            listener = await asyncio.get_running_loop().create_server(port, "127.0.0.1", 0)
-            self._listeners[name] = listener, port
-            self._relay_ports[name] = listener.sockets[0].getsockname()[1]
         await self.linked()
         for node in self.nodes.values():
             node.server._sentinel_events.update()  # before a test subscribes to all channels
 
     def _join(self, name):
         node = self.nodes[name]
-        node.network.older = set(RAFT) if self._older else set()
         node.control.become(members=MEMBERS)
         for other in self.nodes:
             if other != name and other not in node.network.links:
@@ -134,7 +114,6 @@ class RedisCluster:
             settings=settings or old.server.state.settings,
             store=old.store,
             port=self.ports[name],
-            relay_ports=self._relay_ports,
         )
         self._join(name)
         await self.nodes[name].server.start()
@@ -144,15 +123,6 @@ class RedisCluster:
             await self.nodes[name].stop()
             self.link("disconnect", name)
             self._stopped[name] = self.nodes.pop(name)
-        if not names:
-            await asyncio.sleep(0.01)  # a connection that is being accepted would never be closed
-            for listener, port in self._listeners.values():
-                listener.close()
-                await cancel(*port.tasks)
-
-    async def _serve_relay(self, name, stream, caller):
-        if name in self.nodes:
-            await self.nodes[name].relay.server.serve(stream, caller)
 
     @asynccontextmanager
     async def client(self, name: str) -> AsyncIterator[SocketClient]:

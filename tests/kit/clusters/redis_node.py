@@ -20,7 +20,7 @@ from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.fakes.control import FakeControl, healthy_status
 from tests.kit.fakes.network import FakeNetwork
-from tests.kit.fakes.relay import RelayPort, dialer
+from tests.kit.fakes.relay import RelayPort
 from tests.kit.fakes.store import FakeStore
 
 
@@ -36,7 +36,6 @@ class RedisNode:
         store: FakeStore | None = None,
         request_timeout: float = 1.0,
         port: int = 0,
-        relay_ports: Mapping[str, int] = MappingProxyType({}),
     ) -> None:
         self.store = store or FakeStore()
         self.store.hooks = Hooks()  # without those of a former server
@@ -45,11 +44,10 @@ class RedisNode:
         self.control = FakeControl(healthy_status(node_id=node_id, members=()), self.store)
         self.databases = Databases(self.store.view, 16, random.Random(1))
         self.databases.load()
-        self.network = FakeNetwork(node_id)
-        self._dial_older = dialer(node_id, lambda member, _: relay_ports.get(member, 0))
+        self.network = self.relay_network = FakeNetwork(node_id)
         self.relay = Relay(self.store, self.store.clock, self._dial, secrets.token_bytes(8), request_timeout)
-        self._relay_port = RelayPort(self.relay.server.serve)
-        self.network.listen("relay", lambda _: self._relay_port())
+        self.relay_port = RelayPort(self.relay.server.serve)
+        self.network.listen("relay", lambda _: self.relay_port())
         self.control.watch(self.relay.client.check_soon)
         self.server = RedisServer(
             replace(settings or RedisSettings(), address=Address("127.0.0.1", port)),
@@ -59,7 +57,6 @@ class RedisNode:
                 redis_map=redis_map if redis_map is not None else MappingProxyType({}),
                 request_timeout=request_timeout,
                 version="0.0.0",
-                node_secret=lambda: b"between-nodes",
             ),
             self.store,
             self.control,
@@ -70,11 +67,9 @@ class RedisNode:
         )
         self.server.housekeeping.idle_seconds = 3600  # tests decide when keys expire
 
-    async def _dial(self, node_id, address):
-        if self.network.is_older(node_id):
-            return await self._dial_older(node_id, address)
+    async def _dial(self, node_id, *_):
         stream = PacketStream(TransportSettings())
-        self.network.open(node_id, "relay", stream)
+        self.relay_network.open(node_id, "relay", stream)
         stream.send(self.network.id.encode())
         return stream
 
@@ -93,4 +88,4 @@ class RedisNode:
         await self.server.stop()
         self.relay.server.stop()
         self.relay.client.stop()
-        await cancel(*self._relay_port.tasks)
+        await cancel(*self.relay_port.tasks)

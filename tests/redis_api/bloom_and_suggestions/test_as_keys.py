@@ -61,19 +61,6 @@ def test_the_pieces_of_import_and_undo_make_the_same_value(redis, type):
     assert (redis.run("DUMP", "copy"), redis.run(*pieces.length_command)) == (payload, pieces.elements)
 
 
-def test_nothing_is_stored_or_announced_before_finalize(redis, type):
-    add = type.add.format("key", "a").split()
-    redis.run(*add)
-    restore = ("RESTORE", "new", 0, redis.run("DUMP", "key"))
-    for version in (5, 4):
-        redis.store.view.format_version = version
-        for command in (b"MODULE LIST", b"HELLO 2", b"INFO modules"):
-            assert (b"20802" in redis.encoded(command.split())) == (version == 5)
-    for command in (add, restore, ("ACL", "SETUSER", "u", "+@bloom"), ("ACL", "SETUSER", "u", f"-{add[0]}")):
-        assert b"elastickv finalize" in redis.error(*command)
-    assert redis.run("ACL", "SETUSER", "u", "+@search") == b"OK"
-
-
 async def test_users_watchers_and_subscribers(node, client, type):
     client.run(*TURN_ON_MODULES, "notify-keyspace-events", "Ed")
     client.run("ACL", "SETUSER", "reader", "on", ">x", "~own", f"+@{type.category}", "-@write")

@@ -262,24 +262,8 @@ async def test_a_client_sees_its_changes_of_users_at_once(cluster: RedisCluster)
         await client.expect("+OK +OK $-1 $1 1")
 
 
-async def test_a_client_without_the_secret_cannot_act_for_others(cluster: RedisCluster) -> None:
-    async with cluster.client("n1") as admin, cluster.client("n1") as stranger, cluster.client("n2") as client:
-        await client.ask("PING", "+PONG")
-        await admin.ask("ACL SETUSER default on >pw", "+OK")
-        for command in (
-            "ELASTICKV.SESSION n9 0 2 x 0 default o word pw",
-            "ELASTICKV.PEER n9 pw",
-            f"ELASTICKV.REQUIREPASS n9 {64 * '0'} pw",
-        ):
-            stranger.send(command)
-            assert (await stranger.reader.readline()).startswith(b"-WRONGPASS")
-        await client.ask("SET a 1", "+OK")  # the nodes know it
-        await eventually(lambda: len(cluster.nodes["n1"].server.state.pubsub.links) == 2)
-
-
-@pytest.mark.parametrize("older", [False, True])
-async def test_the_flag_applies_to_all_nodes_after_one_has_started(older: bool) -> None:
-    cluster = RedisCluster(RedisSettings(require_pass="first"), older=older)
+async def test_the_flag_applies_to_all_nodes_after_one_has_started() -> None:
+    cluster = RedisCluster(RedisSettings(require_pass="first"))
     await cluster.start()
 
     async def passwords() -> list[set[str]]:
@@ -335,14 +319,9 @@ async def test_a_flag_that_cannot_be_sent_to_the_leader_is_logged(caplog: pytest
     assert caplog.text.count("--redisRequirePass has no effect on other nodes yet") == 1
 
 
-@pytest.mark.parametrize("rule", ["db=1", "resetdbs", "(+get db=0)", "+commandlog", "-client|capa", "+restore-asking"])
-def test_rules_that_the_release_before_does_not_know_wait_for_the_upgrade(client: DirectClient, rule: str) -> None:
-    client.store.view.format_version = 1
+def test_the_default_rule_for_databases_is_not_stored(client: DirectClient) -> None:
     assert client.run("ACL", "SETUSER", "u", "alldbs", "+@all", "-client|kill", "+select|1") == b"OK"
     assert b"alldbs" not in client.store.view.get(USERS_KEY)
-    assert b"`elastickv finalize`" in client.error("ACL", "SETUSER", "u", rule)
-    client.store.view.format_version = 2
-    assert client.run("ACL", "SETUSER", "u", rule) == b"OK"
 
 
 def test_no_command_reaches_a_database_that_is_not_allowed(client: DirectClient, node: RedisNode) -> None:

@@ -2,6 +2,7 @@
 
 import logging
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -159,7 +160,6 @@ async def test_new_clients_are_served_with_all_numbers_at_an_end_of_their_range(
     commands = text.split(", ")
     commands += [f"{command} {key}" for key in "shitzlpx" for command in ("DUMP", "OBJECT ENCODING", "MEMORY USAGE")]
     async with RedisNode() as node:
-        node.store.view.format_version = SUPPORTED.newest
         admin = DirectClient(node)
         for name, value in {**values, "maxmemory-policy": "allkeys-lfu"}.items():
             assert admin.ask("CONFIG", "SET", name, value) == b"+OK\r\n", name
@@ -167,3 +167,12 @@ async def test_new_clients_are_served_with_all_numbers_at_an_end_of_their_range(
         async with connected(node.port) as client:
             for command in commands:
                 assert not isinstance(await client.call(*command.split()), Exception), command
+
+
+def test_a_new_parameter_can_be_set_only_after_finalize(monkeypatch: pytest.MonkeyPatch) -> None:
+    client, name = DirectClient.alone(), "maxmemory-samples"
+    monkeypatch.setitem(PARAMETERS, name, replace(PARAMETERS[name], format_version=SUPPORTED.newest))
+    client.store.view.format_version = SUPPORTED.newest - 1
+    assert b"elastickv finalize" in client.error("CONFIG", "SET", name, 7)
+    client.store.view.format_version = SUPPORTED.newest
+    assert client.run("CONFIG", "SET", name, 7) == b"OK"

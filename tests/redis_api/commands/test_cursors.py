@@ -1,9 +1,6 @@
-"""The cursors of all SCAN commands, as clients really keep them, and between releases."""
+"""The cursors of all SCAN commands, as clients really keep them."""
 
 import ctypes
-from bisect import bisect_left
-from collections import Counter
-from itertools import cycle
 
 import pytest
 from xxhash import xxh3_64_intdigest
@@ -43,7 +40,7 @@ def redis(command):
 
 
 @pytest.fixture
-def new_node(redis, command):
+def page(redis, command):
     def page(cursor):
         following, words = redis.run(command, *SCANS[command], cursor)
         return following, words[:: 2 if command in ("HSCAN", "ZSCAN") else 1]
@@ -51,23 +48,10 @@ def new_node(redis, command):
     return page
 
 
-@pytest.fixture
-def old_node(redis):
-    """Answers as 0.3.0: the cursor is the whole hash of the next element. tests/formats has the real release."""
-    ordered = sorted((xxh3_64_intdigest(name, redis.store.view.hash_seed), name) for name in NAMES)
-
-    def page(cursor):
-        at = bisect_left(ordered, (int(cursor), b""))
-        following = ordered[at + 10][0] if at + 10 < len(ordered) else 0
-        return b"%d" % following, [name for _, name in ordered[at : at + 10]]
-
-    return page
-
-
-def scan(pages, keep=bytes):
-    """Return the elements and the cursors of a whole scan, which uses the nodes in turn."""
-    found, seen, cursor = [], [], b"0"
-    for page, _ in zip(cycle(pages), range(len(NAMES)), strict=False):
+def scan(page, keep=bytes, first=b"0"):
+    """Return the elements and the cursors of a whole scan."""
+    found, seen, cursor = [], [], first
+    for _ in NAMES:
         cursor, names = page(keep(cursor))
         found += names
         seen.append(int(cursor))
@@ -76,27 +60,18 @@ def scan(pages, keep=bytes):
     pytest.fail("the scan does not end")
 
 
-@pytest.mark.parametrize("format_version", [3, 4])
-def test_every_client_gets_each_element_once(redis, new_node, format_version):
-    redis.store.view.format_version = format_version
+def test_every_client_gets_each_element_once(redis, page):
     for keeper, keep in KEEPERS.items():
-        found, seen = scan([new_node], keep)
+        found, seen = scan(page, keep)
         assert sorted(found) == sorted(NAMES), keeper
         assert len(seen) > 100
 
 
-@pytest.mark.parametrize("turns", ["no", "on", "nno", "oon", "n" * 40 + "o", "o" * 40 + "n" * 200])
-def test_a_scan_between_releases_begins_again_at_most_once(redis, new_node, old_node, turns):
-    redis.store.view.format_version = 3
-    found, _ = scan([new_node if turn == "n" else old_node for turn in turns])
-    assert set(found) == NAMES
-    assert max(Counter(found).values()) == (2 if turns[0] == "n" else 1)
-
-
-def test_a_scan_of_an_older_node_is_continued_after_finalize_with_short_cursors(new_node, old_node):
-    found, seen = scan([old_node] * 40 + [new_node] * 200)
-    assert sorted(found) == sorted(NAMES)
-    assert max(seen[40:]) < 2**31 < min(seen[:40])
+def test_a_cursor_of_more_than_31_bits_is_a_whole_hash(redis, page):
+    hashes = {name: xxh3_64_intdigest(name, redis.store.view.hash_seed) for name in NAMES}
+    found, seen = scan(page, first=b"%d" % 2**63)
+    assert sorted(found) == sorted(name for name in NAMES if hashes[name] >= 2**63)
+    assert max(seen) < 2**31
 
 
 def test_a_script_may_turn_the_cursor_into_a_number(redis, command):

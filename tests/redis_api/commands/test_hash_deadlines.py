@@ -262,19 +262,6 @@ def test_commands_that_change_nothing_write_nothing(client: DirectClient) -> Non
     assert client.store.engine.data == before
 
 
-def test_deadlines_need_format_2(client: DirectClient) -> None:
-    set_fields(client, "dumped", 99, "a")
-    payload = client.run("DUMP", "dumped")
-    client.store.view.format_version = 1
-    set_fields(client, "h", 0, "a", "b")
-    before = dict(client.store.engine.data)
-    for command in ("HEXPIRE h 9 FIELDS 1 a", "HGETEX h EX 9 FIELDS 1 a", "HSETEX h EX 9 FIELDS 1 a 2"):
-        assert b"elastickv finalize" in client.error(*command.split())
-    assert b"elastickv finalize" in client.error("RESTORE", "h", 0, payload, "REPLACE")
-    assert client.store.engine.data == before
-    assert (client.run("HTTL", "h", *named("a")), client.run("HGETDEL", "h", *named("a"))) == ([-1], [b"1"])
-
-
 def test_restore_leaves_out_the_fields_that_have_expired(client: DirectClient) -> None:
     set_fields(client, "h", 10, "early")
     set_fields(client, "h", 20, "late")

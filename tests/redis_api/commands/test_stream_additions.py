@@ -4,6 +4,7 @@ import pytest
 
 from elastickv.kv.keyspace import ELEMENT
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.old_layouts import load_recorded
 
 
 def deliver(redis: DirectClient, count: int) -> None:
@@ -41,33 +42,11 @@ def test_claim_takes_entries_from_the_moment_at_which_they_are_idle(redis: Direc
     assert claim(redis, 100) == [(b"1-0", 140, 2)]
 
 
-def test_claim_finds_entries_that_were_delivered_before_the_upgrade(redis: DirectClient) -> None:
-    redis.store.view.format_version = 1
-    deliver(redis, 3)
+def test_claim_finds_entries_that_were_delivered_in_format_1(redis: DirectClient) -> None:
+    load_recorded(redis, "pending-entries")
     redis.sleep(10)
-    redis.run("XCLAIM", "s", "g", "other", 0, 1)
-    redis.store.view.format_version = 2
     assert [id for id, _, _ in claim(redis, 0)] == [b"2-0", b"3-0", b"1-0"]
     assert len(claim(redis, 0)) == 3
-
-
-@pytest.mark.parametrize(
-    "command",
-    [
-        "XNACK s g FAIL IDS 1 1",
-        "XREADGROUP GROUP g c CLAIM 0 STREAMS s >",
-        "XADD s IDMP p i * f v",
-        "XADD new IDMPAUTO p * f v",
-        "XCFGSET s IDMP-MAXSIZE 5",
-        "XIDMPRECORD s p i 1",
-    ],
-)
-def test_format_1_refuses_what_it_cannot_store(redis: DirectClient, command: str) -> None:
-    redis.store.view.format_version = 1
-    deliver(redis, 1)
-    before = dict(redis.store.engine.data)
-    assert b"elastickv finalize" in redis.error(*command.split())
-    assert redis.store.engine.data == before
 
 
 @pytest.mark.parametrize(

@@ -39,14 +39,6 @@ def test_pending_entries_are_read_once(
     assert redis.run("XLEN", "s") == 500
 
 
-def test_format_1_stores_no_position(redis: DirectClient) -> None:
-    redis.store.view.format_version = 1
-    backlog(redis, 200)
-    before = dict(redis.store.engine.data)
-    assert redis.run("XTRIM", "s", "ACKED", "MAXLEN", 0) == 0
-    assert redis.store.engine.data == before
-
-
 def test_nothing_stays_of_a_backlog(redis: DirectClient) -> None:
     backlog(redis, 200)
     records = len(redis.store.engine.data) - 3 * 200  # without the entries, and their two records in the group

@@ -386,11 +386,6 @@ async def test_export_never_drops_deadlines(node: RedisNode, client: DirectClien
     assert "have deadlines; the user needs +sync" in capsys.readouterr().err
 
 
-async def test_the_dialect_needs_a_finalized_upgrade(client: DirectClient) -> None:
-    client.store.view.format_version = 1
-    assert b"elastickv finalize" in client.error("CONFIG", "SET", "rdb-dialect", "redis")
-
-
 async def test_a_replica_is_told_what_to_use(node: RedisNode, tmp_path: Path) -> None:
     log = tmp_path / "log"
     options = ("--replicaof", "127.0.0.1", str(node.port), "--logfile", str(log))

@@ -10,6 +10,7 @@ from redis.cache import CacheConfig
 from elastickv.config import RedisSettings
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import decode
+from tests.kit.clients.searching import SearchClient
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -29,16 +30,18 @@ def reported(server: DirectClient) -> list[object]:
     ]
 
 
-def test_the_versions_rise_when_the_upgrade_is_finalized() -> None:
+def test_the_reported_versions() -> None:
     server = DirectClient.alone()
-    server.store.view.format_version = 1
-    assert reported(server) == [[b"redis_version:7.2.4"], [b"redis", b"7.2.4"], [b"7.2.4", 0x070204, b"redis"]]
-    server.store.view.format_version = 2
     assert reported(server) == [
         [b"redis_version:7.4.0", b"server_name:valkey", b"valkey_version:9.1.0"],
         [b"redis", b"7.4.0"],
         [b"7.4.0", 0x070400, b"valkey", b"9.1.0"],
     ]
+
+
+@pytest.mark.parametrize("command", [b"MODULE LIST", b"HELLO 2", b"INFO modules"])
+def test_the_module_of_bloom_filters_is_announced(command: bytes) -> None:
+    assert b"20802" in SearchClient.alone().encoded(command.split())
 
 
 async def test_redis_py_turns_on_its_cache_through_a_follower(cluster: RedisCluster) -> None:
@@ -108,10 +111,7 @@ async def test_redis_py_raises_the_error_of_an_unknown_command(node: RedisNode) 
     await asyncio.to_thread(use)
 
 
-def test_format_1_stores_no_library_that_the_release_before_cannot_load(redis: DirectClient) -> None:
+def test_a_library_may_use_the_name_server(redis: DirectClient) -> None:
     library = "#!lua name=new\nserver.register_function('one', function() return 1 end)"
-    redis.store.view.format_version = 1
-    assert b"elastickv finalize" in redis.error("FUNCTION", "LOAD", library)
-    redis.store.view.format_version = 2
     assert redis.run("FUNCTION", "LOAD", library) == b"new"
     assert redis.run("FCALL", "one", 0) == 1

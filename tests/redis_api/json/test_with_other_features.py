@@ -45,13 +45,6 @@ def test_documents_stay_while_it_is_off(redis):
     assert redis.run("JSON.MGET", "key", "other", ".") == [TEXT, None]
 
 
-def test_nothing_of_json_is_stored_before_finalize():
-    client = DirectClient.alone()
-    client.store.view.format_version = 3
-    for command in (TURN_ON_MODULES, ("ACL", "SETUSER", "u", "+@json"), ("ACL", "SETUSER", "u", "+json.get")):
-        assert b"elastickv finalize" in client.error(*command)
-
-
 @pytest.mark.usefixtures("any_layout")
 def test_commands_for_all_keys(redis):
     redis.run("JSON.SET", "key", "$", TEXT)

@@ -6,11 +6,10 @@ from random import Random
 
 import pytest
 
-from elastickv.formats import Since
 from elastickv.redis_api.search.analysis.chinese import split_chinese
 from elastickv.redis_api.search.query import scanner
-from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
+from tests.kit.old_layouts import load_recorded
 from tests.kit.search.texts import escaped
 from tests.kit.soak import in_soak
 
@@ -139,29 +138,17 @@ def test_a_stem_is_shown_with_the_letters_of_the_query():
 
 
 async def test_a_word_in_an_outdated_segment_and_in_a_new_one_is_shown_once(node):
-    client, view = SearchClient(node), node.store.view
-    THRESHOLDS.block_rows, view.format_version = 1, Since.SEGMENT_VERSIONS - 1
-    client.do("FT.CREATE index SCHEMA t TEXT t AS tag TAG", "HSET old t δρόμος")
-    await client.upkeep()
-    view.format_version += 1
+    client = SearchClient(node)
+    load_recorded(client, "segment-of-a-word")
     client.do("HSET new t δρόμος")
     assert client.info("outdated_segments") == 1
     assert client.do("FT.TAGVALS index tag") == ["δρόμος".encode()]
     assert client.do("FT.SPELLCHECK index δρόμο")[0][2] == [[b"1", "δρόμος".encode()]]
 
 
-def test_a_synonym_of_format_5_has_no_spelling_but_gets_its_final_sigma():
-    client = SearchClient.alone()
-    client.do("FT.CREATE index SCHEMA t TEXT")
-    client.store.view.format_version, before = Since.SYNONYM_SPELLINGS - 1, set(client.store.engine.data)
-    client.do("FT.SYNUPDATE index g δρόμος \u017fo")
-    prefix, data = client.state.indexes.all[0].prefix, client.store.engine.data
-    assert {key.removeprefix(prefix).decode(): data[key].decode() for key in data.keys() - before} == {
-        "sδρόμοσ": "g",
-        "sso": "g",
-        "gg": "δρόμοσ\0so",
-    }
-    client.store.view.format_version += 1
+async def test_a_synonym_of_format_5_has_no_spelling_but_gets_its_final_sigma(node):
+    client = SearchClient(node)
+    load_recorded(client, "synonyms")
     assert list(client.do("FT.SYNDUMP index")) == [b"so", "δρόμος".encode()]
 
 

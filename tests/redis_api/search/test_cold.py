@@ -7,7 +7,6 @@ from contextlib import closing
 
 import pytest
 
-from elastickv.formats import Since
 from elastickv.redis_api.search.rows.layout import read_manifest
 from elastickv.redis_api.search.upkeep import backfill_job
 from elastickv.thresholds import THRESHOLDS
@@ -16,6 +15,7 @@ from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.slow_disk import SlowDisk
+from tests.kit.old_layouts import load_recorded
 
 DOCUMENTS = 36
 SCHEMA = "SCHEMA text TEXT tag TAG n NUMERIC g GEOSHAPE FLAT v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2"
@@ -261,18 +261,10 @@ async def test_an_index_is_filled_although_no_fetched_record_stays_for_the_next_
 
 
 async def test_no_writer_waits_while_outdated_segments_are_rewritten_from_the_disk(library):
-    view = library.state.view
-    newest, view.format_version = view.format_version, Since.SEGMENT_VERSIONS - 1
-    library.node.server.index_upkeep.notice_new_format()
-    await library.do("FT.CREATE index SCHEMA text TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2")
-    for n in range(30):
-        await library.do(f"HSET doc:{n} text common v {1000 + n}")
-    await eventually(library.is_settled)
+    load_recorded(library, "segments-of-short-vectors")
     assert {entry.version for entry in library.manifest().segments} == {0}
     library.evict()
     holding_up = library.reads_that_hold_up_writers()
-    view.format_version = newest
-    library.node.server.index_upkeep.notice_new_format()
     await eventually(lambda: library.is_settled() and {entry.version for entry in library.manifest().segments} == {1})
     assert holding_up == []
     assert await library.do("FT.SEARCH index common LIMIT 0 0") == [30]

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from elastickv.formats import Since
+from elastickv.kv.background import scheduler
 from elastickv.kv.keyspace import EXPIRY, FIELD_EXPIRY, prefix_end
 from elastickv.redis_api.search.rows import backfill, layout, writing
 from elastickv.redis_api.search.upkeep import backfill_job
@@ -15,6 +15,7 @@ from tests.kit.clients.searching import SearchClient
 from tests.kit.compiled import needs_source
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
+from tests.kit.old_layouts import load_recorded
 
 
 @pytest.fixture
@@ -30,6 +31,15 @@ def next_row(client):
 def deleted_in_segments(client):
     [tally] = client.state.indexes.tallies.by_prefix.values()
     return [entry.deleted for entry in tally.manifest.segments]
+
+
+def replace_rests(monkeypatch, rest):
+    """Let the scheduler await `rest` in place of its short sleeps."""
+
+    async def sleep(seconds):
+        await (rest if 0 < seconds <= 0.1 else asyncio.sleep)(seconds)
+
+    monkeypatch.setattr(scheduler, "asyncio", SimpleNamespace(**vars(asyncio) | {"sleep": sleep}))
 
 
 def advance(client, seconds):
@@ -83,11 +93,9 @@ async def test_the_operator_chooses_how_soon_deleted_values_leave(client):
     await eventually(lambda: deleted_in_segments(client) == [0])
 
 
-def test_the_erase_delay_is_a_number_of_seconds_and_needs_finalize(client):
+def test_the_erase_delay_is_a_number_of_seconds(client):
     assert "between 1 and" in client.refusal("CONFIG SET search-erase-delay 0")
     assert "integer" in client.refusal("CONFIG SET search-erase-delay 1h")
-    client.store.view.format_version = Since.ERASE_DELAY - 1
-    assert "elastickv finalize" in client.refusal("CONFIG SET search-erase-delay 600")
     assert client.do("CONFIG GET search-erase-delay") == {b"search-erase-delay": b"60"}
 
 
@@ -145,18 +153,17 @@ def test_a_key_that_replaces_an_expired_one_is_not_taken_for_an_edit(client, wri
 
 @pytest.mark.parametrize("is_sealed", [False, True])
 @pytest.mark.parametrize(
-    ("version", "words", "expire", "persist"),
+    ("words", "expire", "persist"),
     [
-        (5, 1000, "PEXPIRE {} {}", "PERSIST {}"),
-        (6, 1000, "PEXPIRE {} {}", "PERSIST {}"),
-        (6, 1, "PEXPIRE {} {}", "PERSIST {}"),
-        (6, 1, "HPEXPIRE {} {} FIELDS 1 text", "HPERSIST {} FIELDS 1 text"),
-        (6, 1000, "HPEXPIRE {} {} FIELDS 1 text", "HPERSIST {} FIELDS 1 text"),
-        (6, 1, "HPEXPIRE {} {} FIELDS 2 text other", "HPERSIST {} FIELDS 1 text"),
+        (1000, "PEXPIRE {} {}", "PERSIST {}"),
+        (1, "PEXPIRE {} {}", "PERSIST {}"),
+        (1, "HPEXPIRE {} {} FIELDS 1 text", "HPERSIST {} FIELDS 1 text"),
+        (1000, "HPEXPIRE {} {} FIELDS 1 text", "HPERSIST {} FIELDS 1 text"),
+        (1, "HPEXPIRE {} {} FIELDS 2 text other", "HPERSIST {} FIELDS 1 text"),
     ],
 )
-async def test_a_deadline_changes_without_a_new_row(client, is_sealed, version, words, expire, persist):
-    THRESHOLDS.block_rows, client.store.view.format_version = 1 if is_sealed else 100, version
+async def test_a_deadline_changes_without_a_new_row(client, is_sealed, words, expire, persist):
+    THRESHOLDS.block_rows = 1 if is_sealed else 100
     client.do("FT.CREATE index SCHEMA text TEXT")
     for key in "abc":
         client.run("HSET", key, "text", "shoe " * words, "other", 1)
@@ -179,29 +186,20 @@ def test_the_deadlines_of_a_document_leave_with_it(client):
     assert not any(key.startswith(prefix) for key in client.store.engine.data)
 
 
-@pytest.mark.parametrize("expire", ["PEXPIRE {} {}", "HPEXPIRE {} {} FIELDS 1 text"])
-def test_a_small_row_of_format_5_has_its_deadline_and_keeps_it_until_it_changes(client, expire):
-    client.store.view.format_version = Since.ALL_DEADLINES_BESIDE_ROWS - 1
-    client.do("FT.CREATE index SCHEMA text TEXT", *(f"HSET {key} text shoe other 1" for key in "abc"))
-    client.do(expire.format("a", 100), expire.format("b", 100))
-    assert next_row(client) == 6
-    client.store.view.format_version += 1
+@pytest.mark.parametrize(
+    ("recording", "expire"),
+    [
+        ("large-rows", "PEXPIRE {} {}"),
+        ("small-rows", "PEXPIRE {} {}"),
+        ("rows-with-field-deadlines", "HPEXPIRE {} {} FIELDS 1 text"),
+    ],
+)
+def test_an_old_row_has_its_deadline_and_keeps_it_until_it_changes(client, recording, expire):
+    load_recorded(client, recording)
+    assert (next_row(client), client.keys("shoe")) == (6, "c a b")
     client.do(expire.format("b", 5000), expire.format("b", 6000), expire.format("c", 100))
     advance(client, 1)
     assert (next_row(client), client.keys("shoe")) == (7, "b")
-
-
-def test_a_row_of_format_4_has_its_deadline_and_keeps_it_until_it_changes(client):
-    client.store.view.format_version = Since.DEADLINES_BESIDE_ROWS - 1
-    client.do("FT.CREATE index SCHEMA text TEXT")
-    for key in "ab":
-        client.run("HSET", key, "text", "shoe " * 1000)
-    client.do("PEXPIRE a 100", "PEXPIRE b 100")
-    assert next_row(client) == 5
-    client.store.view.format_version += 1
-    client.do("PEXPIRE b 5000", "PEXPIRE b 6000")
-    advance(client, 1)
-    assert (next_row(client), client.keys("shoe")) == (6, "b")
 
 
 # ---- expiry
@@ -306,7 +304,7 @@ async def test_a_backfill_takes_short_steps_and_rests_only_while_clients_write(c
         client.send("SET other 1" if is_writing else "GET other")
 
     monkeypatch.setattr(backfill_job, "backfill_step", count_rows)
-    monkeypatch.setattr(backfill_job, "asyncio", SimpleNamespace(sleep=rest, get_running_loop=asyncio.get_running_loop))
+    replace_rests(monkeypatch, rest)
     await client.upkeep()
     assert (sum(rows), max(rows), len(rests)) == ((80, 1, 80) if is_writing else (80, 20, 1)), "FT.CREATE is a write"
 
@@ -337,7 +335,7 @@ async def test_a_backfill_does_not_rest_while_the_first_search_may_wait_for_it(c
     async def rest(seconds):
         rests.append(seconds)
 
-    monkeypatch.setattr(backfill_job, "asyncio", SimpleNamespace(sleep=rest, get_running_loop=asyncio.get_running_loop))
+    replace_rests(monkeypatch, rest)
     for name in ("first", "second"):
         client.do(f"FT.CREATE {name} PREFIX 1 k SCHEMA n NUMERIC")
         await client.upkeep()

@@ -5,7 +5,6 @@ import asyncio
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.replication.replicator import ReadRound
 from elastickv.kv.views.batch import Batch
 from elastickv.redis_api.search.schema.syntax import MAX_BYTES
@@ -14,6 +13,7 @@ from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
 from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
+from tests.kit.old_layouts import load_recorded
 
 DOCUMENTS = 30
 INTERRUPTED = (
@@ -181,12 +181,11 @@ async def test_the_expiry_of_a_field_neither_saves_a_document_nor_dooms_a_saved_
 
 
 async def test_the_rewriting_of_outdated_segments_saves_no_document(node):
-    THRESHOLDS.block_rows, node.store.view.format_version = DOCUMENTS, Since.SEGMENT_VERSIONS - 1
-    client = fill(SearchClient(node))
-    client.do("FT.ALTER index SCHEMA ADD text TEXT WEIGHT 2")
-    await client.upkeep()
-    assert client.info("segments") == 1
-    node.store.view.format_version += 1
+    client = SearchClient(node)
+    load_recorded(client, "segment-with-a-weight")
+    THRESHOLDS.slice_ns, client.state.indexes.max_atomic_drop = 0, 10
+    client.do("SET other 1")
+    assert client.info("outdated_segments") == 1
     client.send("FT.DROPINDEX index DD")
     assert await client.later() == b"+OK\r\n"
     assert client.do("KEYS *") == [b"other"]
@@ -207,10 +206,8 @@ async def test_the_command_also_deletes_in_steps_after_its_job_was_suspended(cli
     assert (client.do("KEYS *"), client.do("FT._LIST")) == ([b"other"], [])
 
 
-@pytest.mark.parametrize("cause", ["a transaction", "format 4", "no room for TEMPORARY"])
+@pytest.mark.parametrize("cause", ["a transaction", "no room for TEMPORARY"])
 async def test_all_documents_are_deleted_at_once(node, cause):
-    if cause == "format 4":
-        node.store.view.format_version = Since.EXTENDED_SEARCH - 1
     client = fill(SearchClient(node), f"STOPWORDS 1 {'x' * (MAX_BYTES - 50)}" * (cause == "no room for TEMPORARY"))
     commands, sizes = ["FT.DROPINDEX index DD"], set()
     client.send(*(["MULTI", *commands, "EXEC"] if cause == "a transaction" else commands))

@@ -174,7 +174,7 @@ def test_an_index_with_a_mutated_definition_can_be_written_searched_and_dropped(
     assert 0.05 < sum(created) / len(created) < 0.9
 
 
-def test_mutated_commands_with_the_features_of_format_5():
+def test_mutated_commands_with_the_extended_features():
     answered = []
     for seed in range(in_soak(10)):
         client, rng, workload = loaded(seed, ExtendedWorkload)

@@ -3,12 +3,14 @@
 import asyncio
 import itertools
 from random import Random
+from unittest.mock import AsyncMock
 
 import pytest
 
-from elastickv.formats import SUPPORTED, Since
+from elastickv.redis_api.search.upkeep.backfill_job import Rewriting
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient, floats
+from tests.kit.old_layouts import load_recorded
 
 FIELDS = {
     "price": "NUMERIC SORTABLE",
@@ -70,20 +72,28 @@ async def test_fields_may_be_added_in_any_order(client, names):
     assert answers(client, "unsealed") == pytest.approx(expected)
 
 
-@pytest.mark.parametrize("names", [list(FIELDS), ["price", "body"]], ids=" ".join)
-async def test_after_finalize_an_index_is_rewritten_and_stays_searchable(node, client, names):
-    searches = SEARCHES if "point" in names else SEARCHES[:-1]
-    client.store.view.format_version = Since.SEGMENT_VERSIONS - 1
-    node.server.index_upkeep.notice_new_format()
-    create(client, "index", names)
-    write(client, range(64))
-    await client.upkeep()
-    before = answers(client, "index", searches)
-    assert client.info("outdated_segments") == 0, "only the new format makes a segment outdated"
+with_old_segments = pytest.mark.parametrize(
+    ("recording", "names"), [("segments-of-all-types", list(FIELDS)), ("segments-without-weights", ["price", "body"])]
+)
 
-    client.store.view.format_version = SUPPORTED.newest
-    assert client.info("outdated_segments") > 0
-    node.server.index_upkeep.notice_new_format()
+
+@with_old_segments
+async def test_outdated_segments_are_merged_while_they_wait_for_their_rewriting(client, monkeypatch, recording, names):
+    monkeypatch.setattr(Rewriting, "step", AsyncMock(return_value=False))
+    searches = SEARCHES if "point" in names else SEARCHES[:-1]
+    load_recorded(client, recording)
+    before = answers(client, "index", searches)
+    await client.upkeep()
+    assert 0 < client.info("outdated_segments") == client.info("segments") < 8
+    assert answers(client, "index", searches) == pytest.approx(before)
+
+
+@with_old_segments
+async def test_an_index_with_outdated_segments_is_rewritten_and_stays_searchable(client, recording, names):
+    searches = SEARCHES if "point" in names else SEARCHES[:-1]
+    load_recorded(client, recording)
+    assert client.info("outdated_segments") == 8
+    before = answers(client, "index", searches)
     for _ in range(300):
         assert answers(client, "index", searches) == pytest.approx(before)
         if not client.info("outdated_segments"):

@@ -4,7 +4,6 @@ import asyncio
 
 import pytest
 
-from elastickv.formats import Since
 from elastickv.redis_api.search.commands import access
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.searching import SearchClient
@@ -186,24 +185,3 @@ async def test_a_key_that_is_written_after_its_index_has_expired_stays(node):
     client.do("FT.CREATE index SCHEMA n NUMERIC", "HSET new n 1")
     await idle(client, 1)
     assert sorted(client.keys().encode().split()) == sorted(client.do("KEYS *")) == [first, second, b"new"]
-
-
-@pytest.mark.parametrize(
-    "command",
-    [
-        *(
-            f"FT.CREATE new {option} SCHEMA t TEXT"
-            for option in ("FILTER @a", "SCORE_FIELD a", "LANGUAGE_FIELD a", "TEMPORARY 9", "LANGUAGE chinese")
-        ),
-        "FT.ALTER index SCHEMA ADD g GEOSHAPE",
-        "FT.ALTER index SCHEMA ADD n TEXT PHONETIC dm:en",
-        "FT.SYNUPDATE index group a b",
-        "FT.DICTADD words a",
-        "FT.CONFIG SET DEFAULT_DIALECT 2",
-    ],
-)
-def test_nothing_new_is_stored_before_finalize(command):
-    client = SearchClient.alone()
-    client.store.view.format_version = Since.EXTENDED_SEARCH - 1
-    client.do("FT.CREATE index SCHEMA t TEXT")
-    assert "elastickv finalize" in client.refusal(command)

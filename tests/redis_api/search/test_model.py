@@ -100,7 +100,7 @@ async def test_random_queries_with_the_default_thresholds():
     assert_most_were_judged(counts)
 
 
-async def test_random_queries_with_the_features_of_format_5():
+async def test_random_queries_with_the_extended_features():
     counts = Counter()
     for seed in range(in_soak(10)):
         with thresholds(**small_thresholds(Random(seed)) if seed % 5 else {}):

@@ -8,7 +8,6 @@ import numpy as np
 import pytest
 import shapely
 
-from elastickv.formats import Since
 from elastickv.kv.views.view import Reader
 from elastickv.redis_api.search.analysis import shapes
 from elastickv.redis_api.search.rows.content import open_content
@@ -104,15 +103,6 @@ def test_a_shape_with_few_enough_points_is_indexed_however_many_digits_they_have
     client.run("HSET", "k", "g", wkt)
     assert len(wkt) > 128 << 10
     assert related(client, "CONTAINS", f"POINT({middle} {middle})") == related(client, "WITHIN", wkt) == "k"
-
-
-def test_a_shape_that_release_0_5_0_cannot_read_is_indexed_only_after_finalize():
-    client, THRESHOLDS.shape_points = SearchClient.alone(), 10**9
-    client.store.view.format_version = Since.LONG_SHAPES - 1
-    client.do("FT.CREATE index SCHEMA g GEOSHAPE", "HSET point g 'POINT(50 50)'")
-    client.run("HSET", "k", "g", circle(50, 1))
-    assert b"128 KB needs format version 6" in client.info("Index Errors")[b"last indexing error"]
-    assert related(client, "WITHIN", circle(50, 1)) == "point"
 
 
 def test_a_polygon_with_a_hole_may_cross_the_180th_meridian():

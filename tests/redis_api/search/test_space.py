@@ -5,7 +5,6 @@ from functools import partial
 
 import pytest
 
-from elastickv.formats import Since
 from elastickv.kv.free_space import Left
 from elastickv.kv.keyspace import u64
 from elastickv.problems import Code
@@ -15,6 +14,7 @@ from tests.kit.clients.resp import OK, OOM
 from tests.kit.clients.searching import SearchClient, floats
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import turns
+from tests.kit.old_layouts import load_recorded
 
 CREATE = "FT.CREATE index PREFIX 1 doc SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 64 DISTANCE_METRIC L2"
 DOCUMENTS = 128
@@ -57,13 +57,8 @@ def warnings(node):
 
 @pytest.mark.parametrize("policy", ["noeviction", "allkeys-lru"])
 async def test_rewriting_waits_for_room_and_evicts_nothing(node, client, policy):
-    client.store.view.format_version = Since.SEGMENT_VERSIONS - 1
-    client.do(CREATE)
-    write(client)
-    await pass_time(1)
+    load_recorded(client, "segments-of-long-vectors")
     limit_memory(client, policy, 1.04)
-    client.store.view.format_version += 1
-    node.server.index_upkeep.notice_new_format()
     await expect_that_writes_work(client)
     assert (client.run("DBSIZE"), warnings(node)) == (DOCUMENTS + 1, [Code.WORK_LACKS_ROOM])
     assert client.info("outdated_segments")

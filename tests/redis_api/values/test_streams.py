@@ -6,6 +6,7 @@ import pytest
 
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.old_layouts import load_recorded
 
 LONG_RECORD_OF_FORMAT_1 = 1 + 17 + 104
 LONG_RECORD = LONG_RECORD_OF_FORMAT_1 + 8
@@ -107,10 +108,8 @@ def test_a_stream_of_format_1_has_no_size_until_it_was_empty(redis: DirectClient
         for number in range(150):
             redis.run("XADD", key, "*", "field", "v" * number)
 
-    redis.store.view.format_version = 1
-    fill("s")
+    load_recorded(redis, "stream-without-size")
     assert len(record(redis)) == LONG_RECORD_OF_FORMAT_1
-    redis.store.view.format_version = 2
     for key in "stt":
         fill(key)
     assert len(record(redis)) == LONG_RECORD_OF_FORMAT_1

@@ -162,7 +162,7 @@ def _pieces(kind: Kind, value: RdbValue) -> Iterator[Piece]:
             count = len(words) // 2
             if deadline:
                 command = [b"HSETEX", value.name, b"PXAT", b"%d" % deadline, b"FIELDS", b"%d" % count, *words]
-                yield Piece(command, count, expiring=True, needs_format_2="its fields expire")
+                yield Piece(command, count, expiring=True)
             else:
                 yield Piece([b"HSET", value.name, *words], count)
 

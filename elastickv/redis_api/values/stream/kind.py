@@ -107,11 +107,10 @@ class StreamKind(Kind):
         command can make a deleted entry pending."""
         name = value.name
         count, stream = _after_nodes(value.kind, value.reader())
-        is_new = stream.producers or any(group.released for group in stream.groups)
         claims = _take_claims(value, stream)
         in_parts = is_large(stream, PENDING_AT_ONCE)
         restore = [b"RESTORE", name, b"0", _payload(StreamValue([], 0) if in_parts else stream)]
-        yield Piece(restore, needs_format_2="it has released entries or idempotent producers" if is_new else "")
+        yield Piece(restore)
         for part in parts_of(stream) if in_parts else ():
             yield Piece([b"XRESTORE", name, b"PART", _payload(part)])
         found = 0

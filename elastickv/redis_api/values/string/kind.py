@@ -74,7 +74,7 @@ def _pieces(value: RdbValue) -> Iterator[Piece]:
     The first command sets the length, so that zeros need not be written.
     """
     last = [b"SETRANGE", value.name, b"%d" % (value.size - 1), b"\0"]
-    yield Piece(last, value.size, needs_format_2="it is larger than --raftMaxEntryBytes")
+    yield Piece(last, value.size)
     reader = value.reader()
     reader.room = 2 * value.size
     for offset, part in without_zeros(reader.string()):
