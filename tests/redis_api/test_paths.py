@@ -132,6 +132,7 @@ class InProcess:
         return [await _replies(admin, commands) for admin in self._admins]
 
     async def shown(self) -> bytes:
+        await eventually(lambda: not self._monitor.state.monitor_lines._deliveries)  # a follower confirms its users
         for _ in range(3):
             await asyncio.sleep(0)
         return self._monitor.wire.take()
