@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import hmac
 import random
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
@@ -118,7 +117,6 @@ class Parts:
             redis_map=raft.redis_map,
             request_timeout=settings.node.request_timeout,
             version=__version__,
-            node_secret=self._redis_secret,
             data_dir=str(self.data_dir.path),
             config_file=str(settings.node.config or ""),
             log_retain=LOG_RETAIN if raft.log_retain is None else raft.log_retain,
@@ -188,14 +186,6 @@ class Parts:
             or bool(self.settings.metrics.token)
             or (self.tls is not None and self.tls.auth_clients == "yes")
         )
-
-    def _redis_secret(self) -> bytes:
-        """The secret with which nodes authenticate to each other's Redis listener.
-
-        It is derived from the cluster secret, so that whoever learns it cannot use the other listeners.
-        """
-        secret = self.data_dir.cluster_secret
-        return hmac.digest(secret, b"redis", "sha256").hex().encode() if secret else b""
 
     def _message_obstacles(self) -> list[Problem]:
         return [Problem(Code.MESSAGES_BLOCKED, text) for text in self.redis.obstacles()]

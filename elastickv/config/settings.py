@@ -76,8 +76,8 @@ class RaftSettings:
         "raftRedisMap",
         ADDRESS_MAP,
         "",
-        "Redis address of each member, by its Raft address, as Sentinel and Cluster clients and nodes of older "
-        "releases should use it. Members announce their --redisAddress themselves, so this flag is needed only when "
+        "Redis address of each member, by its Raft address, as Sentinel and Cluster clients "
+        "should use it. Members announce their --redisAddress themselves, so this flag is needed only when "
         "addresses are translated (NAT)",
     )
     dynamo_map: Mapping[str, str] = flag(

@@ -1,6 +1,5 @@
 """Clusters with TLS, and one that changes to it while clients use it."""
 
-import hmac
 import json
 import os
 import signal
@@ -311,24 +310,3 @@ def test_certificates_give_grpc_clients_their_roles(make_cluster: ClusterFactory
         assert call(node, "read", "RawKV/RawGet", '{"key": "a2V5"}') == ""
         assert "the role write is needed" in call(node, "read", *put)
         assert "the role read is needed" in call(node, "other", "RawKV/RawGet", '{"key": "a2V5"}')
-
-
-def test_the_secret_of_the_nodes_is_useless_without_a_certificate(make_cluster: ClusterFactory, tmp_path: Path) -> None:
-    authority = Authority(tmp_path)
-    cluster = make_cluster(1, started=False)
-    (node,) = cluster.nodes
-    node.own_flags = authority.flags(node.id, node.ip)
-    node.authority = authority.certificate
-    node.start()
-    cluster.wait_until_ready()
-    known = json.loads((node.data_dir / "identity.json").read_bytes())["cluster_secret"]
-    secret = hmac.digest(known.encode(), b"redis", "sha256").hex()
-    session = ("ELASTICKV.SESSION", "n2", 0, 2, "", 0, "default", "", "", secret)
-    for certificate, accepted in ((authority.issue("app", "app"), False), (authority.node("n2", node.ip), True)):
-        options = {"ssl_certfile": str(certificate[0]), "ssl_keyfile": str(certificate[1])}
-        with node.redis(ssl=True, ssl_ca_certs=str(authority.certificate), **options) as connection:
-            if accepted:
-                assert connection.execute_command(*session) == b"OK"
-            else:
-                with pytest.raises(redis.AuthenticationError):
-                    connection.execute_command(*session)

@@ -4,7 +4,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.problems import Code
-from elastickv.redis_api.client.forwarding.relay import OVER_OUTPUT_LIMIT
+from elastickv.redis_api.client.forwarding.forwarder import OVER_OUTPUT_LIMIT
 from elastickv.relay import frames
 from elastickv.relay.client import Request
 from tests.kit.clusters.redis_cluster import RedisCluster

@@ -93,9 +93,24 @@ class Job(Reader):
         self.grown_bytes = 0
         self.least_resident = 0
         """The lowest resident memory of the process since the job's second slice began."""
+        self._end: asyncio.Future[None] | None = None
 
     @abstractmethod
     def work(self, view: View) -> object: ...
+
+    async def run(self) -> None:
+        """Start the job, and wait until it has its `result` or a `fault`. If the caller is cancelled, the job is
+        aborted. A subclass with its own `ended` must call this one, too."""
+        self.jobs.start(self)
+        if self.done:
+            return
+        self._end = end = asyncio.get_running_loop().create_future()
+        try:
+            await end
+        except asyncio.CancelledError:
+            if not self.done:
+                self.abort(KvError(Fault.SHUTTING_DOWN))
+            raise
 
     def local_view(self, store: Store) -> FixedView:
         """The fixed view of a job that is not `leading`."""
@@ -109,6 +124,8 @@ class Job(Reader):
 
     def ended(self) -> None:
         """Answer the job's request. Called when the job is done, unless it was already done within `Jobs.start`."""
+        if self._end is not None and not self._end.done():
+            self._end.set_result(None)
 
     def restarted(self) -> None:
         """Discard the partial results of `work`. Called when the read was unwound and waits for another place."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Generator, Iterable
 from contextlib import ExitStack, closing
-from functools import cached_property
 from typing import Final
 
 import redis
@@ -173,15 +172,7 @@ class _Examination:
                     return cause
         except rdb.BadFormat as error:
             return cause_of(error, self._most_bytes)
-        if pieces.needs_format_2 and self._has_format_1:
-            return f"{pieces.needs_format_2}, which needs `elastickv finalize`"
         return ""
-
-    @cached_property
-    def _has_format_1(self) -> bool:
-        """Whether the cluster has format 1. It announces Valkey 9 only when it can store all values of Valkey 9."""
-        (info,) = ask(self._cluster, 0, [("INFO", "server")])
-        return "valkey_version" not in info
 
     def _too_large(self, what: str, size: int) -> str:
         if size <= self._most_bytes:

@@ -23,12 +23,9 @@ class Pieces:
         """How many elements the commands so far have added."""
         self.expiring = 0
         """How many of these elements may have expired."""
-        self.needs_format_2 = ""
-        """Why the commands so far need format 2; empty if they do not."""
 
     def __iter__(self) -> Iterator[Command]:
         for piece in self._kind.pieces(self._value):
             self.elements += piece.elements
-            self.needs_format_2 = piece.needs_format_2 or self.needs_format_2
             self.expiring += piece.elements if piece.expiring else 0
             yield piece.command

@@ -43,7 +43,7 @@ def _of_index(view: View, prefix: bytes, max_bytes: int) -> str:
         or next_merge(manifest.segments, max_bytes)
     ):
         return f"an index is not completely filled, sealed and merged: {manifest}"
-    if any(entry.version != layout.segment_version(view) for entry in manifest.segments):
+    if any(entry.version != layout.SEGMENT_VERSION for entry in manifest.segments):
         return f"an index has an outdated segment: {manifest}"
     kinds = Counter(key[len(prefix) :][:1] for key, _ in view.scan(prefix, prefix_end(prefix)))
     if (kinds[layout.ROW], kinds[layout.KEY]) != (head.open_rows, head.documents):
