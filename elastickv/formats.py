@@ -1,8 +1,10 @@
 """The format versions: one number for everything that nodes write.
 
 This includes the log, the state and the snapshots on disk, the messages between nodes, and the stored keys and values
-of all APIs. The configuration of a cluster contains the version that all its nodes write, `View.format_version`. It
-only rises when an operator finalizes an upgrade, so until then every node can go back to the release before.
+of all APIs. The configuration of a cluster contains the version that all its nodes write, `View.format_version`.
+
+A release runs in a cluster with its own version and the previous one. The version only rises by a log entry: when an
+operator finalizes an upgrade, or when a leader finds data that are older than both (`Membership.raise_format`).
 docs/recipes.md explains how to add a version.
 """
 
@@ -225,9 +227,8 @@ class FormatRange:
         return str(self.newest) if self.oldest == self.newest else f"{self.oldest} to {self.newest}"
 
 
-SUPPORTED: Final = FormatRange(oldest=1, newest=max(FORMATS))
-"""The versions of this release. `oldest` is the newest version of the release before, or an older one, so that both
-can be in one cluster."""
+SUPPORTED: Final = FormatRange(oldest=max(FORMATS) - 1, newest=max(FORMATS))
+"""The versions of this release. `oldest` is that of the release before, so that both can be in one cluster."""
 
 
 def newer(what: str, version: int, release: object, known: int = SUPPORTED.newest) -> str:

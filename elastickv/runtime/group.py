@@ -402,6 +402,8 @@ class Group:
                     self.succession.heard(message.sender, message.standing)
             self._note_time(message)
         if message.kind is Kind.READ_INDEX:
+            if not self.executor.serving and replica.has_old_format:
+                return  # the follower asks again, so that it reads only after the entry that raises the format version
             self._pacing.hurry()
             if self.executor.serving and now < replica.node.lease.granted:
                 self.rounds.answer(message)
@@ -619,11 +621,14 @@ class Group:
             executor.committed(batch)
 
     def _serve_if_leader(self) -> None:
-        """Begin to execute commands, when this node has become the leader and knows the time."""
+        """Begin to execute commands, when this node is the leader, has a supported format and knows the time."""
         executor, replica = self.executor, self.replica
         node, machine, voters = replica.node, replica.machine, replica.peers.voters
         if executor.serving or not node.leader_ready or machine.index < node.noop_index or replica.awaits_snapshot:
             return
+        if replica.has_old_format:
+            self.membership.raise_format()
+            return  # `_apply` repeats this
         if not replica.clock.may_begin(node.term, voters):
             return  # `_tick` repeats this
         _log.info("this node is the leader", extra={"term": node.term})

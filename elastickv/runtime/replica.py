@@ -94,7 +94,7 @@ class Replica:
         self.view = View(self.flushed_state(), HybridClock(self.clock))
         self.view.most_bytes = settings.max_entry_bytes
         self.view.cache_bytes = min(settings.memtable_bytes, THRESHOLDS.read_cache_bytes)
-        self.view.format_version = settings.formats.oldest
+        self.view.format_version = applied.conf_state.format_version
         self.machine = StateMachine(self.view, applied.index, applied.term)
         self.archives = Archives()
         self.machine.observe(ARCHIVES_KEY, self.archives.use)
@@ -127,6 +127,12 @@ class Replica:
     @property
     def lacks_metadata(self) -> bool:
         return self.condition is Condition.WITHOUT_METADATA
+
+    @property
+    def has_old_format(self) -> bool:
+        """Whether the data are too old to serve requests, because this node has not applied the entry that raises their
+        format version. Until then, it writes its files as the release of that version does."""
+        return self.conf_state.format_version < self.settings.formats.oldest
 
     def pause(self) -> None:
         """Note that the installation of a snapshot begins."""
@@ -325,8 +331,6 @@ class Replica:
                 f"the cluster now uses the format version {version}, but release {settings.version} knows only "
                 f"{settings.formats}: start this node with the release of the other nodes",
             )
-        # A new node applies the log from its beginning, so it also sees versions that the cluster no longer uses.
-        version = max(version, settings.formats.oldest)
         self.data_dir.set_format(version)
         self.view.format_version = version
 
@@ -368,7 +372,7 @@ class Replica:
             redis_address=self.settings.redis_address,
             dynamo_address=self.settings.dynamo_address,
             formats=self.settings.formats,
-            format_version=max(conf_state.format_version, self.settings.formats.oldest),
+            format_version=conf_state.format_version,
             promised_to=self.data_dir.promised_to if self.fresh else "",
             zone=self.settings.zone,
             leader_zones=self.settings.leader_zones,

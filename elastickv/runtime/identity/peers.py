@@ -23,7 +23,7 @@ from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member, NodeId
 from elastickv.runtime.identity.addresses import Addresses, same_address
 from elastickv.runtime.identity.strangers import Strangers
-from elastickv.runtime.identity.upgrades import conflict
+from elastickv.runtime.identity.upgrades import conflict, with_both_ways
 from elastickv.transport.base import (
     AMNESIAC,
     LOST_LOG,
@@ -242,6 +242,7 @@ class Peers:
             if refusal.configuration_index > self._hello().configuration_index > 0:
                 self._set_exclusion(refusal.configuration_index, refusal)
         elif refusal.code in (WRONG_CLUSTER, WRONG_VERSION, UNPROVEN) and node_id not in self.refused:
+            refusal = replace(refusal, reason=with_both_ways(refusal.reason, self._hello()))
             self.refused[node_id] = refusal
             _log.error("refused by a peer: %s", refusal.reason, extra={"peer": node_id, "code": refusal.code})
 

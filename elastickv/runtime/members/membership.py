@@ -3,7 +3,8 @@
 `peers` finds out which peers to refuse and whether this node is excluded; this module acts on it.
 This node connects to all members, or to none after they have refused it. After it has lost a part of its data, it does
 not vote and does not become a candidate until it has been replaced. The leader records the instance IDs and addresses
-of members in the configuration, and disconnects members that have lost log entries.
+of members in the configuration, raises a format version that is too old, and disconnects members that have lost log
+entries.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from dataclasses import replace
 from typing import Final
 
 from elastickv.kv.replication.executor import Executor
+from elastickv.marks import reached
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import ConfChange, NodeId, Role
 from elastickv.runtime.replica import Replica
@@ -121,6 +123,21 @@ class Membership:
                 if step.address:
                     former = replica.peers.members[step.node].address
                     _log.warning("the only member has moved from %s to %s, which is recorded", former, step.address)
+
+    def raise_format(self) -> None:
+        """On a leader that does not serve yet, propose the oldest format version that this release runs with.
+
+        It needs no consent: a majority has elected this node, and only nodes that know that version accept it
+        (`identity.upgrades`). Archives and the other members learn of the version from the entry."""
+        replica = self._replica
+        present, version = replica.conf_state.format_version, replica.settings.formats.oldest
+        try:
+            replica.node.propose_config(encode_conf_change(ConfChange(format_version=version)))
+        except ProposalDropped:
+            return  # usually, the entry is on its way
+        reached("a leader raises the format version of older data")
+        _log.warning("raising the format version from %d to %d; older releases cannot run with it", present, version)
+        self._process_soon()
 
     def _adopt_configuration(self) -> None:
         """Use the format version of the configuration and its members, and check whether this node has been replaced

@@ -118,8 +118,7 @@ def _about_time(made: directories.Contents, set_back_ms: int, ahead_ms: int) -> 
         yield (
             f"warning: the new cluster begins at {time_text(made.last_unix_ms)}, the time of its data, which is "
             f"{ahead_ms / 1000:.0f} s ahead of this machine's clock, so keys and items may expire early; if this clock "
-            "is right, restore an earlier time, or start the node and run "
-            f"{'' if can_correct else '`elastickv finalize` and '}`elastickv correct-time`"
+            "is right, restore an earlier time, or start the node and run `elastickv correct-time`"
         )
 
 
