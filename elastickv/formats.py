@@ -101,7 +101,9 @@ FORMATS: Final = {
 
 
 class Since:
-    """The version that each feature needs. docs/upgrades.md says what happens until `elastickv finalize`."""
+    """The version that each feature needs. docs/upgrades.md says what happens until `elastickv finalize`.
+
+    No request sees a version below `SUPPORTED.oldest`, so a name goes with its checks when `oldest` reaches it."""
 
     RELAY: Final = 2
     CLIENT_ADDRESSES: Final = 2
@@ -206,6 +208,24 @@ class Since:
     """A node of an earlier release would report success, but keep deleted values in its log and its dictionaries."""
     USER_GENERATIONS: Final = 8
     """An earlier release would take the line with the generations (`redis_api.acl.users`) for a user."""
+
+
+class FileSince:
+    """The version from which a file has something. These names stay, because files of all versions must open, and a
+    node writes its own in their old format until it has applied the entry that raises the version."""
+
+    CHECKSUMS: Final = 3
+    TIME_CORRECTIONS: Final = 3
+    QUIET_ARCHIVES: Final = 4
+    """Archivers tell the cluster, and not the bucket, that they work, and merged entries have a folder."""
+    ONE_PASS_SNAPSHOTS: Final = 6
+    """The file of a snapshot has no checksum, because the receiver checks its records."""
+    DELETED_RANGES: Final = 7
+    """An earlier release cannot read a mark with `storage.deleted_ranges`."""
+    COMPRESSION: Final = 7
+    """An earlier release would take a compressed record (`storage.compression`) for damage."""
+    COMPRESSED_ARCHIVES: Final = 7
+    """An earlier release would take compressed entries (`tools.archives.compression`) for the end of their file."""
 
 
 def needs_finalize(what: str, version: int) -> str:

@@ -13,7 +13,6 @@ from elastickv import cli, format_0
 from elastickv.formats import SUPPORTED
 from tests.formats import contents, released
 from tests.kit import object_storage
-from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY
 
 
 @pytest.fixture
@@ -60,9 +59,10 @@ def restore(capsys, node, source, answers, moment):
 
 
 def check_after_finalize(capsys, cluster, version, answers):
-    """Each node then writes all its records again, with checksums. The first node is asked for them."""
+    """By then, each node has given checksums to all its records. The first node is asked for them."""
     nodes = cluster.running
-    is_changed = f"changed from {max(version, 1)} to {SUPPORTED.newest}" in run(capsys, nodes[0], "finalize")
+    assert nodes[0].status()["format_version"] == max(version, SUPPORTED.oldest)
+    is_changed = f"changed from {SUPPORTED.oldest} to {SUPPORTED.newest}" in run(capsys, nodes[0], "finalize")
     assert is_changed == (version < SUPPORTED.newest)
     cluster.wait_until(lambda: not any(node.status()["lacks_checksums"] for node in nodes), "checksums", pause=0.2)
     assert contents.read(nodes[0], version) == answers
@@ -84,20 +84,15 @@ def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, clu
     assert "n1, n2, n3 have the same" in run(capsys, n1, "status", "--digest")
 
 
-@pytest.mark.parametrize("version", [1])
-def test_a_release_that_no_longer_writes_a_format_opens_it(version, unpacked, cluster, tmp_path, capsys):
-    """So releases can be skipped."""
-    later = tmp_path / "later"
-    shutil.copytree(REPOSITORY / "elastickv", later / "elastickv")
-    with (later / "elastickv/formats.py").open("a") as formats:
-        formats.write("SUPPORTED = FormatRange(8, 9)\n")
-    cluster.environment["PYTHONPATH"] = f"{FAULTY_MACHINE}:{REPOSITORY}"
-    for node in cluster.nodes:
-        node.release = later
-    n1, _, n3 = start(cluster, tmp_path / "killed")
-    healthy_status(capsys, n1)
-    assert contents.read(n3, version) == unpacked["end"]
-    assert json.loads((n3.data_dir / "identity.json").read_text())["format"] == 8
+@pytest.mark.parametrize("version", [version for version in released.COMMITS if version >= 1])
+def test_one_directory_is_recovered(version, unpacked, cluster, tmp_path, capsys):
+    node = cluster["n1"]
+    shutil.copytree(tmp_path / "killed" / node.id, node.data_dir, dirs_exist_ok=True)
+    run(capsys, node, "recover", json.loads((node.data_dir / "identity.json").read_text())["cluster_id"])
+    node.start()
+    healthy_status(capsys, node)
+    assert contents.read(node, version) == unpacked["end"]
+    check_after_finalize(capsys, cluster, version, unpacked["end"])
 
 
 @pytest.mark.parametrize("version", [0])

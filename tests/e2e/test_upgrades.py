@@ -5,16 +5,13 @@ from __future__ import annotations
 import json
 import shutil
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from elastickv import cli
 from elastickv.formats import SUPPORTED
 from tests.e2e.conftest import ClusterFactory
-from tests.e2e.dynamodb import TABLE
 from tests.e2e.dynamodb import client as dynamodb_client
-from tests.kit.clients.programs import ask
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
 
 NEXT = SUPPORTED.newest + 1
@@ -132,56 +129,3 @@ def test_upgrade(make_cluster: ClusterFactory, next_release: Path, capsys: pytes
     assert [refusal in line for line in lines] == [True], lines
     assert "; use release 99." in lines[0]
     change(n3, next_release)
-
-
-def test_clients_of_a_follower_change_to_the_relay_with_format_2(
-    make_cluster: ClusterFactory, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    package = shutil.copytree(REPOSITORY / "elastickv", tmp_path / "format-1" / "elastickv")
-    with (package / "formats.py").open("a") as formats:
-        formats.write("SUPPORTED = FormatRange(1, 1)\n")
-    cluster = make_cluster(2, started=False)
-    cluster.extra_flags = ["--raftDynamoMap", ",".join(f"{one.address}={one.dynamo_address}" for one in cluster.nodes)]
-    for release in (package.parent, REPOSITORY):
-        cluster.stop()
-        cluster.steady = release == REPOSITORY  # the first run only creates a cluster of format 1
-        for node in cluster.nodes:
-            node.release = release
-        cluster.start()
-        cluster.wait_until_ready()
-    leader, follower = cluster.wait_for_leader(), cluster.followers()[0]
-    dynamodb = dynamodb_client(follower)
-    dynamodb.create_table(TableName="counters", **TABLE)
-
-    def write(redis: Any, count: int) -> None:
-        assert redis.incr("counter") == count
-        changed = dynamodb.update_item(
-            TableName="counters",
-            Key={"a": {"S": "counter"}},
-            UpdateExpression="ADD n :one",
-            ExpressionAttributeValues={":one": {"N": "1"}},
-            ReturnValues="UPDATED_NEW",
-        )
-        assert changed["Attributes"] == {"n": {"N": str(count)}}
-        assert ask(follower.address, "RawKV/RawPut", key="a2V5", value="a2V5")["success"]
-
-    def passes_redis_port_of_leader(redis: Any) -> bool:
-        before = leader.metric("elastickv_redis_input_bytes_total")
-        redis.set("large", bytes(100_000))
-        return leader.metric("elastickv_redis_input_bytes_total") - before >= 100_000
-
-    with follower.redis(retry=None, single_connection_client=True) as redis:
-        connection = redis.client_id()
-        write(redis, 1)
-        assert passes_redis_port_of_leader(redis)
-        assert leader.metric("elastickv_dynamodb_connections_accepted_total") > 0
-        assert follower.metric("elastickv_relay_streams_total") == 0
-
-        code, text = run(capsys, "finalize", "--address", leader.address)
-        assert code == 0, text
-        assert "from 1 to " in text
-        write(redis, 2)
-        assert follower.metric("elastickv_relay_streams_total") == 1
-        assert not passes_redis_port_of_leader(redis)
-        assert redis.client_id() == connection
-    assert follower.metric("elastickv_dynamodb_connections_accepted_total") == 1

@@ -1,6 +1,5 @@
-"""All that `Since.EXTENDED_SEARCH` lets a cluster store, and queries that read each part of it."""
+"""All that search stores from format 5 on, and queries that read each part of it."""
 
-from elastickv.formats import Since
 from tests.formats.search_index import seal
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.examples import TURN_ON_MODULES
@@ -56,8 +55,7 @@ def with_extended_index(version):
     redis.run("HSET", "d:filtered", "rank", 0, "text", "running")
     redis.run("FT.SYNUPDATE", "index", "seats", "Sofa", "couch")
     redis.run("FT.SYNUPDATE", "index", "beds", "couch", "day bed")
-    if version >= Since.SYNONYM_SPELLINGS:
-        redis.run("FT.SYNUPDATE", "index", "units", "\N{MICRO SIGN}m", "micron")
+    redis.run("FT.SYNUPDATE", "index", "units", "\N{MICRO SIGN}m", "micron")
 
     redis.run("FT.CREATE", "expired", "PREFIX", 1, "e:", "TEMPORARY", 1, "SCHEMA", "text", "TEXT")
     redis.run("HSET", "e:1", "text", "not deleted yet")
@@ -66,6 +64,5 @@ def with_extended_index(version):
 
     redis.run("FT.DICTADD", "brands", "adidas", "Zoë")
     redis.run("CONFIG", "SET", "search-default-dialect", 2, "search-timeout", 3_600_000)
-    if version >= Since.ERASE_DELAY:
-        redis.run("CONFIG", "SET", "search-erase-delay", 3600)
+    redis.run("CONFIG", "SET", "search-erase-delay", 3600)
     return redis

@@ -1,6 +1,7 @@
 """What this release writes in one format version: every kind of record, and the stored data of all APIs.
 
 `python -m tests.formats.recording` writes it to version-N.txt, one record in each line. docs/recipes.md says when.
+Only the versions in `SUPPORTED` can be written. `records` and `Api.read` also read the files of all older ones.
 """
 
 from __future__ import annotations
@@ -167,7 +168,7 @@ def _failure_records(version: int) -> Iterator[tuple[str, Encoded]]:
 
     head = frames.failure_head(frames.dropped(Fault.OVERLOAD), version)
     yield "head of a failure in the relay", Encoded(head, read, (Fault.OVERLOAD, Code.DROPPED))
-    if version >= Since.RELAY_DEADLINES:
+    if version >= 6:
         yield from _late_packet_records()
 
 
@@ -218,17 +219,16 @@ def _zone_records() -> Iterator[tuple[str, Encoded]]:
 
 
 def _slow_disk_records(version: int, applied: bytes) -> Iterator[tuple[str, Encoded]]:
-    if version < Since.DELETED_RANGES:
+    if version < 7:
         return
     report = FollowerReport(False, True, 0.25, Trouble.LIMITED, 1024.0, 1.5)
     yield "report of a follower", Encoded(report.encode(), FollowerReport.decode, report)
     ranges = [(b"", b"a"), (b"b\0", b"")]
     mark = deleted_ranges.join_deleted(ranges, applied)
     yield "deleted ranges in the applied mark", Encoded(mark, deleted_ranges.split_deleted, (ranges, applied))
-    if version >= Since.COMPRESSION:
-        catalog = catalogs.Catalog(70_000, (catalogs.Entry(b"digest:8", 3, b"R\0\0\0\1"),))
-        mark = Mark(checksums.ALL_KEYS, deleted_ranges.NONE_DELETED, catalog, applied).encoded()
-        yield "mark with dictionaries", Encoded(mark, lambda data: decode_mark(data).catalog, catalog)
+    catalog = catalogs.Catalog(70_000, (catalogs.Entry(b"digest:8", 3, b"R\0\0\0\1"),))
+    mark = Mark(checksums.ALL_KEYS, deleted_ranges.NONE_DELETED, catalog, applied).encoded()
+    yield "mark with dictionaries", Encoded(mark, lambda data: decode_mark(data).catalog, catalog)
 
 
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:
@@ -242,9 +242,9 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     changes = effects.Effects(layer.puts, layer.ranges, 5)
     yield "effects", Encoded(effects.encode(layer, 5), effects.decode, changes)
     yield "effects, empty", Encoded(effects.encode(Layer()), effects.decode, effects.Effects({}, [], 0))
-    if version >= Since.RELAY:
+    if version >= 2:
         yield from _relay_records(layer)
-    if version >= Since.FAILURE_CODES:
+    if version >= 4:
         yield from _failure_records(version)
 
     changed = [ConfChange((), Transition.AUTO), ConfChange((), Transition.AUTO, version)]
@@ -255,18 +255,18 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     for change in changed:
         yield f"change {change}", Encoded(codec.encode_conf_change(change), codec.decode_conf_change, change)
 
-    if version >= Since.FIRST_RECORDS:
+    if version >= 4:
         first = effects.encode(layer)
         data = codec.encode_conf_change(ConfChange(format_version=version), first)
         yield "first entry", Encoded(data, lambda data: codec.effects_in(Entry(1, 1, data, EntryKind.CONFIG)), first)
 
     applied = Applied(7, 3, state, 5, "instance")
     yield "applied mark", Encoded(codec.encode_applied(applied), codec.decode_applied, applied)
-    if version >= Since.CHECKSUMS:
+    if version >= 3:
         yield from _damage_records(codec.encode_applied(applied))
         yield from _zone_records()
         yield from _slow_disk_records(version, codec.encode_applied(applied))
-    yield from _range_records() if version >= Since.COMPARED_RANGES else ()
+    yield from _range_records() if version >= 6 else ()
     part = snapshot_file.SnapshotPart("data.mdb", 4096, "c0ffee")
     snapshot = snapshot_file.Snapshot(Path("/s"), meta, 5, "cluster", (part,))
     yield (
@@ -317,7 +317,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
             Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [message]),
         )
 
-    if version >= Since.SNAPSHOT_WITHOUT_ROOM:
+    if version >= 2:
         request = Message(Kind.APPEND_REPLY, "n2", "n1", 3, 2, commit=7, reject=True, context=SNAPSHOT_REQUEST)
         yield (
             "request for a snapshot",
@@ -340,7 +340,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
 
 
 def _one_pass_records(version: int, snapshot: snapshot_file.Snapshot) -> Iterator[tuple[str, Encoded]]:
-    if version >= Since.ONE_PASS_SNAPSHOTS:
+    if version >= 6:
         unchecked = replace(snapshot, parts=(replace(snapshot.parts[0], checksum=""),), name="name")
         read_manifest = partial(snapshot_file.decode_manifest, directory=Path("/s"))
         yield "snapshot manifest, one pass", Encoded(snapshot_file.encode_manifest(unchecked), read_manifest, unchecked)
@@ -363,10 +363,8 @@ def _identities(version: int) -> Iterator[bytes]:
         directory.set_log_began()
         directory.set_lost("the log")
         directory.set_format(version)
-        if version >= Since.SNAPSHOT_WITHOUT_ROOM:
-            directory.set_awaited(7, 2)
-        if version >= Since.CHECKSUMS:
-            directory.add_repair(1000, "why")
+        directory.set_awaited(7, 2)
+        directory.add_repair(1000, "why")
         yield file.read_bytes()
         directory.close()
 
@@ -419,8 +417,9 @@ REDIS_WRITES: tuple[tuple[object, ...], ...] = (
     ("XGROUP", "CREATE", "stream", "group", 0),
     ("XREADGROUP", "GROUP", "group", "consumer", "COUNT", 1, "STREAMS", "stream", ">"),
 )
-LATER_TYPES = [type.name.lower() for type, kind in KINDS.items() if kind.format_version > 1]
-"""Their example keys are written in each version. Those before their own must refuse that."""
+FIRST_TYPES = ("string", "list", "set", "zset", "hash", "stream")
+LATER_TYPES = [type.name.lower() for type in KINDS if type.name.lower() not in FIRST_TYPES]
+"""Their example keys are written in each version. A version before their own must refuse that."""
 REDIS_READS: tuple[tuple[object, ...], ...] = (
     *(("GET", key) for key in ("text", "number", "long key " * 50, "expiring", "edited", "bits")),
     ("PEXPIRETIME", "expiring"),
@@ -468,8 +467,6 @@ def _read_redis(data: Data, commands: tuple[tuple[object, ...], ...] = REDIS_REA
 
 def _write_documents(version: int) -> tuple[Data, Replies]:
     """Arrays, objects and strings in parts."""
-    if version < Since.JSON:
-        return {}, {}
     redis = DirectClient.alone()
     redis.run(*TURN_ON_MODULES)
     members = ",".join(_many('"m{0}":{0}', 24))
@@ -487,8 +484,6 @@ def _read_documents(data: Data) -> Replies:
 
 
 def _write_extended_search(version: int) -> tuple[Data, Replies]:
-    if version < Since.EXTENDED_SEARCH:
-        return {}, {}
     data = extended_search.with_extended_index(version).store.engine.data
     return dict(data), _read_extended_search(data)
 
@@ -498,8 +493,6 @@ def _read_extended_search(data: Data) -> Replies:
 
 
 def _write_index(version: int) -> tuple[Data, Replies]:
-    if version < Since.SEARCH:
-        return {}, {}
     data = search_index.with_index(version).store.engine.data
     return dict(data), _read_index(data)
 
@@ -527,8 +520,6 @@ def _read_oversized_document(data: Data) -> Replies:
 
 def _write_users(version: int) -> tuple[Data, Replies]:
     """Users that may only use some databases."""
-    if version < 2:
-        return {}, {}
     redis = DirectClient.alone()
     redis.run("ACL", "SETUSER", "user", "on", "+@read", "~*", "db=2,1", "(+set resetdbs)", "(+get alldbs)")
     if version >= 8:
@@ -546,8 +537,6 @@ def _read_users(data: Data) -> Replies:
 
 def _write_streams(version: int) -> tuple[Data, Replies]:
     """Released entries, the order of deliveries, and idempotent IDs."""
-    if version < 2:
-        return {}, {}
     redis = DirectClient.alone()
     for number in range(3):
         redis.run("XADD", "stream", "IDMP", "producer", number, "*", "field", number)
@@ -570,8 +559,6 @@ def _read_streams(data: Data) -> Replies:
 
 def _write_backlog(version: int) -> tuple[Data, Replies]:
     """What trimming with ACKED remembers of pending entries."""
-    if version < 2:
-        return {}, {}
     redis = DirectClient.alone()
     for number in range(1, 4):
         redis.run("XADD", "stream", number, "field", number)
@@ -585,8 +572,6 @@ def _write_backlog(version: int) -> tuple[Data, Replies]:
 
 def _write_interrupted_work(version: int) -> tuple[Data, Replies]:
     """What an import and a large trim leave if they do not finish: the suspension of expiry, and tallies."""
-    if version < 7:
-        return {}, {}
     redis = DirectClient.alone()
     redis.run("CLIENT", "SETNAME", "elastickv-import")
     redis.run("EXPIRYMODE", "SUSPEND", "source:6379")
@@ -615,8 +600,6 @@ def _read_backlog(data: Data) -> Replies:
 @thresholds()
 def _write_field_deadlines(version: int) -> tuple[Data, Replies]:
     """A small and a large hash whose fields expire."""
-    if version < 2:
-        return {}, {}
     redis = DirectClient.alone()
     redis.run("HSETEX", "small", "PXAT", 1_900_000_000_000, "FIELDS", 2, "a", 1, "b", "value")
     THRESHOLDS.inline_bytes = 100
@@ -639,8 +622,6 @@ def _read_field_deadlines(data: Data) -> Replies:
 @thresholds()
 def _write_large_strings(version: int) -> tuple[Data, Replies]:
     """Blocks with a gap, pages above them, and pages alone."""
-    if version < 2:
-        return {}, {}
     redis = DirectClient.alone()
     redis.run("SETBIT", "bitmap", 8 * 100_000, 1)
     THRESHOLDS.string_bytes, THRESHOLDS.page_bytes, THRESHOLDS.block_pages = 16, 2, 4
@@ -702,9 +683,8 @@ def _write_dynamodb(version: int) -> tuple[Data, Replies]:
             StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
             Tags=[{"Key": "k", "Value": "v"}],
         )
-    if version >= 3:
-        stream = store.call("DescribeTable", TableName="table")["Table"]["LatestStreamArn"]
-        store.call("TagResource", ResourceArn=stream, Tags=[{"Key": "of", "Value": "stream"}])
+    stream = store.call("DescribeTable", TableName="table")["Table"]["LatestStreamArn"]
+    store.call("TagResource", ResourceArn=stream, Tags=[{"Key": "of", "Value": "stream"}])
     store.call("UpdateTimeToLive", TableName="table", TimeToLiveSpecification={"AttributeName": "ttl", "Enabled": True})
     store.call("PutItem", TableName="table", Item=ITEM)
     store.call("PutItem", TableName="table", Item={**ITEM, "sk": {"N": "2"}, "large": {"S": "x" * 2000}})
@@ -720,8 +700,7 @@ def _write_dynamodb(version: int) -> tuple[Data, Replies]:
         ClientRequestToken="token",
         TransactItems=[{"Put": {"TableName": "table", "Item": {"pk": {"S": "other"}, "sk": {"N": "3"}}}}],
     )
-    if version >= 7:
-        _begin_filling(store)
+    _begin_filling(store)
     options = {"secret": "secret", "permission": "write", "tables": ["table", "shop-*"]}
     store.view.run(lambda view: access_keys.change(view, "shop", **options))
     for mark in ("0" * 32, "1" * 32) if version >= 8 else ():
@@ -795,7 +774,7 @@ def _write_transactions(version: int) -> tuple[Data, Replies]:
     """One transaction each that is committed, rolled back, expired and pending, and one with a refused part."""
     view = FakeView()
     view.format_version = version
-    for number in range(4) if version >= Since.GRPC_TRANSACTIONS else ():
+    for number in range(4):
         start_ts = view.run(View.timestamp)
         mutations = {b"put %d" % number: b"value", b"deleted %d" % number: None}
         transactions.prewrite(view, start_ts, mutations, 0 if number == 2 else 1000, 1000)
@@ -812,7 +791,7 @@ def _write_transactions(version: int) -> tuple[Data, Replies]:
 
 def _read_transactions(data: Data) -> Replies:
     view = FakeView()
-    view.format_version = Since.GRPC_TRANSACTIONS
+    view.format_version = SUPPORTED.newest
     view.run(lambda view: _fill(view, data))
     starts = [int.from_bytes(key[-8:], "big") for key in data if key.startswith(transactions.RECORD)]
     if not starts:

@@ -1,6 +1,5 @@
 """A small search index with every kind of record, and queries that read each part of it."""
 
-from elastickv.formats import Since
 from elastickv.redis_api.search import loading
 from elastickv.redis_api.search.rows.layout import read_manifest
 from tests.kit.clients.direct_client import DirectClient
@@ -62,9 +61,8 @@ def with_index(version):
     redis.run("HSET", "d:5", "text", "expires", "number", 0)
     redis.run("HPEXPIREAT", "d:5", 1_900_000_000_000, "FIELDS", 1, "number")
     redis.run("PEXPIREAT", "d:5", 1_900_000_000_001)
-    if version >= Since.ALL_DEADLINES_BESIDE_ROWS:  # the deadlines have added no rows to the block
-        redis.run("HSET", "d:5", "tags", "green")
-        redis.run("HDEL", "d:5", "tags")
+    redis.run("HSET", "d:5", "tags", "green")  # the deadlines have added no rows to the block
+    redis.run("HDEL", "d:5", "tags")
     seal(redis)
     redis.run("HSET", "d:wrong", "number", "none")
     for number in range(4):

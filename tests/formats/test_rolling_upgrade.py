@@ -1,4 +1,4 @@
-"""Each released commit is upgraded node by node while clients work. This needs the history of the repository."""
+"""The previous release is upgraded node by node while clients work. This needs the history of the repository."""
 
 import json
 import subprocess
@@ -6,12 +6,11 @@ import sys
 import time
 from contextlib import ExitStack
 from functools import partial
-from itertools import cycle, islice
 
 import pytest
 
 from elastickv import cli
-from elastickv.formats import SUPPORTED, Since
+from elastickv.formats import SUPPORTED
 from tests.formats import released
 from tests.kit.clients.load import Load
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
@@ -50,7 +49,7 @@ def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
         assert not load.surprises + load.hung
         assert "n1, n2, n3 have the same" in run("status", "--digest")
         with n2.redis() as client:
-            assert client.config_get("json-and-search") == {"json-and-search": "yes" if version >= 4 else "no"}
+            assert client.config_get("json-and-search") == {"json-and-search": "yes"}
         assert any("installed a snapshot" in node.log_text() for node in cluster.nodes)
 
         n1.stop()
@@ -58,34 +57,6 @@ def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
         n1.start()
         assert n1.wait(60) == 1
         assert f"has the format version {SUPPORTED.newest}" in n1.log_tail()
-
-
-def test_a_scan_alternates_between_the_releases(tmp_path):
-    """0.3.0 is the last release with long cursors."""
-    cluster = LocalCluster(tmp_path, nodes=3, base="127.61.200.31")
-    old = released.check_out(3, tmp_path / "released")
-    for node in cluster.nodes:
-        node.release = old
-    names = {b"%d member" % number for number in range(3000)}
-    with cluster, ExitStack() as stack:
-        cluster.wait_until_ready()
-        upgraded, kept = cluster.followers()
-        upgraded.stop()
-        upgraded.release = REPOSITORY
-        upgraded.start()
-        cluster.wait_until_ready()
-        new_node, old_node = (stack.enter_context(node.redis()) for node in (upgraded, kept))
-        old_node.sadd("set", *names)
-        for turns in ([new_node], [new_node, old_node], [old_node, new_node], [new_node] * 30 + [old_node]):
-            found, cursors = [], [0]
-            for client in islice(cycle(turns), len(names)):
-                cursor, members = client.sscan("set", cursors[-1])
-                found += members
-                cursors.append(cursor)
-                if not cursor:
-                    break
-            assert (set(found), cursors[-1]) == (names, 0)
-            assert (max(cursors) < 2**31) == (old_node not in turns)
 
 
 @pytest.mark.parametrize("version", released.ROLLING)
@@ -123,8 +94,7 @@ def test_the_archive_of_a_release_is_continued_beyond_finalize(version, tmp_path
             if release == REPOSITORY:
                 assert cli.main(["finalize", *flags]) == 0
                 count()
-    # A release that cannot read compressed entries is not kept away yet by a backup of the new format.
-    assert (text in newest("entries")) == (version < Since.COMPRESSED_ARCHIVES)
+    assert text not in newest("entries")
     with cluster, ExitStack() as stack:
         cluster.wait_until_ready()
         stack.callback(stack.enter_context(subprocess.Popen([*command, "--every=2s"], cwd=REPOSITORY)).kill)

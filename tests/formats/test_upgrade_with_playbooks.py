@@ -1,4 +1,4 @@
-"""site.yml upgrades the containers that a released commit has deployed with its own playbooks and inventory.
+"""site.yml upgrades the containers that the previous release has deployed with its own playbooks and inventory.
 
 This needs the history of the repository.
 """

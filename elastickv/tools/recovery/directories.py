@@ -24,7 +24,7 @@ import orjson
 
 from elastickv.admin.playbooks import PLAYBOOKS_FILE
 from elastickv.clock import SystemClock
-from elastickv.formats import SUPPORTED, Since, newer
+from elastickv.formats import SUPPORTED, FileSince, newer
 from elastickv.kv.hybrid_clock import HybridClock, earliest, milliseconds
 from elastickv.kv.keyspace import AFTER_META, DATA_SIZE_KEY, META, SUSPENDED_EXPIRY_KEY, expiry_key, read_u64, u64
 from elastickv.kv.replication.state_machine import TIMESTAMP_KEY, merge_entries
@@ -183,7 +183,7 @@ def _clock_records(engine: Engine, mark: Applied, newest_timestamp: int, record:
     newest_ms = milliseconds(newest_timestamp)
     right_ms = max(time.time_ns() // 10**6, corrections.unix_ms(milliseconds(own)))
     if corrections.unix_ms(newest_ms) > right_ms + CLOCK_TOLERANCE_MS:
-        if mark.conf_state.format_version < Since.TIME_CORRECTIONS and not corrections.steps:
+        if mark.conf_state.format_version < FileSince.TIME_CORRECTIONS and not corrections.steps:
             newest_timestamp = max(own, earliest(right_ms))  # nodes of such a format may not know corrections
         else:
             puts[CORRECTIONS_KEY] = Corrections((*corrections.steps, (newest_ms, right_ms))).encode()

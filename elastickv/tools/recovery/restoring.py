@@ -11,7 +11,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, TypeVar
 
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.long_work import Kind, Work
 from elastickv.storage.codec import Corruption
@@ -107,8 +107,8 @@ def restore(
 
 
 def _about_time(made: directories.Contents, set_back_ms: int, ahead_ms: int) -> Iterator[str]:
-    can_correct = made.format_version >= Since.TIME_CORRECTIONS
     if set_back_ms:
+        can_correct = made.format_version >= FileSince.TIME_CORRECTIONS
         yield (
             f"the archive has times in the future, up to {time_text(made.last_unix_ms + set_back_ms)}; "
             "the new cluster does not continue this time"
