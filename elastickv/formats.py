@@ -97,7 +97,7 @@ FORMATS: Final = {
         "Nodes announce their files with access keys and tokens, and forwarded gRPC calls name their token.",
     ),
 }
-"""What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
+"""What each version means. The format before them has no number in its files: see `converters.format_0`."""
 
 
 class Since:

@@ -48,7 +48,6 @@ from elastickv.runtime.disk.backlog import most_unflushed_bytes
 from elastickv.runtime.disk.erasing import Eraser
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.disk.flushing import Flusher
-from elastickv.runtime.disk.old_records import OldRecords
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.disk.warming import Warming
@@ -139,7 +138,6 @@ class Group:
         self.reserve = Reserve(replica, self.executor)
         self.truncation = Truncation(replica, self.writer, self.reserve)
         self.flushing = Flusher(replica, self.executor, self.reserve, self.truncation, threads)
-        self._old_records = OldRecords(replica, self.flushing, self.reserve)
         self._eraser = Eraser(replica, self.flushing)
         self._warming = Warming(replica, threads)
         self.snapshots = Snapshots(
@@ -163,6 +161,8 @@ class Group:
         self.zones = Zones(replica, self.executor)
         self.checks: list[Callable[[], None]] = [self.zones.check, self.damaged_log.check]
         """Called about twice a second."""
+        self.on_tick: list[Callable[[float], None]] = []
+        """Called at each tick with the monotonic time."""
         self._making_room = MakingRoom(replica, self.flushing, self.writer)
         self._full_follower = FullFollower(replica, self.reserve, transport.connected)
         self.checks += self._making_room.keep_spare_space, self._full_follower.check
@@ -315,7 +315,8 @@ class Group:
         self.flushing.tick(now)
         self._eraser.tick(now)
         self._warming.tick()
-        self._old_records.tick(now)
+        for on_tick in self.on_tick:
+            on_tick(now)
         self._backpressure.tick(self.executor.flush_fails)
         self._throttle.tick(now)
         self.succession.give_way_if_behind()

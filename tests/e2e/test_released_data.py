@@ -9,7 +9,8 @@ from unittest import mock
 import pytest
 import redis
 
-from elastickv import cli, format_0
+from elastickv import cli
+from elastickv.converters import format_0
 from elastickv.formats import SUPPORTED
 from tests.formats import contents, released
 from tests.kit import object_storage

@@ -175,8 +175,29 @@ def test_a_majority_of_new_nodes_goes_on_without_the_old_one(old):
     if old.source == old.sources[BRIDGE]:
         old.cluster.wait_until(lambda: format_of_directory(n3) == BRIDGE, "n3 follows")
     else:
-        old.cluster.wait_until(lambda: f"start it with release {__version__}" in n3.log_text(), "n3 is refused")
+        old.cluster.wait_until(lambda: f"start it with release {__version__}" in n3.status()["problem"], "a refusal")
         assert format_of_directory(n3) == old.data
     old.replace(n3, REPOSITORY)
     old.cluster.wait_until_ready()
     old.finalize_and_check()
+
+
+def test_a_node_of_format_0_is_not_migrated_while_its_cluster_runs(tmp_path, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH", raising=False)
+    old = OldCluster(tmp_path, 0, 0)
+    n1, n2, _ = old.nodes
+    try:
+        old.start_all(old.source)
+        old.write(n1)
+        old.replace(n2, REPOSITORY)
+        assert n2.wait(60) == 1
+        assert f"stop all nodes once, and start them with {__version__}" in n2.log_tail()
+        n2.release = old.source
+        n2.start()
+        old.cluster.wait_until_ready()
+        old.write(n2)
+        old.cluster.stop()
+        old.start_all(REPOSITORY)
+        old.finalize_and_check()
+    finally:
+        old.cluster.kill()

@@ -12,7 +12,7 @@ from unittest import mock
 import lmdb
 import pytest
 
-from elastickv import format_0
+from elastickv.converters import format_0
 from elastickv.errors import KvError
 from elastickv.kv.replication.state_machine import merge_entries
 from elastickv.kv.views.layers import Layer

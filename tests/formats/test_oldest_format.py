@@ -10,8 +10,8 @@ from elastickv.formats import SUPPORTED, Since
 
 PACKAGE = Path(elastickv.__file__).parent
 WRITERS_OF_FILES = (
+    "converters/",
     "formats.py",
-    "runtime/disk/",
     "runtime/repair/",
     "storage/",
     "tools/archives/",

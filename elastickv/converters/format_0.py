@@ -1,4 +1,4 @@
-"""Migrates a data directory of format 0 (commit eccaadb) when its node starts. Only `app` calls this module.
+"""Migrates a data directory of format 0 (commit eccaadb) when its node starts.
 
 Format 0 differs in these points:
 
@@ -16,6 +16,7 @@ entries and converting then.
 The steps can be repeated after a crash:
 
 1. Write the new log beside the old one. Format 0 ignores it, so the old release can still run.
+   The migration ends here if another member still runs that release.
 2. Replace identity.json by one that old releases refuse, and that says that the migration is unfinished.
 3. Convert the state in one transaction.
 4. Delete the old log, and note in identity.json that the migration is finished.
@@ -29,7 +30,7 @@ import os
 import secrets
 from bisect import insort
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from pathlib import Path
 from struct import Struct
@@ -39,9 +40,11 @@ import orjson
 from xxhash import xxh3_64_intdigest
 
 from elastickv import __version__
+from elastickv.admin.client import AdminClient, AdminError
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.replication import effects
 from elastickv.kv.views.layers import Layer, Puts
+from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.problems import Code, Problem
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
 from elastickv.redis_api.acl.users import hash_passwords
@@ -77,6 +80,7 @@ PUBLIC_SECRET: Final = Problem(
 )
 
 _MIGRATED_FORMAT: Final = 2
+_ASK_SECONDS: Final = 2.0
 _RECORD_BYTES: Final = 1 << 20
 """How many bytes of entries are written to the new log at a time."""
 
@@ -107,11 +111,12 @@ def migrate(path: Path, node_id: str, require_pass: str) -> None:
             chosen_secret = read_secret_file(path)
             with state.begin(DATA) as old:
                 mark = _read_mark(old.get(APPLIED_KEY, db=state.handle(MARK)), path)
-                has_peers = _convert_log(path / "log", mark, old.get, flag)
+                members = _convert_log(path / "log", mark, old.get, flag)
             cluster_id, secret = identity["cluster_id"], ""
+            _require_stopped(cluster_id, {name: address for name, address in members.items() if name != node_id})
             if cluster_id:
                 # Each member has to find the same secret, and format 0 has nothing that only the members know.
-                secret = chosen_secret or (_public_secret(cluster_id) if has_peers else secrets.token_hex(32))
+                secret = chosen_secret or (_public_secret(cluster_id) if len(members) != 1 else secrets.token_hex(32))
             identity |= {
                 "format": _MIGRATED_FORMAT,
                 "release": __version__,
@@ -142,6 +147,19 @@ def _identity_to_migrate(path: Path, node_id: str) -> dict[str, Any] | None:
     except (OSError, ValueError):
         return None  # `DataDirectory.open` creates it, or reports what is wrong
     return identity if needs_migration(identity) and identity["node_id"] == node_id else None
+
+
+def _require_stopped(cluster_id: str, members: dict[str, str]) -> None:
+    """Raise DataDirectoryError if one of these members runs the release of format 0, which has no handshake in common
+    with this one. Only that release reports no format version."""
+    for name, address in members.items():
+        with suppress(AdminError), AdminClient(address, _ASK_SECONDS) as client:
+            stats = client.call(pb.StatsRequest(), pb.StatsResponse).stats
+            if stats.get("cluster_id") == cluster_id and "format_version" not in stats:
+                raise DataDirectoryError(
+                    f"the data have the format version 0, and node {name} at {address} still runs with it: start this "
+                    f"node with its former release, or stop all nodes once, and start them with {__version__}"
+                )
 
 
 def _public_secret(cluster_id: str) -> str:
@@ -182,11 +200,11 @@ _HARD_STATE_KEY: Final = b"\0" * 2
 _COMPACTED_KEY: Final = b"\0" * 3
 
 
-def _convert_log(directory: Path, mark: Applied, state: Get, flag: bytes) -> bool:
-    """Write a new log with the entries after the state. Report whether the cluster may have other members."""
-    members = {member.id for member in mark.conf_state.members}
+def _convert_log(directory: Path, mark: Applied, state: Get, flag: bytes) -> dict[str, str]:
+    """Write a new log with the entries after the state. Return the addresses of all nodes that may be members."""
+    members = {member.id: member.address for member in mark.conf_state.members}
     if not (directory / DATA_FILE).exists():
-        return len(members) != 1  # the node reports the loss of its log, as with any format
+        return members  # the node reports the loss of its log, as with any format
     for file in directory.glob(f"*{SUFFIX}"):
         remove_tree(file)
     with (
@@ -207,7 +225,8 @@ def _convert_log(directory: Path, mark: Applied, state: Get, flag: bytes) -> boo
                 entry = replace(entry, data=changes.convert(entry.data))
             elif entry.data:
                 entry = replace(entry, data=_converted_change(entry.data))
-                members |= {step.node for step in codec.decode_conf_change(entry.data).steps}
+                steps = codec.decode_conf_change(entry.data).steps
+                members |= {step.node: step.address or members.get(step.node, "") for step in steps}
             entries.append(entry)
             size += len(entry.data)
             if size >= _RECORD_BYTES:
@@ -215,7 +234,7 @@ def _convert_log(directory: Path, mark: Applied, state: Get, flag: bytes) -> boo
                 entries, size = [], 0
         last = log.last_index() + len(entries)
         log.persist(replace(log.initial_state()[0], commit=max(mark.index, min(commit, last))), entries)
-    return len(members) != 1
+    return members
 
 
 def _sealed(raw: bytes | None, what: str) -> tuple[int, int, bytes]:

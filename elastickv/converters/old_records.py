@@ -9,11 +9,9 @@ from math import inf
 from typing import Final
 
 from elastickv.errors import KvError
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.marks import reached
-from elastickv.runtime.disk.flushing import Flusher
-from elastickv.runtime.disk.reserve import Reserve
-from elastickv.runtime.replica import Replica
+from elastickv.runtime.group import Group
 from elastickv.storage.engine import WriteBatch
 
 _log = logging.getLogger(__name__)
@@ -22,10 +20,10 @@ _RETRY_SECONDS: Final = 1.0
 
 
 class OldRecords:
-    def __init__(self, replica: Replica, flushing: Flusher, reserve: Reserve) -> None:
-        self._replica = replica
-        self._flushing = flushing
-        self._reserve = reserve
+    def __init__(self, group: Group) -> None:
+        self._replica = group.replica
+        self._flushing = group.flushing
+        self._reserve = group.reserve
         self._task: asyncio.Task[None] | None = None
         self._next_at = 0.0
 
@@ -39,7 +37,7 @@ class OldRecords:
         replica = self._replica
         if self._reserve.scarce or replica.paused or replica.stopping or replica.awaits_snapshot:
             return False
-        return self._flushing.has_time and replica.engine.applied().conf_state.format_version >= Since.CHECKSUMS
+        return self._flushing.has_time and replica.engine.applied().conf_state.format_version >= FileSince.CHECKSUMS
 
     async def _add_checksums(self) -> None:
         """Add checksums to some older records. These steps take a quarter of the time until all records have one."""
