@@ -214,6 +214,8 @@ class FileSince:
     """The version from which a file has something. These names stay, because files of all versions must open, and a
     node writes its own in their old format until it has applied the entry that raises the version."""
 
+    SNAPSHOT_WITHOUT_ROOM: Final = 2
+    """An earlier release would take a state that was deleted for a snapshot for a whole one."""
     CHECKSUMS: Final = 3
     TIME_CORRECTIONS: Final = 3
     QUIET_ARCHIVES: Final = 4
