@@ -7,13 +7,15 @@ import random
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
-from elastickv import __version__, format_0
+from elastickv import __version__
 from elastickv.app.hidden_space.monitor import HiddenSpace
 from elastickv.app.integrity import IntegrityMonitor
 from elastickv.app.memory import MemoryShares
 from elastickv.app.readiness import Readiness
 from elastickv.clock import SystemClock
 from elastickv.config import Settings, TlsSettings, parse_address
+from elastickv.converters import format_0
+from elastickv.converters.old_records import OldRecords
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.grpc_api.calls import holding
 from elastickv.grpc_api.server import GrpcServer
@@ -68,6 +70,7 @@ class Parts:
         self.protected_mode = ProtectedMode(Machines(self._member_hosts) if settings.node.protected_mode else None)
         self.transport: TcpTransport
         self.group = self._open_group(_group_settings(settings, shares), loop, rng)
+        self.group.on_tick.append(OldRecords(self.group).tick)
         self.replica = self.group.replica
         self.data_dir = self.replica.data_dir
         clock = self.replica.clock

@@ -372,7 +372,7 @@ def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> 
                     f"data directory {path} contains data but {file.name} is missing: restore it, or replace the node"
                 )
         identity = {
-            "format": formats.oldest,
+            "format": 1,  # every release can use the directory until its node has joined a cluster
             "node_id": node_id,
             "instance": secrets.token_hex(16),
             "cluster_id": "",

@@ -14,7 +14,7 @@ from unittest.mock import Mock, patch
 import pytest
 import yaml
 
-from elastickv import format_0
+from elastickv.converters import format_0
 from elastickv.storage.data_dir import DataDirectory
 from tests.ansible.plugins import PLUGINS, filters, load, module, run_module
 from tests.formats import released

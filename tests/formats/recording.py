@@ -74,14 +74,17 @@ from tests.surface.format_versions import HOW_TO_ADD_A_VERSION, last_released
 
 Recording = dict[str, bytes]
 
+FORMER_MESSAGES = ("message of digests", "standing")
+"""The files of released versions have these messages, which no node of a supported version sends."""
+
 
 def path_of(version: int) -> Path:
     return Path(__file__).with_name(f"version-{version}.txt")
 
 
 def read(version: int) -> Recording:
-    lines = path_of(version).read_text().splitlines()
-    return {name: ast.literal_eval(value) for name, value in (line.split("\t") for line in lines)}
+    lines = (line.split("\t") for line in path_of(version).read_text().splitlines())
+    return {name: ast.literal_eval(value) for name, value in lines if name not in FORMER_MESSAGES}
 
 
 def record(version: int) -> Recording:
@@ -147,7 +150,7 @@ def _relay_records(layer: Layer) -> Iterator[tuple[str, Encoded]]:
     packet.index = 7
     apis = (frames.REDIS, frames.DYNAMODB, frames.GRPC)
     kinds = [api + kind for api in apis for kind in (frames.READ, frames.WRITE, frames.SIGNAL)]
-    kinds += [frames.ANSWER, frames.INTERIM, frames.EXECUTED, frames.FAILURE, frames.PING, frames.PIECE]
+    kinds += [frames.ANSWER, frames.INTERIM, frames.EXECUTED, frames.FAILURE, frames.CANCELLED, frames.PIECE]
     for request_id, kind in enumerate(kinds):
         packet.add(kind, request_id, b"head", b"body")
     yield "relay frames", Encoded(packet.encode(), _read_frames, _fields(packet))
@@ -166,7 +169,7 @@ def _failure_records(version: int) -> Iterator[tuple[str, Encoded]]:
         error = frames.read_failure(head, b"why")
         return error.fault, error.code
 
-    head = frames.failure_head(frames.dropped(Fault.OVERLOAD), version)
+    head = frames.failure_head(frames.dropped(Fault.OVERLOAD))
     yield "head of a failure in the relay", Encoded(head, read, (Fault.OVERLOAD, Code.DROPPED))
     if version >= 6:
         yield from _late_packet_records()
@@ -184,12 +187,10 @@ def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:
     yield "request for a repair", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [request])
 
     digest = digests.digest_of_pairs(7, [[(b"a", b"value"), (b"b", b"")]]).value
-    message = comparisons.encode_digest(1000, digest)
-    yield f"message of {comparisons.SERVICE}", Encoded(message, comparisons.decode_digest, (1000, digest))
     results = comparisons.Results(1000, {"n1": digest}, 900)
     yield f"record {comparisons.RESULTS_KEY!r}", Encoded(results.encode(), comparisons.Results.decode, results)
-    whole = comparisons.Range(1000)
-    yield f"record {comparisons.BEGIN_KEY!r}", Encoded(whole.encode(), comparisons.Range.decode, whole)
+    # Before format 6, a comparison had only a name, and meant the whole state.
+    yield f"record {comparisons.BEGIN_KEY!r}", Encoded((1000).to_bytes(8), comparisons.Range.decode, None)
 
 
 def _range_records() -> Iterator[tuple[str, Encoded]]:
@@ -197,7 +198,7 @@ def _range_records() -> Iterator[tuple[str, Encoded]]:
     part = comparisons.Range(1200, 1 << 20, b"a")
     yield f"record {comparisons.BEGIN_KEY!r} with a range", Encoded(part.encode(), comparisons.Range.decode, part)
     for reading in (comparisons.Reading(1200, digest, 6, b"a\0"), comparisons.Reading(1200)):
-        name = f"message of {comparisons.RANGE_SERVICE}{'' if reading.digest else ', missed'}"
+        name = f"message of {comparisons.SERVICE}{'' if reading.digest else ', missed'}"
         yield name, Encoded(reading.encode(), comparisons.Reading.decode, reading)
     position = comparisons.Position(1200, 1100, ["n1"], 90, 60, 30, "61", ["n2"], {"n1": digest}, 1300)
     results = comparisons.Results(1000, {}, 900, position)
@@ -210,10 +211,8 @@ def _zone_records() -> Iterator[tuple[str, Encoded]]:
         "c", "n1", "i", "host:1", "0.3.0", False, formats=FormatRange(1, 3), zone="a", leader_zones=("a", "b")
     )
     yield "hello with zones", Encoded(wire.write_probe_answer(hello), wire.read_probe_answer, hello)
-    standing = FollowerReport(fit=True, holds=False, majority_seconds=0.25)
-    first_fields = standing.encode()[:6]  # all that releases before format version 7 send and read
-    yield "standing", Encoded(first_fields, FollowerReport.decode, standing)
-    reply = Message(Kind.HEARTBEAT_REPLY, "n2", "n1", 3, unix_ms=9, standing=first_fields)
+    standing = FollowerReport(fit=True, holds=False, majority_seconds=0.25).encode()[:6]  # any bytes would do
+    reply = Message(Kind.HEARTBEAT_REPLY, "n2", "n1", 3, unix_ms=9, standing=standing)
     packet = wire.write_messages([reply])
     yield "reply with a standing", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [reply])
 

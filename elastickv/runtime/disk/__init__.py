@@ -10,7 +10,6 @@ space            measures the free space
 reserve          decides what the node gives up when the space runs out
 growth           bounds what the readers of an old state add to its file
 faults           notices a disk that completes no writes
-old_records      gives checksums to the records of older releases
 warming          reads a file that fits into the page cache
 defragmentation  returns free pages to the file system
 """

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from elastickv.clock import Clock, SystemClock
+from elastickv.converters.old_records import OldRecords
 from elastickv.errors import KvError
 from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.raft.types import Member
@@ -89,6 +90,7 @@ class GroupCluster:
         transport = TcpTransport(data_dir.incoming_dir, random.Random(), TransportSettings(snapshot_reserve_bytes=0))
         clock = self.clocks.get(node_id) or SystemClock()
         group = Group(Replica(settings, data_dir, clock, asyncio.get_running_loop(), random.Random()), transport)
+        group.on_tick.append(OldRecords(group).tick)
         interval = self.compare_interval
         comparisons = None if interval is None else Comparisons(group, transport, interval)
         port = SharedPort(transport.accept)

@@ -33,6 +33,7 @@ cluster must become healthy within a limited time, and the history of the reques
     failing     the same, while an operation of one node fails
     links       runs with lasting faults of the network, in which ready nodes must serve every kind of request
     founding    runs in which several nodes want to create the cluster
+    raising     runs that begin with a format that is too old for this release
     cold        runs whose data are not cached, in which the leader must stay and no event loop may pause for long
     majority    runs with large deletions and unequal disks, in which memory is bounded and a majority stays ready
     short_run   what these runs have in common

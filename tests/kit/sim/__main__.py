@@ -8,6 +8,7 @@ python -m tests.kit.sim --server --start 1000000                 the same, and e
 python -m tests.kit.sim --server --start 2000000                 the same with Bloom filters and suggestions
 python -m tests.kit.sim --links --seeds 1000                     lasting faults of the network; ready nodes must serve
 python -m tests.kit.sim --founding --seeds 1000                  several nodes have --raftBootstrap
+python -m tests.kit.sim --raising --seeds 1000                   the data have a format that is too old
 python -m tests.kit.sim --damage --seeds 1000                    like --server, and one state must be repaired
 python -m tests.kit.sim --failing --seeds 20000                  like --server, and one operation of one node fails
 python -m tests.kit.sim --search --seeds 10000                   indexes; the faults of --server, --damage, --failing
@@ -44,6 +45,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--server", dest="kind", action="store_const", const="server", help="test the whole server")
     kinds.add_argument("--links", dest="kind", action="store_const", const="links", help="test links and readiness")
     kinds.add_argument("--founding", dest="kind", action="store_const", const="founding", help="test --raftBootstrap")
+    kinds.add_argument("--raising", dest="kind", action="store_const", const="raising", help="begin with older data")
     kinds.add_argument("--damage", dest="kind", action="store_const", const="damage", help="test damaged states")
     kinds.add_argument("--failing", dest="kind", action="store_const", const="failing", help="test error paths")
     kinds.add_argument("--search", dest="kind", action="store_const", const="search", help="test search indexes")

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from elastickv.formats import SUPPORTED
 from elastickv.raft.node import RawNode
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import SNAPSHOT_REQUEST, ConfState, Entry, EntryKind, Kind, Message, NodeId, Role
@@ -290,7 +291,8 @@ class Invariants:
             raise Violation(f"{node.id} has {state} as of {index}, others have {known}")
         if before is not None and not _majorities_overlap(before, state):
             raise Violation(f"majorities of {before} and of {state} (entry {index}) need not overlap")
-        if before is not None and before.format_version != state.format_version:
+        # An older version is raised without asking the members.
+        if before is not None and SUPPORTED.oldest <= before.format_version != state.format_version:
             for member in state.members:
                 if state.format_version not in self._nodes[member.id].formats:
                     raise Violation(f"{member.id} does not know the format version {state.format_version} ({index})")

@@ -26,6 +26,7 @@ from tests.kit.sim.links.cluster import LinksCluster
 from tests.kit.sim.majority import MajorityCluster
 from tests.kit.sim.page_cache import draw_slow_disk
 from tests.kit.sim.pressure.cluster import PressureCluster
+from tests.kit.sim.raising import RaisingCluster
 from tests.kit.sim.search.clusters import search_cluster
 from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.violation import Violation
@@ -37,6 +38,7 @@ KINDS = {
     "server": ServerCluster,
     "links": LinksCluster,
     "founding": FoundingCluster,
+    "raising": RaisingCluster,
     "damage": DamageCluster,
     "failing": FailingCluster,
     "search": search_cluster,
