@@ -363,21 +363,6 @@ cluster-remove: $(CLUSTER_READY) ## remove the nodes and, with CLUSTER_ID=..., t
 	@$(PLAYBOOK) $(if $(CLUSTER_ID),,playbooks/stop.yml) playbooks/cleanup.yml $(if $(CLUSTER_ID),-e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id=$(CLUSTER_ID))
 	@$(if $(and $(PROCESSES),$(CLUSTER_ID)),rm -r nodes)
 
-# Old names (docs/compatibility.md). These nodes have a directory of their own, because each start deletes their data.
-BASE ?= 127.0.0.11
-OLD_NODES = -i inventories/local $(AS_PROCESSES) -e '{"elastickv_config_path": "$(CURDIR)/build/cluster/{{ inventory_hostname }}", \
-	"ansible_host": "$(basename $(BASE)).{{ $(subst .,,$(suffix $(BASE))) + groups.elastickv.index(inventory_hostname) }}"}'
-
-.PHONY: processes
-processes: processes-stop ## old name: start five new nodes as processes, from BASE=127.0.0.11 on
-	@echo "WARNING: make processes is an old name; use make cluster" >&2
-	@rm -rf build/cluster && mkdir -p build && $(BRIEF) ansible-playbook $(OLD_NODES) site.yml
-
-.PHONY: processes-stop
-processes-stop: $(CLUSTER_READY) ## old name: stop these processes
-	@$(if $(filter $@,$(MAKECMDGOALS)),echo "WARNING: make processes-stop is an old name; use make cluster-stop" >&2)
-	@[ ! -d build/cluster ] || $(BRIEF) ansible-playbook $(OLD_NODES) playbooks/stop.yml
-
 .PHONY: image
 image: $(CLUSTER_READY) ## build elastickv:<version> and elastickv:latest; ARCHIVE=dist also writes an archive and SHA256SUMS
 	@$(PYTHON) images/build.py $(if $(ARCHIVE),--archive $(ARCHIVE))
@@ -397,7 +382,6 @@ proto: $(READY) ## generate elastickv/pb from proto/
 .PHONY: docs
 docs: $(READY) ## generate the reference pages and the READMEs of the roles, and build the site with search in build/site
 	@$(PYTHON) -m tests.ansible.role_docs
-	@$(PYTHON) -m tests.ansible.filter_docs
 	@$(PYTHON) -m tests.docs.generated
 	@$(PYTHON) -m tests.docs.website
 	@echo "To read it at http://localhost:8080: python3 -m http.server -b 127.0.0.1 -d build/site 8080"

@@ -29,9 +29,6 @@ build_ignore:
   - images
   - molecule
   - nodes
-  - playbooks/filter_plugins
-  - playbooks/library
-  - playbooks/roles
   - proto
   - pyproject.toml
   - release

@@ -224,11 +224,7 @@ groups:
           runbook: docs/runbooks.md#elastickvclockwrong
 
       - alert: ElastickvCertificateExpires
-        # The second part is for nodes of releases before 0.4.0.
-        expr: >-
-          elastickv_tls_certificate_renewal_timestamp_seconds > 0 < time()
-          or (elastickv_tls_certificate_expiry_timestamp_seconds > 0 < time() + 14 * 24 * 3600
-          unless elastickv_tls_certificate_renewal_timestamp_seconds)
+        expr: elastickv_tls_certificate_renewal_timestamp_seconds > 0 < time()
         labels: {severity: warning}
         annotations:
           summary: "A certificate in the chain of {{ $labels.node_id }} expires soon"

@@ -175,7 +175,6 @@ tests:
       - {series: 'elastickv_raft_member_round_trip_seconds_bucket{instance="a", member_id="n2", le="1"}', values: 0+100x60}
       - {series: 'elastickv_raft_member_round_trip_seconds_bucket{instance="a", member_id="n2", le="+Inf"}', values: 0+100x60}
       - {series: 'elastickv_clock_difference_seconds{instance="a", node_id="n1"}', values: "-2x60"}
-      - {series: 'elastickv_tls_certificate_expiry_timestamp_seconds{instance="a", node_id="n1"}', values: 1000000x60}
       - {series: 'elastickv_tls_certificate_expiry_timestamp_seconds{instance="b", node_id="n2"}', values: 7000000x60}
       - {series: 'elastickv_tls_certificate_renewal_timestamp_seconds{instance="b", node_id="n2"}', values: 60x60}
       - {series: 'elastickv_redis_errors_total{instance="a", node_id="n1", error="CLUSTERDOWN"}', values: 0+60x60}
@@ -187,7 +186,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
-          - {labels: '{alertname="ElastickvCertificateExpires"}', value: 2}
+          - {labels: '{alertname="ElastickvCertificateExpires"}', value: 1}
           - {labels: '{alertname="ElastickvClockWrong"}', value: 1}
           - {labels: '{alertname="ElastickvConnectionsRefused"}', value: 1}
           - {labels: '{alertname="ElastickvDiskAlmostFull"}', value: 1}

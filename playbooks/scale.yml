@@ -25,7 +25,7 @@
       run_once: true
 
     - name: Remove the named members
-      when: elastickv_remove | default([]) | elastickv.cluster.elastickv_names | length > 0
+      when: elastickv_remove | default([]) | elastickv.cluster._elastickv_names | length > 0
       block:
         - name: Remove the named members
           ansible.builtin.include_role:
@@ -60,7 +60,7 @@
   roles:
     - role: elastickv.cluster.elastickv_report
       vars:
-        _elastickv_gone: "{{ elastickv_remove | elastickv.cluster.elastickv_names }}"
+        _elastickv_gone: "{{ elastickv_remove | elastickv.cluster._elastickv_names }}"
 
 - name: Set up the endpoints
   ansible.builtin.import_playbook: parts/endpoint.yml

@@ -39,7 +39,7 @@
         apply: {tags: [node, containers]}
       when:
         - groups['elastickv_endpoint'] | default([]) | length > 0
-        - _elastickv_scale or groups | elastickv.cluster.elastickv_endpoint_tls_changes(hostvars)
+        - _elastickv_scale or groups | elastickv.cluster._elastickv_endpoint_tls_changes(hostvars)
       run_once: true
       tags: [node, containers]
 
@@ -91,7 +91,7 @@
         name: elastickv.cluster.elastickv_backup
         tasks_from: update
         apply: {tags: [backup, containers]}
-      when: elastickv_backup_repository | default('') | length > 0 and not _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
+      when: elastickv_backup_repository | default('') | length > 0 and not _elastickv_facts | elastickv.cluster._elastickv_is_rehearsal
       tags: [backup, containers]
 
     - name: Spread the leaders of the clusters over the machines
@@ -126,7 +126,7 @@
           - "Then stop nodes while clients work:"
           - "  {{ _elastickv_ansible }} elastickv.cluster.drill"
       ansible.builtin.debug:
-        msg: "{{ __elastickv_lines + _elastickv_node | elastickv.cluster.elastickv_console_lines(_elastickv_tls_mode) }}"
+        msg: "{{ __elastickv_lines + _elastickv_node | elastickv.cluster._elastickv_console_lines(_elastickv_tls_mode) }}"
       when: not _elastickv_scale and not ansible_check_mode
       run_once: true
       tags: [report]

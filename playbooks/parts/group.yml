@@ -1,7 +1,7 @@
 ---
 # Without this play, a playbook would succeed and do nothing. Every playbook begins with it, so it also checks Ansible's settings.
 - name: Check the inventory
-  hosts: "{{ groups | elastickv.cluster.elastickv_without_group | elastickv.cluster._elastickv_with_safe_settings }}"
+  hosts: "{{ groups | elastickv.cluster._elastickv_without_group | elastickv.cluster._elastickv_with_safe_settings }}"
   gather_facts: false
   strategy: ansible.builtin.linear
   any_errors_fatal: false
@@ -44,7 +44,7 @@
 
     - name: Check that all nodes have the same valid cluster name
       vars:
-        __elastickv_name_problem: "{{ groups['elastickv'] | elastickv.cluster.elastickv_cluster_name_problem(hostvars) }}"
+        __elastickv_name_problem: "{{ groups['elastickv'] | elastickv.cluster._elastickv_cluster_name_problem(hostvars) }}"
       ansible.builtin.assert:
         that: __elastickv_name_problem | length == 0
         fail_msg: "Nothing was changed. {{ __elastickv_name_problem }}"

@@ -12,11 +12,11 @@ options:
     description:
       - Command that runs the program elastickv on this host, as a list of words.
       - In the container of a node it is C([docker, exec, elastickv, /app]).
-      - By default, it is the package elastickv of the Python that runs the module.
       - If the cluster has credentials, changes need the cluster secret. Outside a container, set the
         environment variable C(ELASTICKV_RAFT_DATA_DIR) to the data directory of a member.
     type: list
     elements: str
+    required: true
   nodes:
     description: Raft address of each node, by node ID.
     type: dict

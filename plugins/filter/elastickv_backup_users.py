@@ -71,7 +71,7 @@ def idle_seconds(archive: Result) -> int:
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_archive_idle_seconds": idle_seconds,
-            "elastickv_backup_contents": contents,
-            "elastickv_backup_obstacles": obstacles,
+            "_elastickv_archive_idle_seconds": idle_seconds,
+            "_elastickv_backup_contents": contents,
+            "_elastickv_backup_obstacles": obstacles,
         }

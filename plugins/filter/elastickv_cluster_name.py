@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 VARIABLE = "elastickv_cluster_name"
-MAX_CHARACTERS = MOST_CHARACTERS = 30  # the second name is that of 0.4.0
+MAX_CHARACTERS = 30
 """The name of the endpoint's service contains the name of the cluster, and may have 50 characters."""
 RESERVED = ("archive", "elastickv", "endpoint", "proof", "undo")
 """The roles add these words themselves. The node of a cluster `archive` would be the archiver of the unnamed one."""
@@ -72,8 +72,8 @@ def problem(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> str:
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_cluster_name": cluster_name,
-            "elastickv_cluster_name_problem": problem,
-            "elastickv_suffix": suffix,
-            "elastickv_inventory_suffix": inventory_suffix,
+            "_elastickv_cluster_name": cluster_name,
+            "_elastickv_cluster_name_problem": problem,
+            "_elastickv_suffix": suffix,
+            "_elastickv_inventory_suffix": inventory_suffix,
         }

@@ -56,4 +56,4 @@ def ansible_command(inventories: Sequence[str]) -> str:
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_local_path": local_path, "elastickv_ansible_command": ansible_command}
+        return {"_elastickv_local_path": local_path, "_elastickv_ansible_command": ansible_command}

@@ -431,4 +431,4 @@ def decide_for(
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_decide": decide, "elastickv_decide_for": decide_for}
+        return {"_elastickv_decide_for": decide_for}

@@ -235,10 +235,10 @@ def proof_address(clients_on: str, groups: Groups, hostvars: HostVars) -> str:
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_endpoint": endpoint,
-            "elastickv_endpoint_addresses": machine_addresses,
-            "elastickv_endpoint_certificate_names": certificate_names,
-            "elastickv_endpoint_proof_address": proof_address,
-            "elastickv_endpoint_tls_changes": tls_changes,
-            "elastickv_endpoint_urls": url_lines,
+            "_elastickv_endpoint": endpoint,
+            "_elastickv_endpoint_addresses": machine_addresses,
+            "_elastickv_endpoint_certificate_names": certificate_names,
+            "_elastickv_endpoint_proof_address": proof_address,
+            "_elastickv_endpoint_tls_changes": tls_changes,
+            "_elastickv_endpoint_urls": url_lines,
         }

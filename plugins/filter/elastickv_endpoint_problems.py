@@ -150,4 +150,4 @@ def warnings(groups: Groups, hostvars: HostVars) -> list[str]:
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_endpoint_problems": problems, "elastickv_endpoint_warnings": warnings}
+        return {"_elastickv_endpoint_problems": problems, "_elastickv_endpoint_warnings": warnings}

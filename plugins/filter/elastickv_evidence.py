@@ -14,7 +14,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv
 Evidence = Mapping[str, Any]
 """The state of one node, as the filters take it: host, id, address, learner, reachable, excluded; data {state, node_id,
 cluster_id, format_0}; marker {cluster_id, node_id, replaced}; container {state: absent|running|stopped}; live
-{reachable, cluster_id, problem, configuration_index, members}."""
+{reachable, cluster_id, problem_code, configuration_index, members}."""
 Members = Mapping[str, Mapping[str, str]]
 """The address and the suffrage of each member, by its ID."""
 
@@ -100,7 +100,7 @@ class Host:
                 exists=bool(live.get("reachable")),
                 cluster_id=live.get("cluster_id") or "",
                 leads=live.get("state") == "leader",
-                has_lost_data=codes.problem_code(live) in (codes.AMNESIAC, codes.LOST_LOG),
+                has_lost_data=live.get("problem_code") in (codes.AMNESIAC, codes.LOST_LOG),
                 configuration_index=int(live.get("configuration_index") or 0),
                 members={member["id"]: member for member in live.get("members") or ()},
             ),

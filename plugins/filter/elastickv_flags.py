@@ -32,7 +32,7 @@ class Setting(NamedTuple):
     variable: str
     flag: str
     key: str
-    """Its name in the settings of the filter elastickv_flags."""
+    """Its name in the settings of `flags`."""
     file: str = ""
     """A secret is written to this file, and the flag gets the path."""
     unit: str = ""
@@ -91,7 +91,6 @@ def command(
         elif value == "auto" and setting.key.endswith("_map"):
             value = raft_map(nodes, setting.key.removesuffix("_map"))
         settings[setting.key] = f"{value}{setting.unit}"
-        extra.pop(setting.flag, None)
     if _turns_off_protected_mode(variables):
         extra["protectedMode"] = False
     return flags(node, settings | {"extra": extra})[1:]
@@ -196,7 +195,7 @@ def drain_seconds(variables: Any) -> float:
     """Return the --drainTime of a node, in whichever way the inventory sets it."""
     drain = float(variables.get("elastickv_drain_seconds") or 0)
     environment = mapping(variables, "elastickv_node_environment")
-    duration = extra_flags(variables).get("drainTime", environment.get("ELASTICKV_DRAIN_TIME"))
+    duration = environment.get("ELASTICKV_DRAIN_TIME")
     units = {"w": 604800, "d": 86400, "h": 3600, "ms": 1e-3, "mil": 1e-3, "m": 60, "s": 1}
     parts = re.findall(rf"(\d*\.?\d+)\.?\s*({'|'.join(units)})", str(duration).lower().replace("_", ""))
     return drain or sum(float(number) * units[unit] for number, unit in parts)
@@ -239,12 +238,11 @@ def size_in_bytes(text: Any) -> int:
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_command": command,
-            "elastickv_flags": flags,
-            "elastickv_texts": texts,
-            "elastickv_secrets": secrets,
-            "elastickv_former_secrets": former_secrets,
-            "elastickv_stop_seconds": stop_seconds,
-            "elastickv_unlike": unlike,
-            "elastickv_bytes": size_in_bytes,
+            "_elastickv_command": command,
+            "_elastickv_texts": texts,
+            "_elastickv_secrets": secrets,
+            "_elastickv_former_secrets": former_secrets,
+            "_elastickv_stop_seconds": stop_seconds,
+            "_elastickv_unlike": unlike,
+            "_elastickv_bytes": size_in_bytes,
         }

@@ -58,7 +58,7 @@ def host_problems(
         begin, end = window
         # The module takes seconds when other nodes do not answer. So only times outside of the window show a
         # difference.
-        difference = max(begin - seen["now"], seen.get("ended", seen.get("finished")) - end, 0.0)
+        difference = max(begin - seen["now"], seen["ended"] - end, 0.0)
         if difference > float(limits["clock_seconds"]):
             texts.append(
                 f"{host}: its clock differs by {difference:.1f} s from the controller's, {limits['clock_seconds']} are "
@@ -174,10 +174,9 @@ def engine_plan(variables: Any, seen: Mapping[str, Any], compared: Mapping[str, 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_host_problems": host_problems,
-            "elastickv_peer_problems": peer_problems,
-            "elastickv_preflight": preflight,
-            "elastickv_name_problems": name_problems,
-            "elastickv_engine_plan": engine_plan,
+            "_elastickv_peer_problems": peer_problems,
+            "_elastickv_preflight": preflight,
+            "_elastickv_name_problems": name_problems,
+            "_elastickv_engine_plan": engine_plan,
             "_elastickv_missing_key_problems": missing_key_problems,
         }

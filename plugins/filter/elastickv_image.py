@@ -143,8 +143,8 @@ def image_differences(facts: Facts, name: str) -> list[str]:
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_archive": archive,
-            "elastickv_has_archive": has_archive,
-            "elastickv_image_problems": image_problems,
-            "elastickv_image_differences": image_differences,
+            "_elastickv_archive": archive,
+            "_elastickv_has_archive": has_archive,
+            "_elastickv_image_problems": image_problems,
+            "_elastickv_image_differences": image_differences,
         }

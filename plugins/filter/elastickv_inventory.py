@@ -6,8 +6,7 @@ from __future__ import annotations
 
 import ipaddress
 import re
-import socket
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import pairs, passwords
@@ -18,12 +17,7 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology imp
     topology,
     voters,
 )
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import (
-    old_ways,
-    secret_problems,
-    secret_warnings,
-    value_problems,
-)
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import secret_problems, secret_warnings
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_zones import zone_problems, zone_warnings
 
 Node = Mapping[str, Any]
@@ -31,9 +25,7 @@ Node = Mapping[str, Any]
 _ID = re.compile(r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
 
 
-def node_problems(
-    hosts: Sequence[str], hostvars: Mapping[str, Any], resolve: Callable[[str], Any] | None = None
-) -> list[str]:
+def node_problems(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:
     """Return the mistakes in the IDs, addresses, paths and zones. The hosts are not examined while there are any."""
     if not hosts:
         return ["inventory: the group elastickv is empty; add at least three hosts"]
@@ -42,7 +34,7 @@ def node_problems(
     nodes = topology(hosts, own)
     for node in nodes:
         found += _identity(node)
-        found += _address(node, nodes, resolve)
+        found += _address(node, nodes)
         found += _paths(node)
     found += _twice(nodes, "id", "ID", "set a different elastickv_id for each node")
     for api in ("raft", "redis", "dynamo"):
@@ -52,26 +44,13 @@ def node_problems(
     return found + [text for host in hosts for text in _maps(host, own[host], nodes)]
 
 
-def static_problems(
-    hosts: Sequence[str],
-    hostvars: Mapping[str, Any],
-    known: Iterable[str],
-    resolve: Callable[[str], Any] = socket.gethostbyname,
-) -> list[str]:
-    """Return all mistakes that the controller can find. `known` are the names of all variables."""
-    specs: dict[str, Any] = {name: {} for name in known}
-    found = [text for host in hosts for text in value_problems(hostvars[host], host, list(hostvars[host]), specs)]
-    return list(dict.fromkeys(found + node_problems(hosts, hostvars, resolve)))
-
-
 def static_warnings(hosts: Sequence[str], hostvars: Mapping[str, Any] | None = None) -> list[str]:
     """Return what works, but is not advisable."""
-    old = {text for host in hosts if hostvars for text in old_ways(hostvars[host]).values()}
     secrets = {text for host in hosts if hostvars for text in secret_warnings(hostvars[host])}
     nodes = [placement(hostvars[host] if hostvars else {}) for host in hosts]
     count = len(voters(nodes))
     tolerance = _tolerance(count, "node" if count == len(nodes) else "voter")
-    return [*tolerance, *zone_warnings(nodes), *sorted(old), *sorted(secrets)]
+    return [*tolerance, *zone_warnings(nodes), *sorted(secrets)]
 
 
 def _tolerance(count: int, noun: str) -> list[str]:
@@ -108,7 +87,7 @@ def _ports(host: str, own: Mapping[str, Any]) -> list[str]:
     return texts
 
 
-def _address(node: Node, nodes: Sequence[Node], resolve: Callable[[str], Any] | None) -> list[str]:
+def _address(node: Node, nodes: Sequence[Node]) -> list[str]:
     host, address = node["host"], node["address"]
     remedy = "set ansible_host or elastickv_address to the private address at which the other nodes reach it"
     if not address or address in ("0.0.0.0", "::", "*"):
@@ -120,12 +99,7 @@ def _address(node: Node, nodes: Sequence[Node], resolve: Callable[[str], Any] | 
     except ValueError:
         if re.fullmatch(r"[0-9.]+|.*[:\s].*", address):
             return [f'{host}: "{address}" is neither an IP address nor a name; write it without a port, or {remedy}']
-        if resolve is None:
-            return []  # the machines resolve the name
-        try:
-            literal = ipaddress.ip_address(str(resolve(address)))
-        except (OSError, ValueError):
-            return [f'{host}: address "{address}" does not resolve; correct it, or {remedy}']
+        return []  # the machines resolve the name
     if literal.is_unspecified or literal.is_multicast:
         return [f'{host}: address "{address}" ({literal}) cannot be a node\'s address; {remedy}']
     machines = {other["machine"] for other in nodes}
@@ -221,7 +195,6 @@ def _maps(host: str, own: Mapping[str, Any], nodes: Sequence[Node]) -> list[str]
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_node_problems": node_problems,
-            "elastickv_static_problems": static_problems,
-            "elastickv_static_warnings": static_warnings,
+            "_elastickv_node_problems": node_problems,
+            "_elastickv_static_warnings": static_warnings,
         }

@@ -44,4 +44,4 @@ def leader_moves(
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_leader_moves": leader_moves}
+        return {"_elastickv_leader_moves": leader_moves}

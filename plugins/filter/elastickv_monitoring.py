@@ -82,8 +82,8 @@ def routes(receiver: Mapping[str, Any], present: Any, suffix: str, label: str) -
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_monitoring_targets": targets,
-            "elastickv_monitoring_problems": problems,
-            "elastickv_monitoring_jobs": jobs,
-            "elastickv_monitoring_routes": routes,
+            "_elastickv_monitoring_targets": targets,
+            "_elastickv_monitoring_problems": problems,
+            "_elastickv_monitoring_jobs": jobs,
+            "_elastickv_monitoring_routes": routes,
         }

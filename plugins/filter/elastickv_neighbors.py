@@ -157,7 +157,7 @@ def forgotten_name(nodes: Sequence[Node], facts: Mapping[str, Seen]) -> list[str
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_neighbor_problems": problems,
-            "elastickv_neighbor_warnings": warnings,
-            "elastickv_forgotten_name": forgotten_name,
+            "_elastickv_neighbor_problems": problems,
+            "_elastickv_neighbor_warnings": warnings,
+            "_elastickv_forgotten_name": forgotten_name,
         }

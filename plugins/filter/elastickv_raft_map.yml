@@ -5,18 +5,16 @@ DOCUMENTATION:
   short_description: Build the value of --raftRedisMap or --raftDynamoMap
   description:
     - Maps the Raft address of each node to the address of its Redis or DynamoDB listener.
-  positional: _input, api, door
+  positional: _input, api
   options:
     _input:
       description: The nodes, as the filter C(elastickv_topology) returns them.
       type: list
       required: true
     api:
-      description: Either C(redis) or C(dynamo). Required unless C(door) is given.
+      description: Either C(redis) or C(dynamo).
       type: str
-    door:
-      description: The old name of C(api).
-      type: str
+      required: true
 EXAMPLES: |
   # 10.0.0.11:50051=10.0.0.11:6379,10.0.0.12:50051=10.0.0.12:6379
   redis_map: >-

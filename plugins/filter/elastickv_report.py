@@ -128,9 +128,9 @@ def valid_credentials(keys: Sequence[str], has_password: bool, previous: int, ex
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_container_states": container_states,
-            "elastickv_console_lines": console_lines,
+            "_elastickv_container_states": container_states,
+            "_elastickv_console_lines": console_lines,
             "elastickv_status_lines": status_lines,
-            "elastickv_verify_problem": verify_problem,
-            "elastickv_valid_credentials": valid_credentials,
+            "_elastickv_verify_problem": verify_problem,
+            "_elastickv_valid_credentials": valid_credentials,
         }

@@ -77,4 +77,4 @@ def restic_settings(variables: Any, _host: str) -> dict[str, Any]:
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_restic_settings": restic_settings}
+        return {"_elastickv_restic_settings": restic_settings}

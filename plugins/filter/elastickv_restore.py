@@ -257,13 +257,13 @@ def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str,
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_in_bucket": in_bucket,
-            "elastickv_inherited_record": inherited,
-            "elastickv_is_rehearsal": is_rehearsal,
-            "elastickv_own_cluster": own_cluster,
-            "elastickv_replaced_clusters": replaced_clusters,
-            "elastickv_restore_continuation": continuation,
-            "elastickv_restore_check": check,
-            "elastickv_restore_record": record_of,
-            "elastickv_restore_report": report,
+            "_elastickv_in_bucket": in_bucket,
+            "_elastickv_inherited_record": inherited,
+            "_elastickv_is_rehearsal": is_rehearsal,
+            "_elastickv_own_cluster": own_cluster,
+            "_elastickv_replaced_clusters": replaced_clusters,
+            "_elastickv_restore_continuation": continuation,
+            "_elastickv_restore_check": check,
+            "_elastickv_restore_record": record_of,
+            "_elastickv_restore_report": report,
         }

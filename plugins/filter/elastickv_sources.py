@@ -75,8 +75,8 @@ class _Found:
     def sources(self, *kinds: str) -> list[Source]:
         return [row for row in self.rows if isinstance(row, Source) and (not kinds or row.kind in kinds)]
 
-    def add_node(self, host: str, result: Result, seen: Mapping[str, Any], learners: Collection[str]) -> None:
-        # Since 0.4.0, `inspect` describes the log beside a damaged state, although it fails.
+    def add_node(self, host: str, result: Result, seen: Mapping[str, Any]) -> None:
+        # `inspect` describes the log beside a damaged state, although it fails.
         if result.get("rc") != 0 and '"first_index"' not in result.get("stdout", ""):
             code, error = _read_error(result)
             if seen["data"]["state"] == "member" and not (result.get("rc") == 1 and code == codes.DAMAGED):
@@ -91,10 +91,10 @@ class _Found:
             self.rows.append(f"{host}: no usable data: the log is empty")
             return
         self.on_nodes.setdefault(data["cluster_id"], []).append(host)
-        learners = data.get("learners", learners)
+        learners = data["learners"]
         self.ids[host] = data.get("node_id", host)
         self.voters[host] = {member.partition("=")[0] for member in data["members"]}.difference(learners)
-        end = (data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
+        end = (data["last_unix_ms"], data["last_term"], data["last_index"])
         source = Source(NODE, host, data["cluster_id"], *end, learner=self.ids[host] in learners)
         self.rows.append(f"{host}: {source.extent}, but a part is lost: {data['lost']}" if data["lost"] else source)
         if data["lost"] and data.get("first_index", math.inf) <= source.last_index:
@@ -249,18 +249,16 @@ def sources(
     listed: str = "",
     request: Mapping[str, Any] | None = None,
     began: float = math.inf,
-    learners: Collection[str] = (),
 ) -> dict[str, Any]:
     """Choose the newest data, or say in `refusal` why the cluster must not be recovered. `table` shows all data.
 
     The four names are those of the variables with the results of `elastickv inspect --json`, `elastickv_host`,
     `elastickv restore --list --json` and `elastickv-backup list`. With a `request`, it also has to confirm the choice.
-    `began` is when the playbook began. `learners` are the IDs of the members that did not vote according to the
-    running nodes. They only count with an image whose `inspect` does not name them.
+    `began` is when the playbook began.
     """
     facts, found = {host: hostvars[host][checked] for host in hosts}, _Found()
     for host, result in _ran(hosts, hostvars, inspected).items():
-        found.add_node(host, result, facts[host], learners)
+        found.add_node(host, result, facts[host])
     if archives := _ran(hosts, hostvars, archived):
         found.add_archives(archives)
     for host, result in _ran(hosts, hostvars, listed).items():
@@ -316,11 +314,6 @@ def _unconfirmed(best: Source, facts: Mapping[str, Any], request: Mapping[str, A
     )
 
 
-def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str, checked: str) -> dict[str, Any]:
-    """Like `sources`, but only compare the nodes."""
-    return sources(hosts, hostvars, inspected, checked)
-
-
 def snapshot(listed: Mapping[str, Any], wanted: str) -> str:
     """Return the ID of a backup in the result of `elastickv-backup list`. It gets a new ID when it is verified."""
     if wanted == "latest":
@@ -331,4 +324,4 @@ def snapshot(listed: Mapping[str, Any], wanted: str) -> str:
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_snapshot": snapshot, "elastickv_sources": sources, "elastickv_survivors": survivors}
+        return {"_elastickv_snapshot": snapshot, "_elastickv_sources": sources}

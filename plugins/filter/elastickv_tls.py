@@ -76,9 +76,9 @@ def tls_refusals(steps: Sequence[Mapping[str, str]], tls: bool, required: bool) 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_process_program": process_program,
-            "elastickv_tls_client": tls_client,
-            "elastickv_tls_environment": tls_environment,
-            "elastickv_tls_plan": tls_plan,
-            "elastickv_tls_refusals": tls_refusals,
+            "_elastickv_process_program": process_program,
+            "_elastickv_tls_client": tls_client,
+            "_elastickv_tls_environment": tls_environment,
+            "_elastickv_tls_plan": tls_plan,
+            "_elastickv_tls_refusals": tls_refusals,
         }

@@ -91,9 +91,9 @@ def bracketed(address: str) -> str:
     return f"[{address}]" if ":" in address else address
 
 
-def raft_map(nodes: Iterable[Node], api: str = "", door: str = "") -> str:
-    """Return the value of --raftRedisMap or --raftDynamoMap. `door` is the old name of `api`."""
-    return ",".join(f"{node['raft']}={node[api or door]}" for node in nodes)
+def raft_map(nodes: Iterable[Node], api: str) -> str:
+    """Return the value of --raftRedisMap or --raftDynamoMap."""
+    return ",".join(f"{node['raft']}={node[api]}" for node in nodes)
 
 
 def member_list(nodes: Iterable[Node]) -> str:
@@ -115,10 +115,10 @@ class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "elastickv_topology": topology,
-            "elastickv_names": names,
+            "_elastickv_names": names,
             "elastickv_learner_ids": learner_ids,
             "elastickv_raft_map": raft_map,
             "elastickv_member_list": member_list,
             "elastickv_quorum": quorum,
-            "elastickv_without_group": without_group,
+            "_elastickv_without_group": without_group,
         }

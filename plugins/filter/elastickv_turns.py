@@ -103,12 +103,12 @@ def one_per_machine(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[s
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_candidates": candidates,
-            "elastickv_answer": answer,
-            "elastickv_broken": broken,
-            "elastickv_otherwise_healthy": otherwise_healthy,
-            "elastickv_turns": turns,
-            "elastickv_without": without,
-            "elastickv_drill_problem": drill_problem,
+            "_elastickv_candidates": candidates,
+            "_elastickv_answer": answer,
+            "_elastickv_broken": broken,
+            "_elastickv_otherwise_healthy": otherwise_healthy,
+            "_elastickv_turns": turns,
+            "_elastickv_without": without,
+            "_elastickv_drill_problem": drill_problem,
             "_elastickv_one_per_machine": one_per_machine,
         }

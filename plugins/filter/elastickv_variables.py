@@ -31,17 +31,6 @@ from jinja2 import pass_context
 
 ROLES = os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "..", "roles")
 
-_OLD_WAYS = {
-    "metricsTokenFile": "elastickv_metrics_token",
-    "dynamoCredentialsFile": "elastickv_dynamo_credentials",
-}
-"""Extra flags in inventories of earlier releases, and the variables that replace them."""
-_NEVER_EXTRA = ("raftRedisMap", "raftDynamoMap", "metricsAddress")
-_ONCE_EXTRA = {
-    setting.flag: setting.variable for setting in SETTINGS if not setting.file and setting.flag not in _NEVER_EXTRA
-}
-"""Releases without these variables accepted their flags in elastickv_extra_flags."""
-
 GRPC_ROLES = ("read", "write", "admin")
 
 _NOT_A_KEY_ID = re.compile(r"#|.*[=:,]$|aws_(access_key_id|secret_access_key|session_token)\b", re.IGNORECASE)
@@ -79,10 +68,10 @@ _PASSWORD_IN_URL = re.compile(r"://[^/@\s:]*:[^@\s]+@")
 _NO_TOKEN = "elastickv_metrics_address {} is not on loopback, so the node needs elastickv_metrics_token; set it"
 
 
-def specs_of(roles: str = ROLES) -> dict[str, Any]:
+def specs_of() -> dict[str, Any]:
     """Return the argument spec of each public variable of all roles."""
     found: dict[str, Any] = {}
-    for path in glob(f"{escape(roles)}/*/meta/argument_specs.yml"):
+    for path in glob(f"{escape(ROLES)}/*/meta/argument_specs.yml"):
         with open(path, encoding="utf-8") as file:
             entries = yaml.load(file, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["argument_specs"]
         for entry in entries.values():
@@ -90,17 +79,11 @@ def specs_of(roles: str = ROLES) -> dict[str, Any]:
     return {name: spec for name, spec in found.items() if not name.startswith("_")}
 
 
-def known_options(roles: str) -> list[str]:
-    """Return the variables of all roles. Any other variable that begins with elastickv_ is a mistake."""
-    return sorted(specs_of(roles))
-
-
 @pass_context
-def variable_problems(variables: Any, used: Iterable[str], old_names: Iterable[str]) -> list[str]:
+def variable_problems(variables: Any, used: Iterable[str]) -> list[str]:
     """Return the mistakes in the variables of the present host. `used` are the names of those that are set."""
-    specs = {name: {} for name in old_names} | specs_of()
     host = variables["inventory_hostname"]
-    found = value_problems(variables, host, used, specs)
+    found = value_problems(variables, host, used, specs_of())
     # The roles look up the containers of other hosts in the inventory, which lacks the variables of a play.
     if (name := cluster_name(variables.get(VARIABLE))) and name != cluster_name(
         variables["hostvars"][host].get(VARIABLE)
@@ -133,7 +116,7 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
         texts += _wrong_type(own, name, specs[name]) if name in specs else [_unknown(name, specs)]
     texts += [*_networks(own), *_flags(own), *_archive(own), *_removed_protections(own), *secret_problems(own)]
     listener = str(own.get("elastickv_metrics_address") or "")
-    has_token = own.get("elastickv_metrics_token") or any("token" in name.lower() for name in old_ways(own))
+    has_token = own.get("elastickv_metrics_token")
     if listener and ":" not in listener:
         texts.append(f'elastickv_metrics_address is "{listener}"; write an address and a port, such as 127.0.0.1:9090')
     elif listener and not listener.startswith(("127.", "localhost:", "[::1]")) and not has_token:
@@ -144,6 +127,12 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
     except ValueError as error:
         texts.append(f"elastickv_node_memory: {error}")
     return [f"{host}: {text}" for text in texts]
+
+
+def unknown_variables(used: Iterable[str]) -> list[str]:
+    """Return a line for each of these variables that no role has."""
+    specs = specs_of()
+    return [_unknown(name, specs) for name in sorted(map(str, used)) if name not in specs]
 
 
 def _unknown(name: str, known: Iterable[str]) -> str:
@@ -194,23 +183,12 @@ def _networks(own: Any) -> Iterator[str]:
                 yield f'{name} has "{network}"; write networks such as 10.0.0.0/24, with commas between them'
 
 
-def old_ways(own: Any) -> dict[str, str]:
-    """Return the warning for each old way that a host uses. For a secret, both ways together are a mistake."""
-    found = {
-        name: f"{name} in elastickv_extra_flags is an old way; use {new}"
-        for name, new in _OLD_WAYS.items()
-        if name in mapping(own, "elastickv_extra_flags") and not own.get(new)
-    }
-    for name in mapping(own, "elastickv_extra_flags"):
-        if new := _ONCE_EXTRA.get(flag := str(name).lstrip("-")):
-            found[name] = f"{flag} in elastickv_extra_flags is an old way; use {new}"
-    return found
-
-
 def _flags(own: Any) -> Iterator[str]:
+    variables = {setting.flag: setting.variable for setting in SETTINGS}
     for name in sorted(map(str, mapping(own, "elastickv_extra_flags"))):
-        if name.lstrip("-") in SET_BY_ROLE and name not in old_ways(own) and name.lstrip("-") not in _SHOWN:
-            yield f"elastickv_extra_flags contains {name}, which the roles set themselves; remove it"
+        if (flag := name.lstrip("-")) in SET_BY_ROLE and flag not in _SHOWN:
+            remedy = f"use {variables[flag]} instead" if flag in variables else "remove it"
+            yield f"elastickv_extra_flags contains {name}, which the roles set themselves; {remedy}"
 
 
 @pass_context
@@ -355,8 +333,8 @@ def grouped(texts: Iterable[str]) -> list[str]:
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_known": known_options,
-            "elastickv_variable_problems": variable_problems,
-            "elastickv_secret_findings": secret_findings,
-            "elastickv_grouped": grouped,
+            "_elastickv_variable_problems": variable_problems,
+            "_elastickv_unknown_variables": unknown_variables,
+            "_elastickv_secret_findings": secret_findings,
+            "_elastickv_grouped": grouped,
         }

@@ -76,4 +76,4 @@ def _survives(nodes: Sequence[Node], zone: str) -> bool:
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_survived_zones": survived_zones}
+        return {"_elastickv_survived_zones": survived_zones}

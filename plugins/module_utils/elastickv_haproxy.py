@@ -10,7 +10,7 @@ from typing import Any
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_protected_mode import PRIVATE_NETWORKS, public
 
 Endpoint = Mapping[str, Any]
-"""A result of the filter elastickv_endpoint, in which all addresses are IP addresses."""
+"""A result of the filter _elastickv_endpoint, in which all addresses are IP addresses."""
 
 APIS = ("redis", "dynamo", "grpc")
 HEALTH_SERVICES = {"ready": "", "leader": "quis.RaftLeader"}

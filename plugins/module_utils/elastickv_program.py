@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import json
-import sys
 import time
 from collections.abc import Mapping
 from typing import Any
@@ -16,10 +15,6 @@ from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_stdin import run_with_input
 
 _ATTEMPTS = 5
-
-
-def program(module: AnsibleModule) -> list[str]:
-    return list(module.params["program"] or [sys.executable, "-m", "elastickv"])
 
 
 def timeout_flags(seconds: float) -> list[str]:
@@ -43,15 +38,15 @@ def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str
             time.sleep(1)
             code, result, error, error_code = _run(module, words, secret)
     if not result:
-        module.fail_json(msg=error, cmd=[*program(module), *words], rc=code, code=error_code)
+        module.fail_json(msg=error, cmd=[*module.params["program"], *words], rc=code, code=error_code)
     return result
 
 
 def output_of(module: AnsibleModule, words: list[str], secret: str = "") -> tuple[int, str, str]:
     if secret:
-        code, output, error = run_with_input(module, [*program(module), *words], secret)
+        code, output, error = run_with_input(module, [*module.params["program"], *words], secret)
     else:
-        code, output, error = progress_file.run_showing(module, [*program(module), *words])
+        code, output, error = progress_file.run_showing(module, [*module.params["program"], *words])
     return code, output, error
 
 

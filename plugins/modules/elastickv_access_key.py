@@ -112,7 +112,7 @@ def words(p: dict[str, Any]) -> list[str]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str"},
+            "program": {"type": "list", "elements": "str", "required": True},
             "nodes": {"type": "dict", "required": True},
             "id": {"type": "str", "required": True},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},

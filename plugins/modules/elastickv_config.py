@@ -74,7 +74,7 @@ def apply(p: dict[str, Any], check_mode: bool) -> str:
             redis.call("AUTH", p["login_user"], p["login_password"])
         found = redis.call("CONFIG", "GET", p["name"])
         if not isinstance(found, list) or len(found) != 2:
-            raise LookupError(f"the node has no parameter {p['name']}; it may run an older release")
+            raise LookupError(f"the node has no parameter {p['name']}")
         if found[1] != p["value"] and not check_mode:
             redis.call("CONFIG", "SET", p["name"], p["value"])
         return str(found[1])

@@ -25,13 +25,13 @@ options:
   rewrite:
     description:
       - Write all records anew, compressed and in full pages. This takes longer, and skips no node.
-      - The cluster must use format version 7.
+      - The cluster must use format version 8.
     type: bool
     default: false
   timeout:
     description:
       - Timeout for each node in seconds.
-      - With V(0), it may take as long as it makes progress; with an image of 0.5.0 or earlier, an hour.
+      - With V(0), it may take as long as it makes progress.
     type: float
     default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
@@ -61,7 +61,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_progra
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str"},
+            "program": {"type": "list", "elements": "str", "required": True},
             "nodes": {"type": "dict", "required": True},
             "only": {"type": "list", "elements": "str", "default": []},
             "min_percent": {"type": "int", "default": 10},

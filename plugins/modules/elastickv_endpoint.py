@@ -15,7 +15,7 @@ description:
   - Asks a node whether Redis and DynamoDB need credentials. HAProxy rejects public clients at an API without them.
   - Sets C(net.ipv4.tcp_tw_reuse), and keeps needrestart from restarting the services.
 options:
-  endpoint: {description: The result of the filter C(elastickv_endpoint)., type: dict, required: true}
+  endpoint: {description: The result of the internal filter C(_elastickv_endpoint)., type: dict, required: true}
   state:
     description: V(updated) is like V(present), but does nothing on a machine that has no endpoint yet.
     type: str

@@ -14,7 +14,7 @@ description:
     checks that the certificate has each name of the endpoint.
   - In check mode, it writes no key.
 options:
-  endpoint: {description: The result of the filter C(elastickv_endpoint)., type: dict, required: true}
+  endpoint: {description: The result of the internal filter C(_elastickv_endpoint)., type: dict, required: true}
   key: {description: The Redis key to write. It expires after five minutes., type: str, required: true}
   password: {description: "Redis password. Without it, a node that asks for one counts as reached.", type: str}
   wait: {description: How many seconds the endpoint may need to find the nodes., type: int, default: 30}
@@ -24,7 +24,7 @@ author: The Elastickv authors (!UNKNOWN)
 EXAMPLES = r"""
 - name: Verify the endpoint
   elastickv.cluster.elastickv_endpoint_verify:
-    endpoint: "{{ inventory_hostname | elastickv.cluster.elastickv_endpoint(groups, hostvars) }}"
+    endpoint: "{{ inventory_hostname | elastickv.cluster._elastickv_endpoint(groups, hostvars) }}"
     key: elastickv:health
 """
 

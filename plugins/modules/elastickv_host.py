@@ -85,7 +85,6 @@ EXAMPLES = r"""
 RETURN = r"""
 now: {description: "The host's clock at the beginning, in seconds since 1970.", type: float, returned: always}
 ended: {description: The host's clock at the end., type: float, returned: always}
-finished: {description: The old name of RV(ended). ansible-core 2.21 reserves it., type: float, returned: before 2.21}
 controller_clock: {description: The controller's clock before and after the module., type: list, returned: success}
 reachable: {description: Whether the host has answered., type: bool, returned: always}
 why: {description: Why the host cannot be reached., type: str, returned: with O(optional)}
@@ -502,8 +501,6 @@ def main() -> None:
         nofile=resource.getrlimit(resource.RLIMIT_NOFILE)[1],
         ended=time.time(),
     )
-    if tuple(map(int, re.findall(r"\d+", module.ansible_version)[:2])) < (2, 21):
-        result["finished"] = result["ended"]
     module.exit_json(changed=False, now=now, **result)
 
 

@@ -18,6 +18,10 @@ description:
   - It does not wait for a node that is not a member of the cluster. It fails as soon as all other nodes are healthy.
   - It changes nothing, and does the same in check mode.
 options:
+  program:
+    description: Command that runs the program elastickv on this host, such as C([docker, exec, elastickv, /app]).
+    type: list
+    elements: str
   timeout:
     description: Timeout for the answer of each node in seconds.
     type: float
@@ -44,14 +48,14 @@ options:
     elements: str
     default: []
   learners:
-    description: IDs of the nodes that must be learners. All others must be voters. Release 0.2.0 refuses this.
+    description: IDs of the nodes that must be learners. All others must be voters.
     type: list
     elements: str
     default: []
   container:
     description:
-      - Instead of O(program), the container of a node. If it does not run, or the host cannot be reached, the module
-        only sets RV(ask_another) and RV(why).
+      - The container of a node. Either this or O(program) is required.
+      - If it does not run, or the host cannot be reached, the module only sets RV(ask_another) and RV(why).
     type: str
   id:
     description: ID of the node in O(container). If it has a problem, the module sets RV(ask_another).
@@ -60,10 +64,6 @@ options:
     description: Also return the status as text for people.
     type: bool
     default: false
-  tolerate_silent:
-    description: How many nodes may not answer during O(wait). This option is old; name the nodes in O(absent).
-    type: int
-    default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
 author: The Elastickv authors (!UNKNOWN)
 """
@@ -109,7 +109,7 @@ why: {description: "Why the node cannot be asked, with the end of its log.", typ
 nodes:
   description:
     - Status of each node (id, address, reachable, state, leader_id, term, applied_index, lag, problem, ...).
-    - With an image of 0.4.0 or later, problem_code has the code of the problem.
+    - problem_code has the code of the problem.
   type: list
   elements: dict
   returned: always
@@ -122,11 +122,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_progress_file as progress_file
 from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_patience import Patience
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import (
-    output_of,
-    program,
-    run,
-)
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import output_of, run
 
 USAGE_ERROR = 2
 ARCHIVE_AGE_SECONDS = 120
@@ -165,7 +161,7 @@ def ask_format_0(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]
 
 def status_of(nodes: dict[str, str], learners: list[str]) -> list[str]:
     words = ["status", "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in nodes.items())]
-    # Earlier releases do not know this flag.
+    # stop.yml also asks releases that do not know this flag.
     expected = [node_id for node_id in nodes if node_id in learners]
     return [*words, "--learners=" + ",".join(expected)] if expected else words
 
@@ -182,40 +178,25 @@ def end_unless_running(module: AnsibleModule, container: str, error: str = "") -
     module.exit_json(changed=False, ask_another=True, why=why)
 
 
-def ask(module: AnsibleModule, absent: list[str], wait: float) -> tuple[int, dict[str, Any], str]:
+def ask(module: AnsibleModule, wait: float) -> tuple[int, dict[str, Any], str]:
     p = module.params | {"wait": wait}
     words = [
         *status_of(p["nodes"], p["learners"]),
-        "--absent=" + ",".join(absent),
+        "--absent=" + ",".join(p["absent"]),
         *(f"--{name}={p[name]:f}s" for name in ("timeout", "wait", "stable")),
     ]
     code, result, error = run(module, words)
-    # The program repeats a part of `nodes` here. Playbooks compare the members, so they must be the same each time.
+    # Release 0.7.0 repeats a part of `nodes` here. Playbooks compare the members, so they must be the same each time.
     for member in result.get("members", ()):
         for key in set(member) - {"id", "address", "suffrage"}:
             del member[key]
     return code, result, error
 
 
-def wait_despite_silent_nodes(module: AnsibleModule) -> tuple[int, dict[str, Any], str]:
-    """Wait in several attempts, because other nodes may be silent in each."""
-    p = module.params
-    end = time.monotonic() + p["wait"]
-    code, result, error = ask(module, p["absent"], 0)
-    while result:
-        silent = [node_id for node_id in result["silent"] if node_id not in p["absent"]]
-        excused = silent if len(silent) <= p["tolerate_silent"] else []
-        seconds = min(p["stable"] + 2 * p["timeout"], max(end - time.monotonic(), p["stable"] + 1))
-        code, result, error = ask(module, p["absent"] + excused, seconds)
-        if not code or time.monotonic() >= end:
-            break
-    return code, result, error
-
-
 def wait_until_healthy(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, Any], str]:
     while True:
         seconds, began = patience.next_round(module.params["stable"]), time.monotonic()
-        code, result, error = ask(module, module.params["absent"], seconds)
+        code, result, error = ask(module, seconds)
         # The program ends early if waiting cannot help.
         if not result or not result["problems"] or time.monotonic() < began + seconds:
             return code, result, error
@@ -226,8 +207,7 @@ def wait_until_healthy(module: AnsibleModule, patience: Patience) -> tuple[int, 
 
 def wait_for_archive(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, Any], str]:
     while True:
-        code, result, error = ask(module, module.params["absent"], 0)
-        # Nodes of release 0.1.0 do not know this.
+        code, result, error = ask(module, 0)
         times = [node["archive_restorable"] or 0 for node in result.get("nodes", ()) if "archive_restorable" in node]
         if not times or max(times) > time.time() - ARCHIVE_AGE_SECONDS:
             return code, result, error
@@ -242,9 +222,7 @@ def wait_for_archive(module: AnsibleModule, patience: Patience) -> tuple[int, di
 def status(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, Any], str]:
     p = module.params
     if p["wait"] <= 0:
-        return ask(module, p["absent"], 0)
-    if p["tolerate_silent"]:
-        return wait_despite_silent_nodes(module)
+        return ask(module, 0)
     with progress_file.opened():
         return (wait_for_archive if p["archive"] else wait_until_healthy)(module, patience)
 
@@ -261,20 +239,18 @@ def main() -> None:
             "stable": {"type": "float", "default": 2},
             "absent": {"type": "list", "elements": "str", "default": []},
             "learners": {"type": "list", "elements": "str", "default": []},
-            "tolerate_silent": {"type": "int", "default": 0},
             "container": {"type": "str"},
             "id": {"type": "str"},
             "table": {"type": "bool", "default": False},
         },
         mutually_exclusive=[("program", "container")],
+        required_one_of=[("program", "container")],
         supports_check_mode=True,
     )
     p = module.params
     if p["container"]:
         end_unless_running(module, p["container"])
         p["program"] = ["docker", "exec", p["container"], "/app"]
-    if p["tolerate_silent"]:
-        module.warn("tolerate_silent is an old name; name the nodes in the option absent")
     patience = Patience(p["wait"], p["patient"])
     code, result, error = status(module, patience)
     if code == USAGE_ERROR and "--nodes" in error and not p["wait"]:
@@ -290,7 +266,7 @@ def main() -> None:
         result["ask_another"] = any(node["id"] == p["id"] and node.get("problem") for node in result["nodes"])
     if p["table"]:
         result["lines"] = output_of(module, status_of(p["nodes"], p["learners"]))[1].splitlines() or [result["message"]]
-    module.exit_json(changed=False, program=program(module), **result)
+    module.exit_json(changed=False, program=p["program"], **result)
 
 
 if __name__ == "__main__":

@@ -58,7 +58,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_progra
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str"},
+            "program": {"type": "list", "elements": "str", "required": True},
             "nodes": {"type": "dict", "required": True},
             "target": {"type": "str"},
             "away_from": {"type": "str"},

@@ -34,7 +34,7 @@ options:
   timeout:
     description:
       - Timeout for the change in seconds.
-      - With V(0), it may take as long as it makes progress; with an image of 0.5.0 or earlier, five minutes.
+      - With V(0), it may take as long as it makes progress.
     type: float
     default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
@@ -61,7 +61,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 before:
-  description: The member before the change. When it was not a member, this is null, or empty without O(program).
+  description: The member before the change. When it was not a member, this is null.
   type: dict
   returned: success
 after: {description: "The member after the change, in the same way.", type: dict, returned: success}
@@ -75,7 +75,7 @@ from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_progra
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str"},
+            "program": {"type": "list", "elements": "str", "required": True},
             "nodes": {"type": "dict", "required": True},
             "id": {"type": "str", "required": True},
             "address": {"type": "str"},
@@ -95,8 +95,7 @@ def main() -> None:
     if "warning" in result:
         module.warn(result.pop("warning"))
     diff = {"before": result["before"] or {}, "after": result["after"] or {}}
-    # Tasks that were written before the option existed expect empty dictionaries.
-    module.exit_json(diff=diff, **(result if p["program"] else result | diff))
+    module.exit_json(diff=diff, **result)
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ options:
     choices: [try, prepare, write, retire, list]
     required: true
   settings:
-    description: The result of the filter C(elastickv_restic_settings).
+    description: The result of the internal filter C(_elastickv_restic_settings).
     type: dict
     required: true
     suboptions:
@@ -56,7 +56,7 @@ EXAMPLES = r"""
 - name: Try the settings
   elastickv.cluster.elastickv_restic:
     step: try
-    settings: "{{ inventory_hostname | elastickv.cluster.elastickv_restic_settings }}"
+    settings: "{{ inventory_hostname | elastickv.cluster._elastickv_restic_settings }}"
 """
 
 RETURN = r"""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib.metadata
 import importlib.util
 import io
 import json
@@ -45,6 +44,12 @@ def filters(name: str) -> ModuleType:
     return _plugin(f"filter.{name}")
 
 
+def all_filters() -> dict[str, Any]:
+    """Return the function of each filter of the collection, by its name."""
+    files = [filters(file.stem) for file in sorted(PLUGINS.glob("filter/*.py"))]
+    return {name: function for file in files for name, function in file.FilterModule().filters().items()}
+
+
 def module(name: str) -> ModuleType:
     return _plugin(f"modules.{name}")
 
@@ -61,8 +66,7 @@ def run_module(name: str, /, check_mode: bool = False, **parameters: Any) -> dic
     """Run a module in this process, with Ansible's own check of the parameters, and return its result."""
     from ansible.module_utils.testing import patch_module_args
 
-    version = importlib.metadata.version("ansible-core")
-    arguments = {"_ansible_check_mode": check_mode, "_ansible_no_log": True, "_ansible_version": version} | parameters
+    arguments = {"_ansible_check_mode": check_mode, "_ansible_no_log": True} | parameters
     with patch_module_args(arguments), redirect_stdout(io.StringIO()) as output, suppress(SystemExit):
         module(name).main()
     return dict(json.loads(output.getvalue()))

@@ -47,8 +47,8 @@ def test_all_nodes_need_the_same_name():
 def test_a_name_that_only_the_play_has_is_refused():
     variables = {"inventory_hostname": "n1", "elastickv_cluster_name": "shop", "hostvars": {"n1": {}}}
     check = filters("elastickv_variables").variable_problems
-    assert "set it in the inventory" in check(variables, [], [])[0]
-    assert check(variables | {"hostvars": {"n1": variables}}, [], []) == []
+    assert "set it in the inventory" in check(variables, [])[0]
+    assert check(variables | {"hostvars": {"n1": variables}}, []) == []
 
 
 @pytest.mark.parametrize(("name", "named"), [("", "elastickv"), ("Shop", "elastickv-shop")])

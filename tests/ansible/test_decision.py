@@ -199,7 +199,7 @@ def test_a_lost_disk_is_detected_when_the_node_has_the_cluster_id_again(marker: 
     risen["live"] = {
         "reachable": True,
         "cluster_id": ID,
-        "problem": f"{AMNESIAC}: node n1 had the instance ID i but now has j",
+        "problem_code": AMNESIAC,
     }
     found = five(well, n1=risen)
     assert (found["verdict"], found["proceed"], found["start"]) == ("PARTIAL", False, [])
@@ -384,14 +384,6 @@ def test_no_cluster_is_created_when_there_is_a_cluster_id() -> None:
         assert found["proceed"] == (not found["refusals"])
         assert found["proceed"] or not found["start"]
     assert verdicts == {"FRESH", "RUNNING", "STOPPED", "PARTIAL", "INTERRUPTED", "CONFLICT", "UNKNOWN"}
-
-
-def test_evidence_joins_hosts_and_nodes_and_does_not_guess_about_hosts_left_out() -> None:
-    hostvars = {"n1": {"_elastickv_evidence": node("n1")}, "n2": {}}
-    reports = [{"id": "n1", "reachable": True, "cluster_id": ID}]
-    joined = filters("elastickv_old_names").evidence_of(["n1", "n2"], hostvars, reports, ["n1"])
-    assert joined[0]["live"]["cluster_id"] == ID
-    assert (joined[1]["reachable"], joined[1]["live"]) == (False, {"reachable": False})
 
 
 def test_data_of_format_0_are_migrated_only_when_none_of_their_nodes_runs():

@@ -342,7 +342,7 @@ def test_no_cluster_is_created_beside_locked_data():
 )
 def test_mistakes_in_the_inventory(own, words):
     variables = own | {"inventory_hostname": "n1", "hostvars": {"n1": own}}
-    [problem] = filters("elastickv_variables").variable_problems(variables, own, [])
+    [problem] = filters("elastickv_variables").variable_problems(variables, own)
     assert words in problem
 
 

@@ -62,8 +62,12 @@ def test_a_name_counts_with_all_its_addresses():
         {"elastickv_protected_mode": "no"},
         {"elastickv_node_environment": {"ELASTICKV_PROTECTED_MODE": False}},
         TOKENS
-        | {"elastickv_extra_flags": {"--dynamoCredentialsFile": "/keys"}}
-        | {"elastickv_node_environment": {"ELASTICKV_REDIS_REQUIRE_PASS": "p"}},
+        | {
+            "elastickv_node_environment": {
+                "ELASTICKV_REDIS_REQUIRE_PASS": "p",
+                "ELASTICKV_DYNAMO_CREDENTIALS_FILE": "/keys",
+            }
+        },
     ],
 )
 def test_what_allows_public_addresses(variables):

@@ -1,4 +1,4 @@
-"""ansible-doc describes the filters for operators, and marks the other released filters as internal."""
+"""ansible-doc describes the filters for operators. The names of the others begin with an underscore."""
 
 import inspect
 import json
@@ -9,20 +9,19 @@ import jinja2
 import pytest
 import yaml
 
-from tests.ansible import filter_docs
-from tests.ansible.plugins import PLUGINS, this_collection
+from tests.ansible.plugins import PLUGINS, all_filters, this_collection
 from tests.kit.tools import program
 
+FOR_OPERATORS = {name: function for name, function in all_filters().items() if not name.startswith("_")}
 
-def test_the_files_are_current():
-    found = {path: path.read_text(encoding="utf-8") for path in (PLUGINS / "filter").glob("*.yml")}
-    for name in filter_docs.FOR_OPERATORS:
-        del found[filter_docs.documentation_file(name)]
-    assert found == filter_docs.wanted(), "run: python -m tests.ansible.filter_docs"
+
+def test_exactly_the_filters_for_operators_have_a_page():
+    pages = {path.stem for path in PLUGINS.glob("filter/*.yml")}
+    assert pages == set(FOR_OPERATORS), "begin the new filter's name with an underscore, or describe it"
 
 
 def test_ansible_doc_shows_each_filter(tmp_path):
-    names = [f"elastickv.cluster.{name}" for name in filter_docs.all_filters()]
+    names = [f"elastickv.cluster.{name}" for name in FOR_OPERATORS]
     environment = os.environ | {"ANSIBLE_COLLECTIONS_PATH": str(this_collection(tmp_path))}
     command = [program("ansible-doc"), "--type", "filter", "--json", *names]
     done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=True)
@@ -31,26 +30,22 @@ def test_ansible_doc_shows_each_filter(tmp_path):
     assert b"WARNING" not in done.stderr
 
 
-def test_only_the_internal_filters_of_earlier_releases_have_public_names():
-    assert len(filter_docs.wanted()) == 88, "begin the new filter's name with an underscore, or add it to FOR_OPERATORS"
-
-
 def documentation(name):
-    return yaml.safe_load(filter_docs.documentation_file(name).read_text(encoding="utf-8"))
+    return yaml.safe_load((PLUGINS / "filter" / f"{name}.yml").read_text(encoding="utf-8"))
 
 
-@pytest.mark.parametrize("name", filter_docs.FOR_OPERATORS)
+@pytest.mark.parametrize("name", FOR_OPERATORS)
 def test_the_options_are_the_parameters_of_the_filter(name):
-    _, *parameters = inspect.signature(filter_docs.all_filters()[name]).parameters.values()
+    _, *parameters = inspect.signature(FOR_OPERATORS[name]).parameters.values()
     expected = [("_input", True), *((parameter.name, parameter.default is parameter.empty) for parameter in parameters)]
     options = documentation(name)["DOCUMENTATION"]["options"]
     assert [(key, option.get("required", False)) for key, option in options.items()] == expected
 
 
-@pytest.mark.parametrize("name", filter_docs.FOR_OPERATORS)
+@pytest.mark.parametrize("name", FOR_OPERATORS)
 def test_the_example_has_the_result_that_its_comment_shows(name):
     environment = jinja2.Environment(undefined=jinja2.StrictUndefined)
-    environment.filters |= {f"elastickv.cluster.{key}": function for key, function in filter_docs.all_filters().items()}
+    environment.filters |= {f"elastickv.cluster.{key}": function for key, function in FOR_OPERATORS.items()}
     example = documentation(name)["EXAMPLES"]
     (template,) = yaml.safe_load(example).values()
     members = [{"id": "n1", "suffrage": "voter"}, {"id": "n2", "suffrage": "learner"}]

@@ -118,18 +118,12 @@ def test_client_networks_may_be_text(networks, told):
 
 @pytest.mark.parametrize("duration", ["0", "90s", "1m30s", "2 min", "1.5h", "500 milliseconds", "2500ms", "1d", "90 S"])
 def test_a_stopping_node_has_time_to_drain(duration):
-    for variables in (
-        {"elastickv_extra_flags": {"drainTime": duration}, "elastickv_drain_seconds": "0"},
-        {"elastickv_extra_flags": {"--drainTime": duration}},
-        {"elastickv_node_environment": {"ELASTICKV_DRAIN_TIME": duration}},
-    ):
-        assert flags.stop_seconds(variables, 60) == 60 + math.ceil(parse_duration(duration))
+    variables = {"elastickv_node_environment": {"ELASTICKV_DRAIN_TIME": duration}, "elastickv_drain_seconds": "0"}
+    assert flags.stop_seconds(variables, 60) == 60 + math.ceil(parse_duration(duration))
 
 
-def test_the_variable_for_draining_replaces_the_extra_flag():
-    old = {"elastickv_extra_flags": {"drainTime": "90s"}}
-    assert given(old | {"elastickv_drain_seconds": "0"})["drainTime"] == "90s"
-    both = old | {"elastickv_drain_seconds": 5}
+def test_the_variable_for_draining_has_priority_over_the_environment():
+    both = {"elastickv_node_environment": {"ELASTICKV_DRAIN_TIME": "90s"}, "elastickv_drain_seconds": 5}
     assert (given(both)["drainTime"], flags.stop_seconds(both, 60), flags.stop_seconds({}, 60)) == ("5s", 65, 60)
 
 

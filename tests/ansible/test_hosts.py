@@ -56,17 +56,6 @@ def test_bad_hosts(changes: dict[str, Any], value: str, remedy: str) -> None:
     assert remedy in found[0]
 
 
-def test_a_clock_that_is_ahead_is_found_when_ansible_has_changed_the_result_finished():
-    """Since ansible-core 2.21, this name is reserved, and its value becomes a boolean."""
-    [problem] = host_problems(now=700.0, ended=701.0, finished=True)
-    assert "600.0 s from" in problem
-
-
-def test_results_of_earlier_releases_are_understood():
-    seen = {name: value for name, value in GOOD.items() if name != "ended"} | {"finished": 701.0}
-    assert "600.0 s from" in judge.host_problems(NODE, seen, LIMITS, [100.0, 101.0])[0]
-
-
 def test_a_new_machine_need_not_reach_the_members_yet():
     variables = {f"elastickv_preflight_{name}": str(limit) for name, limit in LIMITS.items()}
     seen = GOOD | {"reachable": True, "controller_clock": [100.0, 101.0], "peers": {"n2": "no answer within 2 s"}}

@@ -13,7 +13,6 @@ PLAYBOOK = """
   gather_facts: false
   roles: [elastickv.cluster.elastickv]
   tasks:
-    - ansible.builtin.include_role: {name: elastickv.cluster.elastickv, tasks_from: status}
     - ansible.builtin.import_role: {name: elastickv.cluster.elastickv_node, tasks_from: settings}
 """
 
@@ -40,11 +39,10 @@ def test_the_variable_decides_only_if_it_is_set(controller, node):
         playbook = controller.write("settings.yml", PLAYBOOK)
         return controller.run(hosts, playbook, "-e", json.dumps(variables), *words, **SHORT_OUTPUT)
 
-    output = run(elastickv_json_and_search=True, _elastickv_status={"format_version": 3})
-    assert ("/app finalize` on n1" in output, setting(node)) == (True, "no")
     output = run("--check", "--diff", elastickv_json_and_search=True)
     assert ("+json-and-search yes" in output, setting(node)) == (True, "no")
-    assert ("finalize" in run(elastickv_json_and_search=True), setting(node)) == (False, "yes")
+    run(elastickv_json_and_search=True)
+    assert setting(node) == "yes"
     run()
     assert setting(node) == "yes"
     run("-e", "elastickv_json_and_search=false")

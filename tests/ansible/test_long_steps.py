@@ -17,6 +17,12 @@ NODES = {"n1": "a:1", "n2": "b:1", "n3": "c:1"}
 HOUR = 3600
 
 
+def status_of(nodes, is_healthy):
+    problems = [] if is_healthy else ["n3 is behind"]
+    notices = [{"level": "problem", "node": "n3", "text": text} for text in problems]
+    return json.dumps({"nodes": nodes, "problems": problems, "notices": notices})
+
+
 class Cluster:
     """Answers `status` on a clock of its own. n3 catches up until `stops_at`, and is healthy from `healthy_at`."""
 
@@ -42,7 +48,7 @@ class Cluster:
             done = int(1e7 * (worked - max((at for at in self.begins_again_at if at <= worked), default=0)))
             work = Progress(self.kind, self.member, "sending", done, 36 * 10**9, 1e7, HOUR - worked, self.now - worked)
             nodes[0]["long_work"] = [asdict(work)]
-        return 0, json.dumps({"nodes": nodes, "problems": [] if is_healthy else ["n3 is behind"]}), ""
+        return 0, status_of(nodes, is_healthy), ""
 
     def wait(self, **options):
         return run_module(
@@ -98,7 +104,7 @@ class Lagging(Cluster):
         nodes = [{"id": "n3", "commit_index": int(self.now) + HOUR, "applied_index": int(applied) + HOUR}]
         if applied <= 1 < self.now < HOUR:
             nodes[0]["long_work"] = [asdict(Progress("receiving_snapshot", "n1", "sending", int(self.now), 0, 1, 0, 0))]
-        return 0, json.dumps({"nodes": nodes, "problems": [] if applied >= goal else ["n3 is behind"]}), ""
+        return 0, status_of(nodes, applied >= goal), ""
 
 
 @pytest.mark.parametrize(("lag_seconds", "passes"), [(30, True), (200, False)])

@@ -125,6 +125,28 @@ def test_an_error_of_the_program_is_the_error_of_the_module() -> None:
     assert ansible.fail_json.call_args.kwargs["msg"] == "there is no leader"
 
 
+@pytest.mark.parametrize(
+    ("name", "parameters"),
+    [
+        ("info", {}),
+        ("leader", {"target": "n1"}),
+        ("member", {"id": "n1", "state": "absent"}),
+        ("access_key", {"id": "shop"}),
+        ("defrag", {}),
+    ],
+)
+def test_a_module_is_refused_without_a_program(name, parameters):
+    result = run_module(f"elastickv_{name}", nodes=NODES, **parameters)
+    assert result["failed"]
+    assert "required" in result["msg"]
+    assert "program" in result["msg"]
+
+
+def test_an_unknown_option_is_refused():
+    result = run_module("elastickv_info", program=PROGRAM, nodes=NODES, tolerate_silent=1)
+    assert result["msg"].startswith("Unsupported parameters")
+
+
 # ---- the host -------------------------------------------------------------------------------------------------------
 
 
@@ -254,13 +276,11 @@ def test_disks(tmp_path: Path) -> None:
     assert os.listdir(tmp_path) == []
 
 
-@pytest.mark.parametrize(("version", "returned"), [("2.17.14", True), ("2.20.1", True), ("2.21.0rc1", False)])
-def test_the_result_finished_is_left_out_where_ansible_reserves_it(tmp_path, monkeypatch, version, returned):
+def test_names_are_resolved_and_files_are_read(tmp_path, monkeypatch):
     monkeypatch.setattr(module("elastickv_host").docker, "SOCKET", str(tmp_path / "none"))
     (tmp_path / "file").write_text("text")
     found = run_module(
         "elastickv_host",
-        _ansible_version=version,
         id="n1",
         data_path=str(tmp_path / "data"),
         marker=str(tmp_path / "marker"),
@@ -268,7 +288,6 @@ def test_the_result_finished_is_left_out_where_ansible_reserves_it(tmp_path, mon
         files={"there": str(tmp_path / "file"), "missing": str(tmp_path / "none")},
     )
     assert found["now"] <= found["ended"]
-    assert found.get("finished") == (found["ended"] if returned else None)
     assert list(found["resolved"]) == ["localhost"]
     assert (found["files"], found["docker_socket"]) == ({"there": "text", "missing": None}, False)
 

@@ -67,6 +67,12 @@ def test_a_proof_needs_a_running_cluster(controller, tmp_path):
     assert not (tmp_path / "config").exists()
 
 
+def test_a_proof_refuses_an_unknown_variable_also_without_the_preflight_checks(controller):
+    variables = "elastickv_proof=true elastickv_drill_program=/opt/elastickv"
+    output = controller.run(controller.hosts(), "playbooks/stop.yml", "-e", variables, fails=True)
+    assert "Nothing was changed. unknown variable elastickv_drill_program" in output
+
+
 @pytest.mark.parametrize(
     ("variables", "cause"),
     [

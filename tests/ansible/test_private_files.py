@@ -26,7 +26,6 @@ def tasks_in(found):
 MODULES = [
     (f"{file.relative_to(PROJECT)}: {task['name']}", action, task[action] or {}, task)
     for file in sorted([*PROJECT.glob("roles/*/tasks/*.yml"), *PROJECT.glob("playbooks/**/*.yml")])
-    if not file.is_relative_to(PROJECT / "playbooks/roles")
     for task in tasks_in(yaml.load(file.read_text(), yaml.CSafeLoader))
     for action in task
     if action.count(".") == 2 and not re.search("include_|import_|meta", action)

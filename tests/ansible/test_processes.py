@@ -113,14 +113,3 @@ def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
     assert redis("-a", "planted-new", "GET", "kept") == "yes"
     assert redis("-a", "planted-new", "JSON.SET", "document", "$", "1").startswith("ERR unknown command")
     assert "planted" not in (checkout.root / "build" / "ansible.log").read_text()
-
-
-def test_the_old_targets_start_new_nodes_each_time(checkout: Checkout) -> None:
-    arguments = (f"BASE={NETWORK}21",)
-    try:
-        assert "make processes is an old name; use make cluster" in checkout.make("processes", *arguments)
-        redis_cli(f"{NETWORK}21", 6379, "SET", "kept", "yes")
-        checkout.make("processes", *arguments)
-        assert redis_cli(f"{NETWORK}23", 6379, "EXISTS", "kept") == "0"
-    finally:
-        assert "changed: n1, n2, n3" in checkout.make("processes-stop", *arguments)

@@ -87,7 +87,7 @@ def test_a_secret_may_move_from_a_flag_or_the_environment_to_its_variable():
     container = {"Args": ["--dynamoCredentialsFile=/f"], "Config": {"Env": ["ELASTICKV_METRICS_TOKEN=planted"]}}
     facts = {"n1": deployed({}) | {"protections": found.of_container(container)}}
     assert "=dynamo_credentials,metrics_token to" in refusals({}, facts)[0]
-    moved = {"elastickv_extra_flags": {"dynamoCredentialsFile": "/f"}, "elastickv_metrics_token": "planted"}
+    moved = {"elastickv_dynamo_credentials": {"shop": "planted"}, "elastickv_metrics_token": "planted"}
     assert refusals(moved, facts) == []
 
 

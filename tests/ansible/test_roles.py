@@ -10,7 +10,7 @@ import yaml
 from jinja2.nativetypes import NativeTemplate
 
 from tests.ansible import role_docs
-from tests.ansible.plugins import PROJECT, filters
+from tests.ansible.plugins import PROJECT, all_filters, filters
 
 ROLES = role_docs.roles()
 FOLDERS = ("roles", "playbooks", "inventories")
@@ -62,10 +62,7 @@ def test_defaults_and_specs_agree(role: Path) -> None:
         assert option.get("description"), name
         assert option.get("type"), name
         if "default" in option and option["default"] != defaults[name]:
-            # The default may read the old name of the variable.
-            without_old_names = NativeTemplate(str(defaults[name])).render()
-            assert "| default(" in str(defaults[name]), name
-            assert without_old_names == option["default"], name
+            assert NativeTemplate(str(defaults[name])).render() == option["default"], name
 
 
 @pytest.mark.parametrize("role", ROLES, ids=names(ROLES))
@@ -102,10 +99,10 @@ def test_roles_get_their_inputs_through_declared_variables():
 
 
 def test_lists_may_be_text_with_commas():
-    """Only the filter elastickv_names makes a list of such a text. Plugins call it by themselves."""
+    """Only the filter _elastickv_names makes a list of such a text. Plugins call it by themselves."""
     lists = [name for name, option in options_of(*ROLES).items() if option["type"] == "list" and name[0] != "_"]
     unfiltered = re.compile(
-        rf"(?<![\w.'\"])({'|'.join(lists)})\b(?!( \| default\([^)]*\))?\s+\|\s+elastickv\.cluster\.elastickv_names)"
+        rf"(?<![\w.'\"])({'|'.join(lists)})\b(?!( \| default\([^)]*\))?\s+\|\s+elastickv\.cluster\._elastickv_names)"
     )
     files = [*PROJECT.glob("roles/*/templates/*"), *(file for file in YAML if "meta" not in file.parts)]
     found = []
@@ -124,7 +121,7 @@ def test_readmes_are_current() -> None:
 
 
 def test_every_variable_of_an_inventory_is_known() -> None:
-    known = set(filters("elastickv_variables").known_options(str(PROJECT / "roles")))
+    known = filters("elastickv_variables").specs_of()
     for file in (PROJECT / "inventories").rglob("*.yml"):
         for name in re.findall(r"^\s*(elastickv_\w+):", file.read_text(encoding="utf-8"), re.MULTILINE):
             assert name in {*known, "elastickv_endpoint", "elastickv_monitoring"}, f"{file}: {name}"  # or a group
@@ -158,6 +155,24 @@ def test_every_internal_variable_is_defined_somewhere():
     name = r"(?<![\w.])_+elastickv\w*[^\W_]\b"
     defined = {*re.findall(rf"({name}):", text), *re.findall(rf"(?:register|loop_var|index_var): ({name})", text)}
     assert set(re.findall(name, text)) - defined == set()
+
+
+def filters_in(*folders: str) -> set[str]:
+    """Return the full names that follow a pipe, or that are arguments of `map`, and the short names of filters."""
+    call = re.compile(r"(?:\|\s*|map\(')(elastickv\.cluster\.\w+|_*elastickv_\w+)")
+    files = [file for folder in folders for pattern in ("*.yml", "*.j2") for file in (PROJECT / folder).rglob(pattern)]
+    return {name for file in files for name in call.findall(file.read_text(encoding="utf-8"))}
+
+
+def test_every_filter_that_is_called_exists():
+    """Ansible notices a wrong name only when it evaluates the expression."""
+    assert filters_in(*FOLDERS, "molecule") - {f"elastickv.cluster.{name}" for name in all_filters()} == set()
+
+
+def test_every_internal_filter_is_called():
+    internal = {f"elastickv.cluster.{name}" for name in all_filters() if name.startswith("_")}
+    assert internal
+    assert internal - filters_in(*FOLDERS) == set()
 
 
 def test_no_result_hides_a_variable():

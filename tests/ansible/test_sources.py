@@ -21,7 +21,7 @@ def printed(value):
 def host(term, index, lost="", cluster="c", unix_ms=0):
     data = {"cluster_id": cluster, "last_term": term, "last_index": index, "lost": lost, "members": MEMBERS}
     checked = {"data": {"state": "member", "cluster_id": cluster}}
-    return {"inspected": printed(data | {"last_unix_ms": unix_ms}), "checked": checked}
+    return {"inspected": printed(data | {"last_unix_ms": unix_ms, "learners": []}), "checked": checked}
 
 
 def failed(code, error, state="member"):
@@ -30,7 +30,7 @@ def failed(code, error, state="member"):
 
 def survivors(*hosts):
     named = {f"n{number}": each for number, each in enumerate(hosts, 1)}
-    return sources.survivors(list(named), named, "inspected", "checked")
+    return sources.sources(list(named), named, "inspected", "checked")
 
 
 def test_the_newest_term_decides_before_the_index() -> None:
@@ -40,7 +40,7 @@ def test_the_newest_term_decides_before_the_index() -> None:
         host(4, 120),
         host(5, 999, lost="the log is missing"),
         failed(1, "/var/lib/elastickv is not the data directory of a node", "empty"),
-        failed(1, "log entry 7 is damaged"),
+        failed(1, 'log entry 7 is damaged\n{"code": "damaged"}'),
     )
     assert (found["host"], found["cluster_id"], found["last_index"], found["refusal"]) == ("n3", "c", 120, "")
     assert found["table"] == [

@@ -1,7 +1,5 @@
 """Tests how a running cluster begins and ends to use TLS."""
 
-from typing import Any
-
 import pytest
 
 from tests.ansible.plugins import filters
@@ -25,14 +23,12 @@ plans = filters("elastickv_tls")
     ],
 )
 def test_a_running_cluster_changes_to_tls_in_steps(present: str, wanted: str, steps: list[str]) -> None:
-    hostvars: dict[str, Any] = {"n1": {}, "n2": {}, "n3": {}}
+    hosts = ["n1", "n2", "n3"]
     facts = {}
-    for host, mode in zip(hostvars, present.split(), strict=False):
+    for host, mode in zip(hosts, present.split(), strict=False):
         arguments = [f"--tls={mode}"] if mode != "off" else []
         facts[host] = {"container": {"arguments": arguments}}
-        hostvars[host]["__elastickv_container"] = {"container": {"Args": arguments}}
-    found = plans.tls_plan(list(hostvars), facts, wanted)
-    assert filters("elastickv_old_names").tls_steps(list(hostvars), hostvars, wanted) == found
+    found = plans.tls_plan(hosts, facts, wanted)
     assert [" ".join(step.values()) for step in found] == [
         step if " " in step else f"{step} " * 2 + step for step in steps
     ]

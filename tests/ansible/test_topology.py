@@ -11,17 +11,14 @@ from tests.ansible.plugins import PROJECT, filters
 
 topology, checks = filters("elastickv_topology"), filters("elastickv_inventory")
 
-KNOWN = filters("elastickv_variables").known_options(str(PROJECT / "roles"))
-
-
-def unresolvable(name: str) -> str:
-    raise OSError(f"no such name: {name}")
+variables = filters("elastickv_variables")
+SPECS = variables.specs_of()
 
 
 def problems(hosts: dict[str, dict[str, Any]]) -> list[str]:
-    found = checks.static_problems(list(hosts), hosts, KNOWN, unresolvable)
-    assert isinstance(found, list)
-    return found
+    """Return all mistakes that the controller can find."""
+    found = [text for host, own in hosts.items() for text in variables.value_problems(own, host, list(own), SPECS)]
+    return [*found, *checks.node_problems(list(hosts), hosts)]
 
 
 def only(hosts: dict[str, dict[str, Any]]) -> str:
@@ -71,7 +68,6 @@ BAD = {
     "IPv6 address of every interface": ({"n3": {"elastickv_address": "::"}}, "n3", '"::"', "private address"),
     "localhost": ({"n3": {"elastickv_address": "localhost"}}, "n3", "localhost", "private address"),
     "loopback among machines": ({"n3": {"elastickv_address": "127.0.0.1"}}, "n3", "127.0.0.1", "private address"),
-    "a name that does not resolve": ({"n3": {"elastickv_address": "db3.invalid"}}, "n3", "db3.invalid", "correct"),
     "an unusable ID": ({"n3": {"elastickv_id": "a,b=c"}}, "n3", "a,b=c", "use only letters"),
     "two listeners at one port": ({"n3": {"elastickv_redis_port": 8000}}, "n3", "8000", "use a different port"),
     "no port": ({"n3": {"elastickv_raft_port": 70000}}, "n3", "70000", "1 to 65535"),
@@ -133,11 +129,6 @@ def test_all_problems_are_reported_together() -> None:
         n5={"elastickv_id": "!"},
     )
     assert len(problems(hosts)) == 4
-
-
-def test_names_that_resolve_are_addresses() -> None:
-    hosts = inventory(3, n3={"elastickv_address": "db3.example"})
-    assert checks.static_problems(list(hosts), hosts, KNOWN, lambda name: "10.0.0.13") == []
 
 
 def test_five_nodes_on_one_machine_may_use_loopback() -> None:

@@ -94,11 +94,30 @@ def test_an_internal_variable_is_not_suggested():
     assert "_elastickv_processes" not in problems(processes=True)[0]
 
 
-@pytest.mark.parametrize("name", ["drainTime", "--drainTime"])
-def test_the_extra_flag_for_draining_works_with_a_warning(name):
-    assert problems(extra_flags={name: "90s"}) == []
-    [warning] = checks.old_ways({"elastickv_extra_flags": {name: "90s"}}).values()
-    assert warning.endswith("use elastickv_drain_seconds")
+@pytest.mark.parametrize(
+    ("flag", "variable"),
+    [
+        ("drainTime", "elastickv_drain_seconds"),
+        ("--drainTime", "elastickv_drain_seconds"),
+        ("zone", "elastickv_zone"),
+        ("leaderZones", "elastickv_leader_zones"),
+        ("metricsTokenFile", "elastickv_metrics_token"),
+        ("dynamoCredentialsFile", "elastickv_dynamo_credentials"),
+    ],
+)
+def test_an_extra_flag_that_has_a_variable_is_refused(flag, variable):
+    [problem] = problems(extra_flags={flag: "value"})
+    assert problem.endswith(f"contains {flag}, which the roles set themselves; use {variable} instead")
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["rejoin_seconds", "node_log_max_size", "node_log_max_file", "drill_program", "drill_key", "drill_redis_cli"],
+)
+def test_a_removed_variable_is_unknown(name):
+    [problem] = problems(**{name: "1"})
+    assert problem.startswith(f"n1: unknown variable elastickv_{name};")
+    assert checks.unknown_variables([f"elastickv_{name}", "elastickv_image"]) == [problem.removeprefix("n1: ")]
 
 
 def test_equal_problems_of_several_hosts_are_one_line():

@@ -254,12 +254,12 @@ def test_learners_are_no_majority_but_must_vote_in_the_new_cluster():
 
 def newest(**last_indexes):
     known = [f"{member['id']}={member['address']}" for member in members(MAIN)]
-    data = {"cluster_id": "c", "last_term": 2, "lost": "", "members": known}
+    data = {"cluster_id": "c", "last_term": 2, "last_unix_ms": 0, "lost": "", "members": known, "learners": STANDBY}
     hostvars = {
         host: {"host": RUNS, "data": {"rc": 0, "stdout": json.dumps(data | {"node_id": host, "last_index": index})}}
         for host, index in last_indexes.items()
     }
-    return sources.sources(list(hostvars), hostvars, "data", "host", request=RECOVER, learners=STANDBY)
+    return sources.sources(list(hostvars), hostvars, "data", "host", request=RECOVER)
 
 
 def test_the_newest_data_may_be_those_of_a_learner():
@@ -273,7 +273,13 @@ def test_the_newest_data_may_be_those_of_a_learner():
 
 def stopped(**logs):
     """No node answers. Each has the last index of its log, and the learners that it knew."""
-    data = {"cluster_id": "c", "last_term": 2, "lost": "", "members": [f"{one}={one}:1" for one in ALL[:5]]}
+    data = {
+        "cluster_id": "c",
+        "last_term": 2,
+        "last_unix_ms": 0,
+        "lost": "",
+        "members": [f"{one}={one}:1" for one in ALL[:5]],
+    }
     hostvars = {}
     for host, (index, learners) in logs.items():
         own = data | {"node_id": host, "last_index": index, "learners": learners}
@@ -304,9 +310,11 @@ def test_the_program_is_only_told_about_learners_among_the_nodes(learners, flags
     assert module("elastickv_info").status_of(ADDRESSES, learners)[2:] == flags
 
 
-@pytest.mark.parametrize("error", ["node n4 is not the leader", 'reworded\n{"code": "not_leader"}'])
-def test_a_change_of_a_member_continues_with_a_new_leader(monkeypatch, error):
-    answers = [(1, "", f"elastickv: {error}"), (0, '{"changed": true, "before": {}, "after": {}}', "")]
+def test_a_change_of_a_member_continues_with_a_new_leader(monkeypatch):
+    answers = [
+        (1, "", 'elastickv: reworded\n{"code": "not_leader"}'),
+        (0, '{"changed": true, "before": {}, "after": {}}', ""),
+    ]
     shared = module("elastickv_member").change.__globals__
     monkeypatch.setitem(shared, "output_of", lambda *_: answers.pop(0))
-    assert run_module("elastickv_member", nodes=ADDRESSES, id="n2", address="x:1")["changed"]
+    assert run_module("elastickv_member", program=["app"], nodes=ADDRESSES, id="n2", address="x:1")["changed"]

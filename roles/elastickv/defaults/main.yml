@@ -43,8 +43,7 @@ elastickv_proof: false
 elastickv_unlock: false
 elastickv_node_log_driver: local
 # With hash_behaviour = merge, Ansible would add a mapping to the options of the inventory. It does not add an expression.
-elastickv_node_log_options: >-
-  {{ {'max-size': elastickv_node_log_max_size | default('10m'), 'max-file': elastickv_node_log_max_file | default(5) | string} }}
+elastickv_node_log_options: "{{ {'max-size': '10m', 'max-file': '5'} }}"
 
 # The inputs of the entry points. Only roles and playbooks set them.
 _elastickv_gathered: false

@@ -130,8 +130,7 @@ argument_specs:
         type: bool
         description: >-
           Whether the whole cluster has the commands of JSON and search (docs/json.md). No node is restarted for this. Without a
-          value, the cluster keeps its setting, which is on in a new cluster and off in an upgraded one.
-          After an upgrade from 0.3.0, V(true) needs C(elastickv finalize).
+          value, the cluster keeps its setting, which is on in a new cluster and off in one that a release before 0.4.0 has created.
       elastickv_tls:
         type: bool
         default: false

@@ -5,7 +5,7 @@
 - name: Check that the remaining nodes keep their quorum
   vars:
     __elastickv_stopped: "{{ _elastickv_chosen | map(attribute='id') | list }}"
-    __elastickv_problem: "{{ _elastickv_status | elastickv.cluster.elastickv_without(__elastickv_stopped) }}"
+    __elastickv_problem: "{{ _elastickv_status | elastickv.cluster._elastickv_without(__elastickv_stopped) }}"
   ansible.builtin.fail:
     msg: >-
       Nothing was stopped. {{ __elastickv_problem }}; omit --limit to stop the whole cluster, or first start the missing nodes:

@@ -5,12 +5,9 @@
   run_once: true
 
 # Ansible has already checked the settings with the argument specs.
-- name: Store the nodes, and warn about variables with old names
+- name: Store the nodes
   ansible.builtin.set_fact:
     _elastickv_nodes: "{{ groups['elastickv'] | default([]) | elastickv.cluster.elastickv_topology(hostvars) }}"
-    _elastickv_old_variables_used: >-
-      {{ (query('ansible.builtin.varnames', '^elastickv_') + ansible_play_hosts | map('extract', hostvars) | map('list') | flatten)
-      | elastickv.cluster.elastickv_old_names(_elastickv_old_variables) }}
   run_once: true
 
 # Ansible ends a value of -e at a space, and puts the rest into _raw_params. A restore and an undo read the time of day from there.

@@ -12,7 +12,7 @@
 - name: Decide which nodes to start
   ansible.builtin.set_fact:
     _elastickv_decision: >-
-      {{ _elastickv_nodes | elastickv.cluster.elastickv_decide_for(_elastickv_facts, _elastickv_status, _elastickv_scale, _elastickv_replace,
+      {{ _elastickv_nodes | elastickv.cluster._elastickv_decide_for(_elastickv_facts, _elastickv_status, _elastickv_scale, _elastickv_replace,
       _elastickv_restore_step) }}
   run_once: true
 

@@ -2,7 +2,7 @@
 # The role elastickv_preflight reports the same among its other findings.
 - name: Check the secrets of the inventory
   vars:
-    __elastickv_findings: "{{ inventory_hostname | elastickv.cluster.elastickv_secret_findings }}"
+    __elastickv_findings: "{{ inventory_hostname | elastickv.cluster._elastickv_secret_findings }}"
   any_errors_fatal: true
   block:
     - name: Refuse secrets that cannot be used

@@ -1,7 +1,7 @@
 ---
-_elastickv_name: "{{ elastickv_cluster_name | elastickv.cluster.elastickv_cluster_name }}"
+_elastickv_name: "{{ elastickv_cluster_name | elastickv.cluster._elastickv_cluster_name }}"
 # The names of all that a cluster has on a machine contain this, such as "-shop". It is empty for a cluster without a name.
-_elastickv_suffix: "{{ elastickv_cluster_name | elastickv.cluster.elastickv_suffix }}"
+_elastickv_suffix: "{{ elastickv_cluster_name | elastickv.cluster._elastickv_suffix }}"
 # All values are derived from the inventory. Its first voter creates the cluster. main.yml stores the nodes, because this is slow.
 _elastickv_nodes: "{{ groups['elastickv'] | elastickv.cluster.elastickv_topology(hostvars) }}"
 _elastickv_node: "{{ _elastickv_nodes | selectattr('host', 'equalto', inventory_hostname) | first }}"
@@ -11,7 +11,7 @@ _elastickv_chosen: "{{ _elastickv_nodes | selectattr('host', 'in', ansible_play_
 _elastickv_excluded: "{{ _elastickv_nodes | rejectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') | list }}"
 _elastickv_voters: "{{ _elastickv_nodes | rejectattr('learner') | list }}"
 _elastickv_quorum: "{{ _elastickv_voters | length | elastickv.cluster.elastickv_quorum }}"
-_elastickv_endpoint_addresses: "{{ groups | elastickv.cluster.elastickv_endpoint_addresses(hostvars) }}"
+_elastickv_endpoint_addresses: "{{ groups | elastickv.cluster._elastickv_endpoint_addresses(hostvars) }}"
 # Several nodes may run on the same machine (inventories/local). Tasks for the machine are only executed for the first one.
 _elastickv_on_machine: "{{ _elastickv_chosen | selectattr('machine', 'equalto', elastickv_machine | string) | map(attribute='host') | list }}"
 _elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | first) }}"
@@ -24,7 +24,7 @@ _elastickv_shares_machines: "{{ _elastickv_facts.values() | map(attribute='neigh
 
 _elastickv_gate_seconds: "{{ 90 if elastickv_gate_seconds is none else elastickv_gate_seconds }}"
 # Docker kills a stopping node after this time. The node ends earlier, unless it must still write much data to the disk.
-_elastickv_stop_seconds: "{{ 60 | elastickv.cluster.elastickv_stop_seconds }}"
+_elastickv_stop_seconds: "{{ 60 | elastickv.cluster._elastickv_stop_seconds }}"
 _elastickv_owner: "{{ '' if _elastickv_processes else elastickv_user_id }}"
 _elastickv_marker: "{{ elastickv_config_path }}/cluster.json"
 _elastickv_former_members_file: "{{ elastickv_config_path }}/former-members"
@@ -33,25 +33,16 @@ _elastickv_neighbors_record_file: "{{ elastickv_config_path }}/neighbors-away"
 _elastickv_firewall_file: /etc/elastickv{{ _elastickv_suffix }}/firewall.nft
 _elastickv_tls_path: "{{ elastickv_config_path }}/tls"
 _elastickv_tls_mode: "{{ 'off' if not elastickv_tls | bool else 'require' if elastickv_tls_required | bool else 'prefer' }}"
-_elastickv_authority: "{{ elastickv_tls_authority | elastickv.cluster.elastickv_local_path }}"
-_elastickv_secrets: "{{ (elastickv_config_path ~ '/secrets') | elastickv.cluster.elastickv_secrets }}"
+_elastickv_authority: "{{ elastickv_tls_authority | elastickv.cluster._elastickv_local_path }}"
+_elastickv_secrets: "{{ (elastickv_config_path ~ '/secrets') | elastickv.cluster._elastickv_secrets }}"
 _elastickv_encrypted: "{{ (elastickv_encryption_key or elastickv_encryption_key_command) is truthy }}"
 # elastickv_scratch_path may have the files of others, so only a directory in it is encrypted.
 _elastickv_encrypted_scratch: "{{ elastickv_scratch_path }}/{{ elastickv_container_name }}.scratch"
 _elastickv_scratch: "{{ _elastickv_encrypted_scratch if _elastickv_encrypted else elastickv_scratch_path }}"
 # The beginning of every command that a message offers.
 _elastickv_ansible: >-
-  {{ ansible_inventory_sources | elastickv.cluster.elastickv_ansible_command }}{{ _elastickv_ansible_options | default('') }}
+  {{ ansible_inventory_sources | elastickv.cluster._elastickv_ansible_command }}{{ _elastickv_ansible_options | default('') }}
 
 # Runs a program with the settings that the role elastickv_backup has written for restic. So no password is on a command line.
 _elastickv_with_restic: [systemd-run, --quiet, --wait, --pipe, --collect, "--property=EnvironmentFile={{ _elastickv_restic_file }}"]
 _elastickv_backup_program: /usr/local/sbin/elastickv{{ _elastickv_suffix }}-backup
-
-# Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.
-_elastickv_old_variables:
-  elastickv_rejoin_seconds: use elastickv_members_join_seconds
-  elastickv_node_log_max_size: use max-size in elastickv_node_log_options
-  elastickv_node_log_max_file: use max-file in elastickv_node_log_options
-  elastickv_drill_program: use elastickv_proof_program
-  elastickv_drill_key: it has no effect, because the clients of a drill choose their keys and delete them
-  elastickv_drill_redis_cli: it has no effect, because a drill does not run redis-cli

@@ -51,8 +51,6 @@ SHARED_LOCK_SECONDS = 6 * 3600
 It could also be `restic mount`."""
 STALL_SECONDS = float(os.environ.get("ELASTICKV_BACKUP_STALL_SECONDS", "420"))
 """A task fails when it makes no progress for this time. restic repeats a stuck request after five minutes."""
-LONG_SECONDS = 6 * 3600
-"""The limit for the end of a verification by a release up to 0.5.0, which shows no progress."""
 SHOW_SECONDS = 30
 LOOK_SECONDS = 1.0
 CLONE_NEWUTS = 0x04000000
@@ -165,14 +163,14 @@ def traffic(process: subprocess.Popen[bytes]) -> int:
     return sum(transferred(process, "rchar", "wchar")) >> 16
 
 
-def wait_until(is_done: Callable[[], object], progress: Callable[[], object], seconds: Callable[[], float]) -> None:
-    """Raise TimeoutError when `progress` has returned the same for `seconds`. `is_done` waits for LOOK_SECONDS."""
+def wait_until(is_done: Callable[[], object], progress: Callable[[], object]) -> None:
+    """Raise TimeoutError when `progress` has returned the same for STALL_SECONDS. `is_done` waits for LOOK_SECONDS."""
     seen, since = None, time.monotonic()
     while not is_done():
         if (now := progress()) != seen:
             seen, since = now, time.monotonic()
-        elif time.monotonic() > since + seconds():
-            raise TimeoutError(f"no progress for {seconds():.0f} s")
+        elif time.monotonic() > since + STALL_SECONDS:
+            raise TimeoutError(f"no progress for {STALL_SECONDS:.0f} s")
 
 
 def has_ended(process: subprocess.Popen[bytes]) -> bool:
@@ -192,7 +190,7 @@ def restic(*words: str, text: str = "", meter: Meter | None = None) -> str:
             return traffic(process)
 
         try:
-            wait_until(partial(has_ended, process), progress, lambda: STALL_SECONDS)
+            wait_until(partial(has_ended, process), progress)
         except TimeoutError as stall:
             cause = logged(content(said)) or "; check that the storage answers"
             raise Failed(f"restic {words[0]} has made {stall}{cause}") from None
@@ -357,18 +355,15 @@ class Side:
         self.pass_on()
         return traffic(self.process) if self._is_restic else self._advances
 
-    def wait_until(self, is_done: Callable[[], object], if_silent: float = STALL_SECONDS) -> None:
-        """`if_silent` is the limit for a release of elastickv that shows no progress."""
+    def wait_until(self, is_done: Callable[[], object]) -> None:
         try:
-            wait_until(
-                is_done, self._progress, lambda: STALL_SECONDS if self._is_restic or self._advances else if_silent
-            )
+            wait_until(is_done, self._progress)
         except TimeoutError as stall:
             suspect = "the storage answers" if self._is_restic else "the node and the disk of this machine work"
             raise Failed(f"{self._name} has made {stall}; check that {suspect}") from None
 
-    def finish(self, if_silent: float = STALL_SECONDS) -> None:
-        self.wait_until(partial(has_ended, self.process), if_silent)
+    def finish(self) -> None:
+        self.wait_until(partial(has_ended, self.process))
         if self.process.returncode:
             raise Failed(f"{self._name} failed with exit code {self.process.returncode}{self.end()}")
 
@@ -405,7 +400,7 @@ def pipe(source: list[str], target: list[str], meter: Meter | None = None) -> No
             _copy(reader, reader.process.stdout.fileno(), writer, writer.process.stdin.fileno(), meter)
             reader.finish()
         writer.process.stdin.close()
-        writer.finish(if_silent=LONG_SECONDS)
+        writer.finish()
 
 
 def _copy(reader: Side, source: int, writer: Side, target: int, meter: Meter | None) -> None:
@@ -440,7 +435,7 @@ def reported(task: Callable[[argparse.Namespace], str], settings: argparse.Names
         outcome = f"--failed={settings.machine}: {error}"
         raise
     finally:
-        # This fails without a leader, and with the image of an earlier release. The alert for old backups remains.
+        # This fails without a leader. The alert for old backups remains.
         command = ["docker", "exec", settings.container, "/app", "backup", outcome, f"--task={task.__name__}"]
         with contextlib.suppress(subprocess.TimeoutExpired):
             subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, timeout=60)

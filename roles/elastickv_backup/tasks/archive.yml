@@ -60,7 +60,7 @@
     volumes: >-
       {{ [__elastickv_backup_place, elastickv_data_path ~ ':/var/lib/elastickv:ro']
       + ([_elastickv_tls_path ~ ':/run/tls:ro'] if __elastickv_backup_tls else []) }}
-    env: "{{ _elastickv_node | elastickv.cluster.elastickv_tls_environment if __elastickv_backup_tls else {} }}"
+    env: "{{ _elastickv_node | elastickv.cluster._elastickv_tls_environment if __elastickv_backup_tls else {} }}"
     env_file: "{{ _elastickv_backup_archive_files ~ '/environment' if __elastickv_backup_written else omit }}"
     # It reads its password and keys when it starts, so it is replaced if they are newer.
     labels: "{{ {'org.elastickv.access': __elastickv_backup_written | max | string} if __elastickv_backup_written else omit }}"

@@ -30,8 +30,7 @@
 
     - name: Warn about missing settings of the bucket
       vars:
-        # The image of an earlier release has no warnings.
-        __elastickv_backup_warnings: "{{ (__elastickv_backup_bucket.stdout | from_json).warnings | default([]) }}"
+        __elastickv_backup_warnings: "{{ (__elastickv_backup_bucket.stdout | from_json).warnings }}"
       ansible.builtin.debug:
         msg: "{{ __elastickv_backup_warnings | map('regex_replace', '^', 'WARNING: ') | list }}"
       when: __elastickv_backup_warnings | length > 0

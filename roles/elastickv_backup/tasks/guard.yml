@@ -13,7 +13,7 @@
 
 - name: Refuse to create a cluster that would take over the backups of another cluster
   vars:
-    _elastickv_problems: "{{ _elastickv_backup_in_archive | elastickv.cluster.elastickv_backup_obstacles(_elastickv_backup_in_repository) }}"
+    _elastickv_problems: "{{ _elastickv_backup_in_archive | elastickv.cluster._elastickv_backup_obstacles(_elastickv_backup_in_repository) }}"
     _elastickv_outcome: No cluster was created, and the backups were only read
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv

@@ -23,7 +23,7 @@
   ansible.builtin.fail:
     msg: Nothing was changed. This cluster comes from a rehearsal, and must not write to the backup repository or the archive of the production cluster
   run_once: true
-  when: _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
+  when: _elastickv_facts | elastickv.cluster._elastickv_is_rehearsal
 
 - name: Set up backups and the archive
   ansible.builtin.include_tasks: update.yml

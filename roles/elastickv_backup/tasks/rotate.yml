@@ -5,7 +5,7 @@
     tasks_from: gather
 
 - name: Apply the password and the access keys of the backups
-  when: not _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
+  when: not _elastickv_facts | elastickv.cluster._elastickv_is_rehearsal
   block:
     - name: Update the backup timers and the archiver
       ansible.builtin.include_tasks: update.yml

@@ -3,7 +3,7 @@
 - name: Install the packages with which the first host reads the archive and the backup repository
   vars:
     _elastickv_packages: >-
-      {{ (['python3-botocore'] if _elastickv_backup_surveyed_archive | elastickv.cluster.elastickv_in_bucket and not _elastickv_host.botocore else [])
+      {{ (['python3-botocore'] if _elastickv_backup_surveyed_archive | elastickv.cluster._elastickv_in_bucket and not _elastickv_host.botocore else [])
       + (['restic'] if elastickv_backup_repository | default('') and not _elastickv_host.programs.restic else []) }}
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
@@ -18,7 +18,7 @@
   # Check mode installs nothing.
   when: >-
     _elastickv_backup_surveyed_archive | length > 0
-    and (not ansible_check_mode or _elastickv_host.botocore or not _elastickv_backup_surveyed_archive | elastickv.cluster.elastickv_in_bucket)
+    and (not ansible_check_mode or _elastickv_host.botocore or not _elastickv_backup_surveyed_archive | elastickv.cluster._elastickv_in_bucket)
   run_once: true
 
 - name: List the clusters in the backup repository

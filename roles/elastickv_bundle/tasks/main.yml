@@ -1,7 +1,7 @@
 ---
 - name: Choose a directory on the controller
   ansible.builtin.set_fact:
-    _elastickv_bundle_directory: "{{ elastickv_bundle_path | elastickv.cluster.elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%d-%H%M%S') }}"
+    _elastickv_bundle_directory: "{{ elastickv_bundle_path | elastickv.cluster._elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%d-%H%M%S') }}"
   run_once: true
 
 - name: Create the directory, and keep it out of Git

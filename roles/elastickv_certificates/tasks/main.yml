@@ -65,7 +65,7 @@
     name: elastickv.cluster.elastickv
     tasks_from: packages
   vars:
-    _elastickv_packages: "{{ elastickv_certificates_packages | elastickv.cluster.elastickv_names }}"
+    _elastickv_packages: "{{ elastickv_certificates_packages | elastickv.cluster._elastickv_names }}"
   when: not _elastickv_host.certificate_modules
 
 - name: Create the directory for the certificate

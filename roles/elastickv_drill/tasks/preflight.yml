@@ -6,13 +6,13 @@
     msg: >-
       Nothing was stopped. elastickv_drill_zone is {{ elastickv_drill_zone }}; {{ 'elastickv_drill_stop must then be empty' if _elastickv_drill_targets
       else 'use one of ' ~ __elastickv_drill_zones if __elastickv_drill_zones else 'no host has elastickv_zone' }}
-  when: _elastickv_drill_by_zone and (_elastickv_drill_targets | length == 0 or elastickv_drill_stop | elastickv.cluster.elastickv_names | length > 0)
+  when: _elastickv_drill_by_zone and (_elastickv_drill_targets | length == 0 or elastickv_drill_stop | elastickv.cluster._elastickv_names | length > 0)
   run_once: true
 
 - name: Check the hosts to stop
   vars:
     __elastickv_drill_problem: >-
-      {{ _elastickv_drill_targets | elastickv.cluster.elastickv_drill_problem(groups['elastickv'], ansible_play_hosts_all,
+      {{ _elastickv_drill_targets | elastickv.cluster._elastickv_drill_problem(groups['elastickv'], ansible_play_hosts_all,
       elastickv_drill_beyond_quorum | bool, _elastickv_nodes | selectattr('learner') | map(attribute='host') | list) }}
   ansible.builtin.fail:
     msg: >-

@@ -1,8 +1,8 @@
 ---
-_elastickv_drill_by_zone: "{{ elastickv_drill_zone | elastickv.cluster.elastickv_names | length > 0 }}"
+_elastickv_drill_by_zone: "{{ elastickv_drill_zone | elastickv.cluster._elastickv_names | length > 0 }}"
 _elastickv_drill_targets: >-
   {{ _elastickv_nodes | selectattr('zone', 'equalto', elastickv_drill_zone | string | trim) | map(attribute='host') | list if _elastickv_drill_by_zone
-  else elastickv_drill_stop | elastickv.cluster.elastickv_names or _elastickv_voters[_elastickv_quorum | int :] | map(attribute='host') | list }}
+  else elastickv_drill_stop | elastickv.cluster._elastickv_names or _elastickv_voters[_elastickv_quorum | int :] | map(attribute='host') | list }}
 _elastickv_drill_left: "{{ _elastickv_voters | rejectattr('host', 'in', _elastickv_drill_targets) }}"
 _elastickv_drill_keeps_quorum: "{{ _elastickv_drill_left | length >= _elastickv_quorum | int }}"
 # Task files that cause and repair the fault, and the texts of the events. Molecule sets other ones.

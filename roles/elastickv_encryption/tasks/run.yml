@@ -11,7 +11,7 @@
     config_path: "{{ elastickv_config_path }}"
     scratch_path: "{{ _elastickv_encrypted_scratch }}"
     archive_path: >-
-      {{ elastickv_config_path ~ '/archive' if __elastickv_encryption_archive | elastickv.cluster.elastickv_in_bucket else __elastickv_encryption_archive }}
+      {{ elastickv_config_path ~ '/archive' if __elastickv_encryption_archive | elastickv.cluster._elastickv_in_bucket else __elastickv_encryption_archive }}
     key: "{{ elastickv_encryption_key }}"
     previous_key: "{{ elastickv_encryption_previous_key }}"
     key_command: "{{ elastickv_encryption_key_command }}"

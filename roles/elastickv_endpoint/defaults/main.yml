@@ -11,7 +11,7 @@ elastickv_endpoint_grpc_ready_port: 50052
 elastickv_endpoint_check_seconds: 1
 elastickv_endpoint_interface: ""
 elastickv_endpoint_router_id: 0
-elastickv_endpoint_service: elastickv{{ groups | elastickv.cluster.elastickv_inventory_suffix(hostvars) }}-endpoint
+elastickv_endpoint_service: elastickv{{ groups | elastickv.cluster._elastickv_inventory_suffix(hostvars) }}-endpoint
 
 # The input of an entry point. Only playbooks set it.
 _elastickv_endpoint_required: false

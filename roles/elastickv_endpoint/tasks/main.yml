@@ -31,7 +31,7 @@
     scripts: "{{ _elastickv_endpoint_scripts }}"
     authorities: "{{ _elastickv_endpoint_authorities }}"
     certificate: "{{ _elastickv_endpoint_certificate }}"
-    remove_protection: "{{ _elastickv_endpoint_node.elastickv_remove_protection | default([]) | elastickv.cluster.elastickv_names }}"
+    remove_protection: "{{ _elastickv_endpoint_node.elastickv_remove_protection | default([]) | elastickv.cluster._elastickv_names }}"
 
 - name: Verify the endpoint
   ansible.builtin.include_tasks: requests.yml
@@ -39,5 +39,5 @@
 
 - name: Show the URLs for applications
   ansible.builtin.debug:
-    msg: "{{ ansible_play_hosts | elastickv.cluster.elastickv_endpoint_urls(groups, hostvars) }}"
+    msg: "{{ ansible_play_hosts | elastickv.cluster._elastickv_endpoint_urls(groups, hostvars) }}"
   run_once: true

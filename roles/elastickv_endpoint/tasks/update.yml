@@ -8,11 +8,11 @@
     __elastickv_endpoint_former: "{{ (_elastickv_decision | default({})).take_back | default([]) }}"
   elastickv.cluster.elastickv_endpoint:
     endpoint: >-
-      {{ item | elastickv.cluster.elastickv_endpoint(groups, hostvars, ansible_play_hosts_all if _elastickv_scale else [], __elastickv_endpoint_former) }}
+      {{ item | elastickv.cluster._elastickv_endpoint(groups, hostvars, ansible_play_hosts_all if _elastickv_scale else [], __elastickv_endpoint_former) }}
     scripts: "{{ _elastickv_endpoint_scripts }}"
     authorities: "{{ _elastickv_endpoint_authorities }}"
     certificate: "{{ _elastickv_endpoint_certificate }}"
-    remove_protection: "{{ _elastickv_endpoint_node.elastickv_remove_protection | default([]) | elastickv.cluster.elastickv_names }}"
+    remove_protection: "{{ _elastickv_endpoint_node.elastickv_remove_protection | default([]) | elastickv.cluster._elastickv_names }}"
     state: updated
   loop: "{{ groups['elastickv_endpoint'] }}"
   delegate_to: "{{ item }}"

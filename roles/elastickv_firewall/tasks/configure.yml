@@ -39,7 +39,7 @@
         _elastickv_patient: false
         _elastickv_absent: "{{ _elastickv_status.silent }}"
       when:
-        - _elastickv_status | elastickv.cluster.elastickv_otherwise_healthy
+        - _elastickv_status | elastickv.cluster._elastickv_otherwise_healthy
         - ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_firewall_rules.loaded', default=false) is any
   rescue:
     - name: Load the previous rules

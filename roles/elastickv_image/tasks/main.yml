@@ -9,7 +9,7 @@
 
 - name: Check that all machines have the same image
   vars:
-    _elastickv_problems: "{{ _elastickv_facts | elastickv.cluster.elastickv_image_differences(elastickv_image) }}"
+    _elastickv_problems: "{{ _elastickv_facts | elastickv.cluster._elastickv_image_differences(elastickv_image) }}"
     _elastickv_outcome: No container was changed; solve the problems above first
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv

@@ -7,7 +7,7 @@
 
 - name: Look for problems with the image
   ansible.builtin.set_fact:
-    __elastickv_image_problems: "{{ _elastickv_facts | elastickv.cluster.elastickv_image_problems }}"
+    __elastickv_image_problems: "{{ _elastickv_facts | elastickv.cluster._elastickv_image_problems }}"
   run_once: true
 
 - name: Report the problems with the image

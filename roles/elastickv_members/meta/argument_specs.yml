@@ -13,7 +13,6 @@ argument_specs:
         type: int
         default: 0
         description: How many seconds a node may take to receive the data. With 0, it may take as long as it makes progress.
-      _elastickv_members_hosts: {type: list, description: The hosts whose nodes are added or replaced.}
   first_learners:
     short_description: Add the learners of the inventory during the first deployment
     options: {}

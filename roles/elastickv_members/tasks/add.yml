@@ -20,7 +20,7 @@
     tasks_from: mark
   vars:
     _elastickv_node_cluster_id: "{{ _elastickv_decision.cluster_id }}"
-  when: inventory_hostname in _elastickv_members_hosts and inventory_hostname in elastickv_replace | elastickv.cluster.elastickv_names
+  when: inventory_hostname in _elastickv_members_hosts and inventory_hostname in elastickv_replace | elastickv.cluster._elastickv_names
 
 - name: Start the nodes
   ansible.builtin.include_role:
@@ -52,10 +52,8 @@
     rolespec_validate: false
   vars:
     _elastickv_learners: "{{ _elastickv_members_learners }}"
-    # Nothing has waited for the data of a learner yet. Releases up to 0.5.0 do not report the progress of a snapshot.
+    # Nothing has waited for the data of a learner yet.
     __elastickv_members_learns: "{{ _elastickv_members_joining | selectattr('learner') | list | length > 0 }}"
-    __elastickv_members_seconds: >-
-      {{ elastickv_members_join_seconds | int or (0 if _elastickv_status.nodes | selectattr('long_work', 'defined') | list else 300) }}
-    _elastickv_wait_seconds: "{{ _elastickv_gate_seconds | int + (__elastickv_members_seconds | int if __elastickv_members_learns else 0) }}"
+    _elastickv_wait_seconds: "{{ _elastickv_gate_seconds | int + (elastickv_members_join_seconds | int if __elastickv_members_learns else 0) }}"
     _elastickv_patient: "{{ not elastickv_members_join_seconds | int if __elastickv_members_learns else elastickv_gate_seconds is none }}"
   run_once: true

@@ -32,7 +32,7 @@
 
 - name: Copy the record of the last restore to the new machines
   vars:
-    __elastickv_members_record: "{{ _elastickv_facts | elastickv.cluster.elastickv_inherited_record(_elastickv_decision.cluster_id) }}"
+    __elastickv_members_record: "{{ _elastickv_facts | elastickv.cluster._elastickv_inherited_record(_elastickv_decision.cluster_id) }}"
   elastickv.cluster.elastickv_files:
     files: [{path: "{{ _elastickv_restore_record_file }}", content: "{{ __elastickv_members_record | to_nice_json(indent=2) }}\n"}]
   when: inventory_hostname in _elastickv_members_hosts and not _elastickv_restore_step and __elastickv_members_record | length > 0

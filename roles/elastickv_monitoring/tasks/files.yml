@@ -1,7 +1,7 @@
 ---
 - name: Check that Prometheus can reach the nodes
   vars:
-    __elastickv_monitoring_problems: "{{ _elastickv_monitoring_nodes | elastickv.cluster.elastickv_monitoring_problems(hostvars) }}"
+    __elastickv_monitoring_problems: "{{ _elastickv_monitoring_nodes | elastickv.cluster._elastickv_monitoring_problems(hostvars) }}"
   ansible.builtin.assert:
     that: _elastickv_monitoring_nodes | length > 0 and __elastickv_monitoring_problems | length == 0
     quiet: true
@@ -23,7 +23,7 @@
       # Each cluster has a job of its own, with its own token. The alerts and the dashboard expect the label job="elastickv" for all.
       - path: "{{ _elastickv_monitoring_files }}/targets.json"
         content: >-
-          {{ _elastickv_monitoring_nodes | elastickv.cluster.elastickv_monitoring_targets(hostvars, elastickv_monitoring_cluster,
+          {{ _elastickv_monitoring_nodes | elastickv.cluster._elastickv_monitoring_targets(hostvars, elastickv_monitoring_cluster,
           'elastickv' if _elastickv_monitoring_suffix else '') | to_nice_json | string }}
 
 - name: Create a certificate for Prometheus

@@ -14,10 +14,7 @@
     stdin: "# variables\n{{ _elastickv_node_environment.items() | map('join', '=') | join('\n') }}"
     expand_argument_vars: false
   environment: "{{ _elastickv_node_environment if _elastickv_processes else {} }}"
-  register: __elastickv_node_checked
   changed_when: false
-  # Releases before 0.2.0 cannot check flags.
-  failed_when: __elastickv_node_checked.rc != 0 and '-dryRun' not in __elastickv_node_checked.stderr_lines | first | default('')
   check_mode: false
   any_errors_fatal: true
   when:
@@ -25,4 +22,4 @@
     - >-
       elastickv_node_environment | length > 0 or __elastickv_node_running.arguments | default([]) != ['/app'] + _elastickv_node_command
       or __elastickv_node_running.image != _elastickv_host.image.id | default('')
-    - __elastickv_node_alone | default(false) or inventory_hostname in ansible_play_hosts | elastickv.cluster.elastickv_unlike(hostvars)
+    - __elastickv_node_alone | default(false) or inventory_hostname in ansible_play_hosts | elastickv.cluster._elastickv_unlike(hostvars)

@@ -6,10 +6,10 @@
     __elastickv_node_ids: "{{ {'cluster_id': _elastickv_node_cluster_id | string, 'node_id': elastickv_id | string} | combine(__elastickv_node_name) }}"
     # With this note, the command that replaces a node can be repeated, although the node has data again.
     __elastickv_node_marker: >-
-      {{ __elastickv_node_ids | combine({'replaced': 'yes'} if inventory_hostname in elastickv_replace | elastickv.cluster.elastickv_names else {}) }}
+      {{ __elastickv_node_ids | combine({'replaced': 'yes'} if inventory_hostname in elastickv_replace | elastickv.cluster._elastickv_names else {}) }}
     # With this, `doctor` names an interrupted restore instead of its consequences. The end of the restore removes it.
     __elastickv_node_restore: >-
-      {{ {'unfinished': _elastickv_restore_record | elastickv.cluster.elastickv_restore_continuation(_elastickv_ansible)}
+      {{ {'unfinished': _elastickv_restore_record | elastickv.cluster._elastickv_restore_continuation(_elastickv_ansible)}
       if _elastickv_restore_step and _elastickv_restore_record is defined else {} }}
     # With this, `elastickv status` and the console offer commands that work as they are.
     __elastickv_node_playbooks: >-

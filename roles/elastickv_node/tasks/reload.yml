@@ -1,7 +1,7 @@
 ---
 - name: Reload the secrets, and check that the node accepts the new secrets and refuses the old secrets
   vars:
-    __elastickv_node_former: "{{ __elastickv_node_written.before | elastickv.cluster.elastickv_former_secrets(_elastickv_secrets.files) }}"
+    __elastickv_node_former: "{{ __elastickv_node_written.before | elastickv.cluster._elastickv_former_secrets(_elastickv_secrets.files) }}"
   elastickv.cluster.elastickv_access:
     reload: "{{ elastickv_container_name }}"
     host: "{{ elastickv_address }}"

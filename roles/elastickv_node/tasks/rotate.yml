@@ -54,7 +54,7 @@
 - name: Show what is valid now and what to do next
   ansible.builtin.debug:
     msg: >-
-      {{ elastickv_dynamo_credentials | elastickv.cluster.elastickv_valid_credentials(elastickv_redis_password | length > 0,
+      {{ elastickv_dynamo_credentials | elastickv.cluster._elastickv_valid_credentials(elastickv_redis_password | length > 0,
       _elastickv_secrets.passwords[1:] | length, groups['elastickv'] | difference(ansible_play_hosts)) }}
   run_once: true
   when: not ansible_check_mode

@@ -12,7 +12,7 @@
     nodes: "{{ item.addresses }}"
     target: "{{ item.id }}"
   loop: >-
-    {{ _elastickv_nodes | elastickv.cluster.elastickv_leader_moves(__elastickv_node_found, __elastickv_node_all_clusters | default(false))
+    {{ _elastickv_nodes | elastickv.cluster._elastickv_leader_moves(__elastickv_node_found, __elastickv_node_all_clusters | default(false))
     | selectattr('host', 'equalto', inventory_hostname) | list }}
   loop_control:
     label: "{{ item.container }}"

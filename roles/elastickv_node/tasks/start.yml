@@ -27,7 +27,7 @@
         _elastickv_stable_seconds: "{{ 0 if _elastickv_decision.bootstrap else elastickv_gate_stable_seconds }}"
         __elastickv_node_started: "{{ _elastickv_nodes | selectattr('host', 'in', _elastickv_decision.start) | map(attribute='id') | list }}"
         # Nodes that were already broken may be repaired by the new settings, which are applied next.
-        _elastickv_absent: "{{ _elastickv_status | elastickv.cluster.elastickv_broken | difference(__elastickv_node_started) }}"
+        _elastickv_absent: "{{ _elastickv_status | elastickv.cluster._elastickv_broken | difference(__elastickv_node_started) }}"
   rescue:
     - name: Stop here
       vars:

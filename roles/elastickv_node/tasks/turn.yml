@@ -2,7 +2,7 @@
 # Changes one node (__elastickv_node_turn) while the others serve the clients. `__elastickv_node_work` has the tasks.
 - name: Check that the other nodes have a quorum
   vars:
-    __elastickv_node_problem: "{{ _elastickv_status | elastickv.cluster.elastickv_without([__elastickv_node_turn.id]) }}"
+    __elastickv_node_problem: "{{ _elastickv_status | elastickv.cluster._elastickv_without([__elastickv_node_turn.id]) }}"
   ansible.builtin.fail:
     msg: >-
       {{ __elastickv_node_turn.host }} was not changed. {{ __elastickv_node_problem }}; remove the missing nodes from the cluster

@@ -2,7 +2,7 @@
 - name: Sort the nodes, broken ones first and the leader last
   ansible.builtin.set_fact:
     _elastickv_node_turns: >-
-      {{ _elastickv_nodes | selectattr('host', 'in', __elastickv_node_chosen) | list | elastickv.cluster.elastickv_turns(_elastickv_status) }}
+      {{ _elastickv_nodes | selectattr('host', 'in', __elastickv_node_chosen) | list | elastickv.cluster._elastickv_turns(_elastickv_status) }}
   run_once: true
 
 # Each turn ends with a healthy cluster, so only the first one needs this.

@@ -1,14 +1,14 @@
 ---
 _elastickv_node_command: >-
-  {{ _elastickv_node | elastickv.cluster.elastickv_command(_elastickv_nodes, _elastickv_node_tls, _elastickv_node_bootstrap, _elastickv_processes) }}
-_elastickv_node_environment: "{{ elastickv_node_environment | elastickv.cluster.elastickv_texts }}"
-_elastickv_node_memory: "{{ elastickv_node_memory | elastickv.cluster.elastickv_bytes }}"
+  {{ _elastickv_node | elastickv.cluster._elastickv_command(_elastickv_nodes, _elastickv_node_tls, _elastickv_node_bootstrap, _elastickv_processes) }}
+_elastickv_node_environment: "{{ elastickv_node_environment | elastickv.cluster._elastickv_texts }}"
+_elastickv_node_memory: "{{ elastickv_node_memory | elastickv.cluster._elastickv_bytes }}"
 _elastickv_node_secrets_volume: "{{ elastickv_config_path }}/secrets:/run/secrets:ro"
 _elastickv_node_volumes: >-
   {{ [elastickv_data_path ~ ':/var/lib/elastickv'] + ([_elastickv_node_secrets_volume] if _elastickv_secrets.files else [])
   + ([_elastickv_tls_path ~ ':/run/tls:ro'] if _elastickv_node_tls != 'off' else []) }}
 # A running cluster begins or ends to use TLS in several steps. Missing nodes are started with the mode of the first one.
-_elastickv_node_tls_steps: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
+_elastickv_node_tls_steps: "{{ groups['elastickv'] | elastickv.cluster._elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
 _elastickv_node_starting: "{{ _elastickv_decision.start }}"
 _elastickv_node_founder: "{{ _elastickv_decision.bootstrap | default(false) and inventory_hostname == _elastickv_voters[0].host }}"
 # The role elastickv_docker_engine does not restart an engine on which a node runs.

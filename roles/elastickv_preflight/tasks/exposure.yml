@@ -18,6 +18,6 @@
   vars:
     __elastickv_preflight_all: "{{ ansible_play_hosts | map('extract', hostvars, '_elastickv_preflight_notices') | flatten }}"
   ansible.builtin.debug:
-    msg: "{{ __elastickv_preflight_all | elastickv.cluster.elastickv_grouped | map('regex_replace', '^', 'WARNING: ') | list }}"
+    msg: "{{ __elastickv_preflight_all | elastickv.cluster._elastickv_grouped | map('regex_replace', '^', 'WARNING: ') | list }}"
   when: __elastickv_preflight_all | length > 0
   run_once: true

@@ -19,17 +19,17 @@
 - name: Find the problems of the host
   vars:
     __elastickv_preflight_own: >-
-      {{ _elastickv_node | elastickv.cluster.elastickv_preflight(_elastickv_host, _elastickv_decision)
-      + _elastickv_node | elastickv.cluster.elastickv_neighbor_problems(_elastickv_nodes, _elastickv_host)
+      {{ _elastickv_node | elastickv.cluster._elastickv_preflight(_elastickv_host, _elastickv_decision)
+      + _elastickv_node | elastickv.cluster._elastickv_neighbor_problems(_elastickv_nodes, _elastickv_host)
       + ([] if _elastickv_restore_step == 'join' else inventory_hostname | elastickv.cluster._elastickv_opening_problems(_elastickv_facts))
       + _elastickv_encryption_result.problems | default([]) | map('regex_replace', '^', inventory_hostname ~ ': ') | list }}
-    __elastickv_preflight_tls: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
+    __elastickv_preflight_tls: "{{ groups['elastickv'] | elastickv.cluster._elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
     __elastickv_preflight_cluster: >-
-      {{ _elastickv_decision.refusals + _elastickv_nodes | elastickv.cluster.elastickv_name_problems(_elastickv_facts)
+      {{ _elastickv_decision.refusals + _elastickv_nodes | elastickv.cluster._elastickv_name_problems(_elastickv_facts)
       + ([] if _elastickv_restore_step else __elastickv_preflight_tls)
-      | elastickv.cluster.elastickv_tls_refusals(elastickv_tls | bool, elastickv_tls_required | bool)
-      + ([] if _elastickv_restore_step else _elastickv_nodes | elastickv.cluster.elastickv_forgotten_name(_elastickv_facts))
-      + (_elastickv_facts | elastickv.cluster.elastickv_image_problems if _elastickv_preflight_image else []) }}
+      | elastickv.cluster._elastickv_tls_refusals(elastickv_tls | bool, elastickv_tls_required | bool)
+      + ([] if _elastickv_restore_step else _elastickv_nodes | elastickv.cluster._elastickv_forgotten_name(_elastickv_facts))
+      + (_elastickv_facts | elastickv.cluster._elastickv_image_problems if _elastickv_preflight_image else []) }}
   ansible.builtin.set_fact:
     _elastickv_preflight_found: >-
       {{ _elastickv_preflight_found + (__elastickv_preflight_cluster if inventory_hostname == ansible_play_hosts | first else [])
@@ -40,7 +40,7 @@
 
 - name: Warn about clusters that share machines without a memory limit
   vars:
-    __elastickv_preflight_unlimited: "{{ _elastickv_facts | elastickv.cluster.elastickv_neighbor_warnings }}"
+    __elastickv_preflight_unlimited: "{{ _elastickv_facts | elastickv.cluster._elastickv_neighbor_warnings }}"
   ansible.builtin.debug:
     msg: "{{ __elastickv_preflight_unlimited }}"
   when: __elastickv_preflight_unlimited | length > 0

@@ -2,23 +2,23 @@
 - name: Find mistakes in the variables
   ansible.builtin.set_fact:
     _elastickv_preflight_found: >-
-      {{ query('ansible.builtin.varnames', '^elastickv_') | elastickv.cluster.elastickv_variable_problems(_elastickv_old_variables) }}
+      {{ query('ansible.builtin.varnames', '^elastickv_') | elastickv.cluster._elastickv_variable_problems }}
 
 - name: Find mistakes in the IDs, addresses, paths and zones
   ansible.builtin.set_fact:
-    _elastickv_preflight_static: "{{ groups['elastickv'] | elastickv.cluster.elastickv_node_problems(hostvars) }}"
-    _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster.elastickv_static_warnings(hostvars) }}"
+    _elastickv_preflight_static: "{{ groups['elastickv'] | elastickv.cluster._elastickv_node_problems(hostvars) }}"
+    _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster._elastickv_static_warnings(hostvars) }}"
   run_once: true
 
 - name: Find mistakes in the settings of the endpoints
   vars:
-    __elastickv_preflight_endpoints: "{{ groups | elastickv.cluster.elastickv_endpoint_problems(hostvars) }}"
+    __elastickv_preflight_endpoints: "{{ groups | elastickv.cluster._elastickv_endpoint_problems(hostvars) }}"
     __elastickv_preflight_others: "{{ ansible_play_hosts | map('extract', hostvars, '_elastickv_preflight_found') | flatten }}"
   ansible.builtin.set_fact:
     _elastickv_preflight_static: "{{ __elastickv_preflight_endpoints }}"
     _elastickv_preflight_warnings: >-
       {{ _elastickv_preflight_warnings
-      + ([] if __elastickv_preflight_endpoints or __elastickv_preflight_others else groups | elastickv.cluster.elastickv_endpoint_warnings(hostvars)) }}
+      + ([] if __elastickv_preflight_endpoints or __elastickv_preflight_others else groups | elastickv.cluster._elastickv_endpoint_warnings(hostvars)) }}
   run_once: true
   when: groups['elastickv_endpoint'] | default([]) | length > 0 and not _elastickv_preflight_static
 
@@ -30,7 +30,7 @@
 
 - name: Show which zones may be lost
   vars:
-    __elastickv_preflight_zones: "{{ _elastickv_nodes | elastickv.cluster.elastickv_survived_zones }}"
+    __elastickv_preflight_zones: "{{ _elastickv_nodes | elastickv.cluster._elastickv_survived_zones }}"
   ansible.builtin.debug:
     msg: "The cluster survives the loss of zone {{ __elastickv_preflight_zones | join(', or of zone ') }}"
   run_once: true
@@ -45,7 +45,7 @@
     __elastickv_preflight_examined: "{{ elastickv_preflight_hosts | bool and not _elastickv_preflight_static }}"
     _elastickv_problems: >-
       {{ (ansible_play_hosts | map('extract', hostvars, '_elastickv_preflight_found') | flatten + _elastickv_preflight_static)
-      | elastickv.cluster.elastickv_grouped }}
+      | elastickv.cluster._elastickv_grouped }}
     _elastickv_outcome: >-
       Nothing was changed. {{ 'Verdict ' ~ _elastickv_decision.verdict if __elastickv_preflight_examined else 'The inventory has mistakes' }};
       solve the problems above first

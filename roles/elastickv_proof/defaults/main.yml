@@ -8,7 +8,7 @@ elastickv_proof_title: Change of the cluster
 elastickv_proof_seconds: 3
 elastickv_proof_pause_ms: 50
 elastickv_proof_report_path: "{{ lookup('ansible.builtin.env', 'PWD') }}/build/proofs{{ _elastickv_suffix }}"
-elastickv_proof_program: "{{ elastickv_drill_program | default(ansible_playbook_python | dirname ~ '/elastickv') }}"
+elastickv_proof_program: "{{ ansible_playbook_python | dirname }}/elastickv"
 elastickv_proof_host: ""
 elastickv_proof_endpoint: false
 elastickv_proof_event_kind: note

@@ -1,4 +1,13 @@
 ---
+# Not every playbook with a proof runs the role elastickv_preflight.
+- name: Refuse unknown variables
+  vars:
+    __elastickv_proof_unknown: "{{ query('ansible.builtin.varnames', '^elastickv_') | elastickv.cluster._elastickv_unknown_variables }}"
+  ansible.builtin.fail:
+    msg: "Nothing was changed. {{ __elastickv_proof_unknown | join('. ') }}"
+  when: __elastickv_proof_unknown | length > 0
+  run_once: true
+
 - name: Get the status of the cluster
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
@@ -57,7 +66,7 @@
 
 - name: Store where the clients run
   ansible.builtin.set_fact:
-    _elastickv_proof_report: "{{ elastickv_proof_report_path | elastickv.cluster.elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%dT%H%M%SZ') }}"
+    _elastickv_proof_report: "{{ elastickv_proof_report_path | elastickv.cluster._elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%dT%H%M%SZ') }}"
     _elastickv_proof_on: "{{ 'localhost' if __elastickv_proof_controller.rc == 0 else _elastickv_proof_container_host }}"
   run_once: true
 

@@ -12,12 +12,6 @@
       no_log: true
       changed_when: false
 
-    - name: Ask for the flags of the program, which may be of an earlier release
-      ansible.builtin.command:
-        argv: "{{ _elastickv_proof_drill + ['--help'] }}"
-      register: __elastickv_proof_help
-      changed_when: false
-
     - name: Start the clients
       vars:
         # Before they end, the clients check their history and delete their keys.
@@ -25,7 +19,6 @@
       ansible.builtin.command:
         argv: >-
           {{ _elastickv_proof_drill + ['run'] + _elastickv_proof_flags.items() | map('join', '=') | list
-          + (['--transactions=' ~ _elastickv_proof_transactions] if '--transactions' in __elastickv_proof_help.stdout else [])
           + (['--redisEndpoint=' ~ _elastickv_proof_endpoint] if elastickv_proof_endpoint | bool else [])
           + (_elastickv_proof_local_flags if _elastickv_proof_local else []) }}
       # With the secret of a node on the controller, the report can be stored in the cluster.

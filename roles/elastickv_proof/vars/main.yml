@@ -17,15 +17,13 @@ _elastickv_proof_authority: >-
 _elastickv_proof_mounts: >-
   {{ ['--volume', _elastickv_proof_directory ~ ':/report']
   + _elastickv_proof_node | map(attribute='data_path') | map('regex_replace', '^.+$', '--volume=\g<0>:/var/lib/elastickv:ro') | list
-  + (_elastickv_proof_node | map('elastickv.cluster.elastickv_tls_client') | flatten if _elastickv_proof_tls else []) }}
+  + (_elastickv_proof_node | map('elastickv.cluster._elastickv_tls_client') | flatten if _elastickv_proof_tls else []) }}
 _elastickv_proof_drill: >-
   {{ [elastickv_proof_program, 'drill'] if _elastickv_proof_local else ['docker', 'run', '--rm', '--pull', 'never', '--network', 'host']
   + _elastickv_proof_mounts + __elastickv_proof_docker_options | default([]) + [elastickv_image, 'drill'] }}
 # Clients do not use members that are dead already. Otherwise, those that begin there would fail when their next node restarts.
 _elastickv_proof_dead: "{{ _elastickv_status.members | map(attribute='id') | intersect(_elastickv_status.silent) }}"
-# With auto, the faults of an old release cannot fail the upgrade that ends them.
-_elastickv_proof_transactions: "{{ 'auto' if elastickv_proof_transactions | bool else 'off' }}"
-_elastickv_proof_endpoint: "{{ _elastickv_proof_on | elastickv.cluster.elastickv_endpoint_proof_address(groups, hostvars) }}"
+_elastickv_proof_endpoint: "{{ _elastickv_proof_on | elastickv.cluster._elastickv_endpoint_proof_address(groups, hostvars) }}"
 _elastickv_proof_flags:
   --out: "{{ _elastickv_proof_out }}"
   --title: "{{ elastickv_proof_title }}"
@@ -33,7 +31,8 @@ _elastickv_proof_flags:
   --nodes: >-
     {{ _elastickv_addresses | reject('in', _elastickv_proof_dead) | join(',') if _elastickv_proof_dead and not elastickv_proof_endpoint | bool else '' }}
   --raftRedisMap: "{{ _elastickv_nodes | elastickv.cluster.elastickv_raft_map('redis') }}"
-  --redisPassFile: "{{ _elastickv_proof_out ~ '/password' if elastickv_redis_password else '' }}"
+  --redisRequirePassFile: "{{ _elastickv_proof_out ~ '/password' if elastickv_redis_password else '' }}"
+  --transactions: "{{ 'auto' if elastickv_proof_transactions | bool else 'off' }}"
   --maxFailed: "{{ elastickv_proof_max_failed }}"
   --maxUnknown: "{{ elastickv_proof_max_unknown }}"
   --maxWriteGap: "{{ elastickv_proof_max_write_seconds }}s"

@@ -21,7 +21,7 @@
   vars:
     __elastickv_report_facts: "{{ _elastickv_facts if _elastickv_status.problems else {} }}"
     __elastickv_report_containers: >-
-      {{ {} if _elastickv_processes else _elastickv_nodes | elastickv.cluster.elastickv_container_states(__elastickv_report_facts) }}
+      {{ {} if _elastickv_processes else _elastickv_nodes | elastickv.cluster._elastickv_container_states(__elastickv_report_facts) }}
   ansible.builtin.debug:
     msg: >-
       {{ _elastickv_status.lines | elastickv.cluster.elastickv_status_lines(__elastickv_report_containers, __elastickv_report_facts.values() | list,
@@ -32,7 +32,7 @@
 - name: Write the status to a file
   elastickv.cluster.elastickv_files:
     files:
-      - path: "{{ elastickv_report_file | elastickv.cluster.elastickv_local_path }}"
+      - path: "{{ elastickv_report_file | elastickv.cluster._elastickv_local_path }}"
         content: "{{ _elastickv_status | to_nice_json(indent=2) }}\n"
   delegate_to: localhost
   become: false

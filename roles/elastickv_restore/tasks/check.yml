@@ -31,13 +31,13 @@
     # They may be those of another cluster, which the timers and the archive of this one must not use.
     _elastickv_restore_own_repository: >-
       {{ _elastickv_restore_playbook == 'recover' or (elastickv_backup_repository == 'not given'
-      and (elastickv_backup_password == 'not given' or not elastickv_restore_archive | elastickv.cluster.elastickv_in_bucket)) }}
+      and (elastickv_backup_password == 'not given' or not elastickv_restore_archive | elastickv.cluster._elastickv_in_bucket)) }}
     _elastickv_restore_time_given: "{{ elastickv_restore_to != 'not given' }}"
 
 - name: Look for an interrupted run, and for reasons to refuse
   ansible.builtin.set_fact:
     _elastickv_restore_checked: >-
-      {{ _elastickv_facts | elastickv.cluster.elastickv_restore_check(_elastickv_restore_request, _elastickv_status, _elastickv_excluded,
+      {{ _elastickv_facts | elastickv.cluster._elastickv_restore_check(_elastickv_restore_request, _elastickv_status, _elastickv_excluded,
       _elastickv_chosen) }}
     _elastickv_restore_began: "{{ _elastickv_facts.values() | selectattr('reachable') | map(attribute='controller_clock.0') | list | min | default(0) }}"
   run_once: true
@@ -97,5 +97,5 @@
 
     - name: Show the contents of the archive and the backup repository
       ansible.builtin.debug:
-        msg: "{{ _elastickv_backup_in_archive | elastickv.cluster.elastickv_backup_contents(_elastickv_backup_in_repository) }}"
+        msg: "{{ _elastickv_backup_in_archive | elastickv.cluster._elastickv_backup_contents(_elastickv_backup_in_repository) }}"
       run_once: true

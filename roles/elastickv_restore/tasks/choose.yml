@@ -1,7 +1,7 @@
 ---
 - name: Wait until a cluster that still runs somewhere has written to the archive
   vars:
-    __elastickv_restore_seconds: "{{ _elastickv_backup_in_archive | default({}) | elastickv.cluster.elastickv_archive_idle_seconds }}"
+    __elastickv_restore_seconds: "{{ _elastickv_backup_in_archive | default({}) | elastickv.cluster._elastickv_archive_idle_seconds }}"
   ansible.builtin.wait_for:
     timeout: "{{ __elastickv_restore_seconds }}"
   when: _elastickv_restore_in_bucket and __elastickv_restore_seconds | int > 0 and not elastickv_restore_rehearsal | bool
@@ -34,9 +34,8 @@
 - name: Compare the nodes, the archive and the backups
   ansible.builtin.set_fact:
     _elastickv_restore_chosen: >-
-      {{ ansible_play_hosts | elastickv.cluster.elastickv_sources(hostvars, '__elastickv_restore_inspected', '_elastickv_host',
-      '__elastickv_restore_archived', '__elastickv_restore_listed', _elastickv_restore_request, _elastickv_restore_began,
-      _elastickv_status | elastickv.cluster.elastickv_learner_ids) }}
+      {{ ansible_play_hosts | elastickv.cluster._elastickv_sources(hostvars, '__elastickv_restore_inspected', '_elastickv_host',
+      '__elastickv_restore_archived', '__elastickv_restore_listed', _elastickv_restore_request, _elastickv_restore_began) }}
   run_once: true
 
 - name: Show which data the nodes, the archive and the backups have

@@ -42,7 +42,7 @@
 - name: Copy the backup to the host
   when: _elastickv_restore_chosen.kind == 'file'
   vars:
-    __elastickv_restore_file: "{{ elastickv_restore_file | elastickv.cluster.elastickv_local_path }}"
+    __elastickv_restore_file: "{{ elastickv_restore_file | elastickv.cluster._elastickv_local_path }}"
   block:
     - name: Copy the backup through Ansible's temporary directory
       ansible.builtin.copy: &backup
@@ -69,7 +69,7 @@
 - name: Get the backup from the repository
   when: _elastickv_restore_chosen.kind == 'backup'
   vars:
-    __elastickv_restore_id: "{{ __elastickv_restore_listed.stdout | from_json | elastickv.cluster.elastickv_snapshot(_elastickv_restore_chosen.snapshot) }}"
+    __elastickv_restore_id: "{{ __elastickv_restore_listed.stdout | from_json | elastickv.cluster._elastickv_snapshot(_elastickv_restore_chosen.snapshot) }}"
   block:
     - name: Check that there is a backup
       ansible.builtin.fail:

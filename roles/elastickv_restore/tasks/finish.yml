@@ -2,7 +2,7 @@
 - name: Say what was restored, and what remains to be done
   ansible.builtin.debug:
     msg: >-
-      {{ _elastickv_restore_record | elastickv.cluster.elastickv_restore_report(_elastickv_excluded, elastickv_config_path,
+      {{ _elastickv_restore_record | elastickv.cluster._elastickv_restore_report(_elastickv_excluded, elastickv_config_path,
       _elastickv_restore_own_repository)
       | map('replace', ': ansible-playbook ', ': ' ~ _elastickv_ansible ~ ' ') | list }}
   when: not ansible_check_mode

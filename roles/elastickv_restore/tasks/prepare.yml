@@ -38,7 +38,7 @@
           snapshot: "{{ elastickv_restore_snapshot }}"
           # An archive that is named may be that of another cluster.
           cluster_id: >-
-            {{ _elastickv_facts | elastickv.cluster.elastickv_own_cluster(elastickv_restore_cluster_id)
+            {{ _elastickv_facts | elastickv.cluster._elastickv_own_cluster(elastickv_restore_cluster_id)
             if elastickv_restore_to and not elastickv_restore_archive else '' }}
       when: _elastickv_restore_playbook == 'restore'
       run_once: true
@@ -57,6 +57,6 @@
 - name: Describe the new cluster
   ansible.builtin.set_fact:
     _elastickv_restore_record: >-
-      {{ hostvars[_elastickv_restore_chosen.host]._elastickv_restore_made | elastickv.cluster.elastickv_restore_record(_elastickv_facts,
+      {{ hostvars[_elastickv_restore_chosen.host]._elastickv_restore_made | elastickv.cluster._elastickv_restore_record(_elastickv_facts,
       _elastickv_restore_request, _elastickv_restore_chosen, _elastickv_restore_began) }}
   run_once: true

@@ -19,7 +19,7 @@
 
     - name: Report the problems
       vars:
-        _elastickv_problems: "{{ _elastickv_facts | elastickv.cluster.elastickv_peer_problems }}"
+        _elastickv_problems: "{{ _elastickv_facts | elastickv.cluster._elastickv_peer_problems }}"
         _elastickv_outcome: No data was changed; solve the problems above first
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv

@@ -14,7 +14,7 @@ _elastickv_restore_to: "{{ (elastickv_restore_to ~ ' ' ~ _raw_params | default('
 _elastickv_restore_archive: >-
   {{ elastickv_restore_archive | trim
   or (elastickv_backup_archive_path | default('') | trim if elastickv_restore_to or _elastickv_restore_playbook == 'recover' else '') }}
-_elastickv_restore_in_bucket: "{{ _elastickv_restore_archive | elastickv.cluster.elastickv_in_bucket }}"
+_elastickv_restore_in_bucket: "{{ _elastickv_restore_archive | elastickv.cluster._elastickv_in_bucket }}"
 # Unlike --volume, --mount does not create a directory that is missing.
 _elastickv_restore_from_archive: >-
   {{ ['--network=host', '--volume=' ~ _elastickv_restore_settings ~ ':/run/archive:ro', '--env-file=' ~ _elastickv_restore_settings ~ '/environment',
@@ -27,7 +27,7 @@ _elastickv_restore_reads_repository: >-
 
 _elastickv_restore_request:
   playbook: "{{ _elastickv_restore_playbook }}"
-  cluster_id: "{{ elastickv_restore_cluster_id | elastickv.cluster.elastickv_names | join(',') }}"
+  cluster_id: "{{ elastickv_restore_cluster_id | elastickv.cluster._elastickv_names | join(',') }}"
   file: "{{ elastickv_restore_file }}"
   snapshot: "{{ elastickv_restore_snapshot | string }}"
   archive: "{{ elastickv_restore_archive }}"

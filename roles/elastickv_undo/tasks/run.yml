@@ -52,7 +52,7 @@
 
     - name: Copy the password or the access key
       ansible.builtin.copy: &secret
-        src: "{{ elastickv_undo_secret_file | elastickv.cluster.elastickv_local_path }}"
+        src: "{{ elastickv_undo_secret_file | elastickv.cluster._elastickv_local_path }}"
         dest: "{{ _elastickv_undo_secret }}"
         owner: "{{ elastickv_user_id }}"
         mode: "0400"

@@ -36,7 +36,7 @@
       vars:
         __elastickv_verify_answers: >-
           {{ ansible_play_hosts | map('extract', hostvars, '__elastickv_verify_' ~ ('outside' if elastickv_verify_host else 'inside')) | list }}
-        __elastickv_verify_problem: "{{ __elastickv_verify_answers | elastickv.cluster.elastickv_verify_problem(_elastickv_nodes, ansible_play_hosts_all) }}"
+        __elastickv_verify_problem: "{{ __elastickv_verify_answers | elastickv.cluster._elastickv_verify_problem(_elastickv_nodes, ansible_play_hosts_all) }}"
       ansible.builtin.assert:
         that: __elastickv_verify_problem | length == 0
         fail_msg: "{{ __elastickv_verify_problem | replace(': ansible-playbook ', ': ' ~ _elastickv_ansible ~ ' ') }}"

@@ -1,9 +1,0 @@
----
-# `make docs` writes this file from the docstring of the filter.
-DOCUMENTATION:
-  name: elastickv_replaced_clusters
-  author: The Elastickv authors
-  short_description: Internal to the roles
-  description:
-    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
-    - Return the clusters whose data a restore has replaced on these hosts.

@@ -1,9 +1,0 @@
----
-# `make docs` writes this file from the docstring of the filter.
-DOCUMENTATION:
-  name: elastickv_texts
-  author: The Elastickv authors
-  short_description: Internal to the roles
-  description:
-    - This filter is internal to the roles of the collection. Existing calls keep working, but do not add new calls.
-    - Return the values as a program expects them in flags and in its environment, whatever YAML has made of them.
