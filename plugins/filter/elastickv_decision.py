@@ -21,6 +21,8 @@ Nodes that are not members yet are only added when `scale` is set, which playboo
 its data is only replaced when it is named, because its disk may just not be mounted. The same holds for a machine that
 returns with the data of a former cluster, whose place this one has taken in a restore or a recovery.
 
+Nothing is changed while nodes of an earlier release run with a format that is too old (`elastickv_formats`).
+
 The voters create the cluster, and the first deployment then adds the learners. Later, only `scale` promotes or demotes
 a member whose elastickv_learner has changed.
 
@@ -41,9 +43,15 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_evidence imp
     Members,
     Standing,
     cluster_ids,
+    evidence_of,
     members_of,
     standing_of,
     voters_of,
+)
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_formats import (
+    has_old_data,
+    raising_warnings,
+    too_old,
 )
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
@@ -118,18 +126,21 @@ def decide(
 ) -> dict[str, Any]:
     """Return the verdict, and the hosts whose nodes to start, add, replace, promote, demote and migrate from format 0.
 
+    The hosts in `renew` have data of an older format, and all get their new containers before any node starts.
     `replace` has the hosts whose nodes have lost their data, or have those of another cluster; these are also in
     `take_back`. `former` has the IDs of the clusters that are known to be former ones.
     """
     hosts, named = [Host.of(node) for node in evidence], names(replace)
     returned, cluster_id = _returned(hosts, named, former)
     if refusals := _not_taken_back(hosts, returned, named, cluster_id):
-        return _decision(CONFLICT, cluster_id, refusals=refusals) | {"migrate": [], "take_back": []}
+        return _decision(CONFLICT, cluster_id, refusals=refusals) | {"migrate": [], "renew": [], "take_back": []}
     hosts = [host.emptied() if host.name in returned else host for host in hosts]
     decision = _decide(hosts, scale, named)
     decision["take_back"] = returned if decision["proceed"] else []
-    old = [host.name for host in hosts if host.data.format_0 and host.has_data]
-    return decision | {"migrate": [name for name in old if name in decision["start"]]}
+    starting = [host for host in hosts if host.name in decision["start"]]
+    decision["migrate"] = [host.name for host in starting if host.data.format_0 and host.has_data]
+    decision["renew"] = [host.name for host in starting if has_old_data(host)]
+    return decision
 
 
 # ---- hosts of former clusters ---------------------------------------------------------------------------------------
@@ -176,12 +187,7 @@ def _decide(hosts: Sequence[Host], scale: bool, named: Sequence[str]) -> dict[st
         return _decision(UNKNOWN, cluster_id, refusals=locked)
     if conflicts := list(_conflicts(hosts)):
         return _decision(CONFLICT, cluster_id, refusals=conflicts)
-    if old := [host.name for host in hosts if host.runs and host.data.format_0]:
-        refusal = (
-            f"{', '.join(old)}: run a release with data of format 0, which cannot be in one cluster with newer "
-            "releases. The whole cluster has to stop once. Then this playbook migrates the data and starts it "
-            "(docs/upgrades.md). To stop it: ansible-playbook elastickv.cluster.stop"
-        )
+    if refusal := too_old(hosts):
         return _decision(RUNNING if all(host.runs for host in seen) else PARTIAL, cluster_id, refusals=[refusal])
     if not cluster_id:
         return _create(hosts)
@@ -278,7 +284,8 @@ class _Cluster:
         joining = self.getting(Action.ADD, Action.REPLACE)
         start = [host.name for host in self.hosts if host.reachable and not host.runs and host.name not in joining]
         if not runs:
-            return _decision(STOPPED, self.id, start=start, refusals=[*refusals, *self._while_stopped(joining)])
+            refusals += self._while_stopped(joining)
+            return _decision(STOPPED, self.id, start=start, refusals=refusals, warnings=raising_warnings(self.hosts))
         warnings = [f"{host.why_missing} and is not changed" for host in self.unreachable]
         if not refusals:
             warnings += [f"{host.name}: an earlier run has replaced it already" for host in self._named_but_whole()]
@@ -397,27 +404,8 @@ def decide_for(
     replace: Any,
     restore_step: str = "",
 ) -> dict[str, Any]:
-    """Decide with the results of elastickv_host (`facts`, by host) and of elastickv_info, and add `lines` to show.
-
-    A host without facts, which --limit excludes, is treated like one that cannot be reached.
-    """
-    live = {report["id"]: report for report in status["nodes"]}
-    evidence = []
-    for node in nodes:
-        seen = facts.get(node["host"], {})
-        container = seen.get("container")
-        evidence.append(
-            {
-                **node,
-                "reachable": seen.get("reachable", False),
-                "excluded": node["host"] not in facts,
-                "data": seen.get("data", {"state": "unknown"}),
-                "marker": seen.get("marker", {}),
-                "container": {"state": "absent" if not container else "running" if container["running"] else "stopped"},
-                "live": live.get(node["id"], {"reachable": False}),
-            }
-        )
-    decision = decide(evidence, scale=scale, replace=replace, former=former_clusters(facts))
+    """Decide with the results of elastickv_host (`facts`, by host) and of elastickv_info, and add `lines` to show."""
+    decision = decide(evidence_of(nodes, facts, status), scale=scale, replace=replace, former=former_clusters(facts))
     if restore_step == "begin":  # whatever the hosts have is replaced
         decision |= _decision(decision["verdict"], decision["cluster_id"], add=list(facts))
     elif not restore_step and (refusals := unfinished_lines(facts)):

@@ -10,11 +10,12 @@ from enum import Enum, auto
 from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_docker import RELEASE_LABEL
 
 Evidence = Mapping[str, Any]
 """The state of one node, as the filters take it: host, id, address, learner, reachable, excluded; data {state, node_id,
-cluster_id, format_0}; marker {cluster_id, node_id, replaced}; container {state: absent|running|stopped}; live
-{reachable, cluster_id, problem_code, configuration_index, members}."""
+cluster_id, format_version, format_0}; marker {cluster_id, node_id, replaced}; container {state: absent|running|stopped,
+release}; live {reachable, cluster_id, problem_code, configuration_index, members, version, format_version}."""
 Members = Mapping[str, Mapping[str, str]]
 """The address and the suffrage of each member, by its ID."""
 
@@ -27,6 +28,8 @@ class Data:
     """absent, empty, fresh (of no cluster yet), member, foreign, locked, or unknown."""
     node_id: str = ""
     cluster_id: str = ""
+    format_version: int = 0
+    """0 if it is not known."""
     format_0: bool = False
     why: str = "unreadable"
     """Why it is foreign."""
@@ -54,6 +57,8 @@ class Answer:
     """The files do not show this: a node that was started on an empty disk gets its cluster's ID from a member."""
     configuration_index: int = 0
     members: Members = field(default_factory=dict)
+    release: str = ""
+    format_version: int = 0
 
 
 @dataclass(frozen=True)
@@ -67,6 +72,7 @@ class Host:
     data_path: str
     container: str = "absent"
     """absent, running or stopped."""
+    container_release: str = ""
     data: Data = Data()
     marker: Marker = Marker()
     answer: Answer = Answer()
@@ -82,10 +88,12 @@ class Host:
             wants_learner=bool(node.get("learner")),
             data_path=node.get("data_path", "the data directory"),
             container=node["container"]["state"],
+            container_release=node["container"].get("release", ""),
             data=Data(
                 state=data["state"],
                 node_id=data.get("node_id") or "",
                 cluster_id=data.get("cluster_id") or "",
+                format_version=int(data.get("format_version") or 0),
                 format_0=bool(data.get("format_0")),
                 why=data.get("why", "unreadable"),
             ),
@@ -103,6 +111,8 @@ class Host:
                 has_lost_data=live.get("problem_code") in (codes.AMNESIAC, codes.LOST_LOG),
                 configuration_index=int(live.get("configuration_index") or 0),
                 members={member["id"]: member for member in live.get("members") or ()},
+                release=live.get("version") or "",
+                format_version=int(live.get("format_version") or 0),
             ),
         )
 
@@ -125,6 +135,35 @@ class Host:
     @property
     def remedy(self) -> str:
         return "omit --limit" if self.excluded else "repair the connection"
+
+
+def evidence_of(
+    nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any], status: Mapping[str, Any]
+) -> list[Evidence]:
+    """Combine the results of elastickv_host (`facts`, by host) and of elastickv_info.
+
+    A host without facts, which --limit excludes, is treated like one that cannot be reached.
+    """
+    live = {report["id"]: report for report in status["nodes"]}
+    evidence: list[Evidence] = []
+    for node in nodes:
+        seen = facts.get(node["host"], {})
+        container = seen.get("container") or {}
+        evidence.append(
+            {
+                **node,
+                "reachable": seen.get("reachable", False),
+                "excluded": node["host"] not in facts,
+                "data": seen.get("data", {"state": "unknown"}),
+                "marker": seen.get("marker", {}),
+                "container": {
+                    "state": "absent" if not container else "running" if container["running"] else "stopped",
+                    "release": container.get("settings", {}).get("labels", {}).get(RELEASE_LABEL, ""),
+                },
+                "live": live.get(node["id"], {"reachable": False}),
+            }
+        )
+    return evidence
 
 
 def cluster_ids(hosts: Sequence[Host]) -> dict[str, list[str]]:

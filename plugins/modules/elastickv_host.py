@@ -120,7 +120,7 @@ docker_outdated: {description: Whether daemon.json is newer than the engine's pr
 data:
   description:
     - State of the data directory (absent, empty, fresh, member, foreign, locked).
-    - From its identity the node_id, instance and cluster_id.
+    - From its identity the node_id, instance, cluster_id and format_version.
     - format_0 is true for data that the node still has to migrate. secret_file is the file with the cluster secret.
   type: dict
   returned: always
@@ -203,6 +203,8 @@ def data_state(path: str) -> dict[str, object]:
         return {"state": "foreign", "why": f"identity.json cannot be read: {error}"}
     if identity.keys() == {"format", *found} and identity["format"] == 1:
         found["format_0"] = True
+    if isinstance(identity.get("format"), int):
+        found["format_version"] = identity["format"]
     if "cluster-secret" in names or identity.get("cluster_secret"):
         found["secret_file"] = os.path.join(path, "cluster-secret" if "cluster-secret" in names else "identity.json")
     return {"state": "member" if found["cluster_id"] else "fresh", **found}

@@ -5,8 +5,10 @@ from typing import Any
 
 import pytest
 
+from elastickv.formats import FORMATS, SUPPORTED
 from elastickv.transport.base import AMNESIAC, REMOVED
 from tests.ansible.plugins import filters
+from tests.formats import released
 
 decision = filters("elastickv_decision")
 
@@ -399,3 +401,96 @@ def test_data_of_format_0_are_migrated_only_when_none_of_their_nodes_runs():
     assert ": ansible-playbook elastickv.cluster.stop" in found["refusals"][0]
     assert decision.decide(cluster("stopped", "stopped", "stopped"))["migrate"] == ["n1", "n2", "n3"]
     assert decision.decide(cluster("new", "new", "stopped"))["migrate"] == ["n3"]
+
+
+# ---- clusters of earlier releases -----------------------------------------------------------------------------------
+
+formats = filters("elastickv_formats")
+THREE = NAMES[:3]
+
+
+def of_releases(*states):
+    """Each state has a release, a format version, and what the node does."""
+    members = [{"id": name, "address": f"{name}:1", "suffrage": "voter"} for name in THREE]
+    nodes = []
+    for name, state in zip(THREE, states, strict=True):
+        release, version, does = state.split()
+        own = down(name) if does == "stopped" else node(name, member(name), "running", ID)
+        own["data"]["format_version"] = int(version)
+        own["container"]["release"] = release
+        if does in ("leader", "follower", "excluded"):
+            own["live"] = {"reachable": True, "cluster_id": ID, "state": does, "members": members}
+            own["live"] |= {"version": release, "format_version": int(version)}
+        if does == "excluded":
+            own = unreachable(name) | {"excluded": True, "live": own["live"]}
+        nodes.append(own)
+    return nodes
+
+
+def test_the_collection_knows_the_previous_release():
+    previous = SUPPORTED.newest - 1
+    known = (formats.OLDEST_FORMAT, formats.PREVIOUS_RELEASE, formats.PREVIOUS_COMMIT)
+    assert known == (previous, FORMATS[previous].release, released.COMMITS[previous])
+
+
+@pytest.mark.parametrize("scale", [False, True])
+@pytest.mark.parametrize(
+    ("states", "named", "version", "only_finalize"),
+    [
+        (("0.1.0 1 leader", "0.1.0 1 follower", "0.1.0 1 follower"), "n1, n2, n3", 1, False),
+        (("0.6.0 6 leader", "0.6.0 6 follower", "0.6.0 6 stopped"), "n1, n2", 6, False),
+        (("0.2.0 2 stopped", "0.2.0 2 stopped", "0.2.0 2 follower"), "n3", 2, False),
+        (("0.2.0 2 stopped", "0.2.0 2 excluded", "0.2.0 2 excluded"), "n2, n3", 2, False),
+        (("0.2.0 2 frozen", "0.2.0 2 stopped", "0.2.0 2 stopped"), "n1", 2, False),
+        (("0.8.0 2 follower", "0.2.0 2 leader", "0.2.0 2 follower"), "n2, n3", 2, False),
+        (("0.8.0 7 follower", "0.2.0 2 leader", "0.2.0 2 follower"), "n2, n3", 2, False),
+        (("0.7.0 6 leader", "0.7.0 6 follower", "0.6.0 6 follower"), "n1, n2, n3", 6, False),
+        (("0.7.0 6 leader", "0.7.0 6 follower", "0.7.0 6 follower"), "n1, n2, n3", 6, True),
+        (("0.7.0 2 leader", "0.7.0 2 follower", "0.7.0 2 stopped"), "n1, n2", 2, True),
+    ],
+)
+def test_a_cluster_that_runs_with_an_old_format_is_refused(states, named, version, only_finalize, scale):
+    found = decision.decide(of_releases(*states), scale=scale)
+    assert (found["proceed"], found["start"], found["renew"]) == (False, [], [])
+    [refusal] = found["refusals"]
+    assert refusal.startswith(f"{named}: the cluster runs with format version {version}, but this release needs 7")
+    assert ("0.7.0 already" in refusal, "0.7.0 (commit 0dbdce68)" in refusal) == (only_finalize, not only_finalize)
+    assert "`elastickv finalize`" in refusal
+    assert refusal.endswith(": ansible-playbook elastickv.cluster.stop")
+
+
+ALLOWED = {
+    "all have stopped": (("0.2.0 2 stopped",) * 3, THREE, THREE),
+    "the start was interrupted": (
+        ("0.8.0 2 follower", "0.8.0 2 stopped", "0.8.0 2 stopped"),
+        ["n2", "n3"],
+        ["n2", "n3"],
+    ),
+    "the new nodes are starting": (("0.8.0 2 frozen",) * 3, [], []),
+    "an old node has come back": (("0.8.0 7 leader", "0.8.0 7 follower", "0.2.0 2 follower"), [], []),
+    "a node has missed finalize": (("0.7.0 7 follower", "0.7.0 7 stopped", "0.7.0 6 follower"), ["n2"], []),
+    "the previous release": (("0.7.0 7 leader", "0.7.0 7 follower", "0.7.0 7 follower"), [], []),
+    "the previous release has stopped": (("0.7.0 7 stopped",) * 3, THREE, []),
+    "an upgrade, or the way back": (("0.8.0 7 leader", "0.7.0 7 follower", "0.8.0 7 stopped"), ["n3"], []),
+}
+
+
+@pytest.mark.parametrize("name", ALLOWED)
+def test_which_clusters_of_earlier_releases_are_upgraded(name):
+    states, start, renew = ALLOWED[name]
+    found = decision.decide(of_releases(*states))
+    assert (found["refusals"], found["start"], found["renew"]) == ([], start, renew)
+    assert any("cannot go back" in text for text in found["warnings"]) == (name == "all have stopped")
+
+
+def test_a_stopped_cluster_of_an_earlier_release_is_only_upgraded_as_a_whole():
+    *chosen, _ = of_releases(*["0.2.0 2 stopped"] * 3)
+    found = decide(*chosen, unreachable("n3") | {"excluded": True})
+    assert (found["start"], found["renew"]) == ([], [])
+    assert found["refusals"][0].endswith("omit --limit")
+
+
+def test_a_node_of_the_previous_release_that_is_in_no_cluster_yet_has_no_old_format():
+    new = node("n1", {"state": "fresh", "node_id": "n1", "format_version": 1}, "running", live="")
+    new["live"] |= {"version": "0.7.0", "format_version": 1, "members": []}
+    assert decide(new, node("n2"), node("n3"))["refusals"] == []

@@ -172,6 +172,7 @@ def test_data_of_format_0_and_the_file_with_the_secret_are_found(tmp_path):
     released.unpack(0, tmp_path)
     path = tmp_path / "stopped/n1"
     assert state(str(path))["format_0"]
+    assert state(str(path))["format_version"] == 1, "format 0 had this number in its identity"
     assert "secret_file" not in state(str(path))
     (path / "cluster-secret").write_text("s" * 64)
     assert state(str(path))["secret_file"] == str(path / "cluster-secret")

@@ -270,6 +270,10 @@ argument_specs:
   find:
     short_description: Find a host whose node runs; the same as status
     options: {}
+  format:
+    short_description: Fail if the cluster runs with a format that is too old for this release
+    description: It needs the results of C(status).
+    options: {}
   gate:
     short_description: Wait until the cluster is healthy, otherwise fail
     description: It has the inputs and the results of C(status), too.

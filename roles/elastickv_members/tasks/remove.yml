@@ -7,6 +7,13 @@
     _elastickv_avoid: "{{ _elastickv_members_leaving }}"
   run_once: true
 
+- name: Check the format of the cluster
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: format
+    rolespec_validate: false
+  run_once: true
+
 - name: Check that there is a leader
   ansible.builtin.fail:
     msg: >-

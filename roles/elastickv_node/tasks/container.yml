@@ -8,7 +8,7 @@
       name: "{{ elastickv_container_name }}"
       image: "{{ elastickv_image }}"
       pull: never
-      state: started
+      state: "{{ __elastickv_node_state | default('started') }}"
       restart_policy: unless-stopped
       stop_timeout: "{{ _elastickv_stop_seconds }}"
       network_mode: host

@@ -3,6 +3,14 @@
   ansible.builtin.include_tasks: format_0.yml
   when: _elastickv_decision.migrate | length > 0
 
+# The first nodes that start raise the format. After that, no container of the earlier release must be able to come back.
+- name: Replace the containers of an earlier release, but do not start them yet
+  vars:
+    __elastickv_node_state: present
+  ansible.builtin.import_tasks: container.yml
+  any_errors_fatal: true
+  when: inventory_hostname in _elastickv_node_starting and inventory_hostname in _elastickv_decision.renew
+
 - name: Start the missing nodes
   vars:
     _elastickv_node_bootstrap: "{{ _elastickv_node_founder }}"

@@ -15,6 +15,13 @@
     rolespec_validate: false
   run_once: true
 
+- name: Check the format of the cluster
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: format
+    rolespec_validate: false
+  run_once: true
+
 - name: Check that there is a cluster
   ansible.builtin.assert:
     that: _elastickv_status.leader_address | length > 0
