@@ -10,7 +10,8 @@ import sys
 
 import pytest
 
-from tests.ansible.plugins import PROJECT, module
+from tests.ansible.inventories import nodes_of
+from tests.ansible.plugins import PROJECT, filters, module, run_module
 from tests.formats import released
 from tests.kit.clients.programs import redis_cli
 from tests.kit.clusters.local_cluster import LocalCluster
@@ -107,3 +108,17 @@ def test_the_previous_release_only_needs_finalize(old):
 
     old.run("finalize")
     assert "RUNNING: the cluster is running" in old.play("site.yml", "--check")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", [version for version in released.COMMITS if 0 < version < 7])
+def test_the_program_of_an_earlier_release_tells_what_the_playbooks_need(old, version):
+    """With containers, the playbooks ask the program that runs there."""
+    old.start(version)
+    program = ["env", "-C", str(old.source), f"PYTHONPATH={old.source}", sys.executable, "-m", "elastickv"]
+    nodes = {node.id: node.address for node in old.nodes}
+    status = run_module("elastickv_info", program=program, nodes=nodes, wait=120, stable=0)
+    assert status["leader"] in nodes
+    assert "only 1 of 3 voters" in filters("elastickv_turns").without(status, ["n1", "n2"])
+    [problem] = filters("elastickv_formats").format_problems(nodes_of(3), status)
+    assert problem.startswith(f"n1, n2, n3: the cluster runs with format version {version},")
