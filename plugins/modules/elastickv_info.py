@@ -22,6 +22,7 @@ options:
     description: Command that runs the program elastickv on this host, such as C([docker, exec, elastickv, /app]).
     type: list
     elements: str
+    required: false
   timeout:
     description: Timeout for the answer of each node in seconds.
     type: float
@@ -230,7 +231,7 @@ def status(module: AnsibleModule, patience: Patience) -> tuple[int, dict[str, An
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str"},
+            "program": {"type": "list", "elements": "str", "required": False},
             "nodes": {"type": "dict", "required": True},
             "timeout": {"type": "float", "default": 5},
             "wait": {"type": "float", "default": 0},

@@ -1,5 +1,6 @@
 """Runs the playbooks on hosts where no node runs. test_preflight.py has the refusals of site.yml."""
 
+import json
 import os
 import re
 from pathlib import Path
@@ -59,6 +60,13 @@ def test_the_short_output_of_a_dry_run_shows_warnings_and_differences_but_no_sec
     assert output.endswith("checked; would change: n1 ")
     assert "planted-password" not in output
     assert "SET greeting" not in output
+
+
+def test_a_dry_run_warns_that_a_stopped_cluster_with_old_data_cannot_go_back(controller):
+    for file in controller.identities(2).values():
+        file.write_text(json.dumps(json.loads(file.read_text()) | {"format": 2}))
+    output = controller.run(controller.hosts(2), "site.yml", "--check", "--skip-tags", "docker,image")
+    assert "cannot go back to a release before 0.7.0" in output
 
 
 def test_a_proof_needs_a_running_cluster(controller, tmp_path):
