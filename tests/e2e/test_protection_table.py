@@ -167,7 +167,7 @@ def _cell(refusal, *requests):
 def firewall(node):
     environment = jinja2.Environment(trim_blocks=True, undefined=jinja2.StrictUndefined)
     environment.filters |= {
-        "elastickv.cluster.elastickv_names": list,
+        "elastickv.cluster._elastickv_names": list,
         "regex_replace": lambda value, pattern, replacement: re.sub(pattern, replacement, value),
         "selectattr": lambda items, name, _in, values: [item for item in items if item[name] in values],
         "extract": lambda name, mapping: mapping[name],
