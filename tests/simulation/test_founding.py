@@ -5,7 +5,6 @@ python -m tests.kit.sim --founding --seeds 1000        any number of seeds
 
 import pytest
 
-from elastickv.runtime.members import bootstrap
 from elastickv.runtime.members.bootstrap import Bootstrap
 from tests.kit.compiled import needs_source
 from tests.kit.sim.cluster import Result
@@ -33,14 +32,9 @@ def no_founder_gives_way(monkeypatch):
     monkeypatch.setattr(Bootstrap, "promise", lambda self, to: self._replica.data_dir.promised_to or original(self, to))
 
 
-def older_nodes_are_asked_for_promises(monkeypatch):
-    monkeypatch.setattr(bootstrap, "FORMAT_VERSION", 1)
-
-
 BUGS = {
     no_promises_are_needed: (0, "a second cluster"),
     no_founder_gives_way: (0, "no cluster is created"),
-    older_nodes_are_asked_for_promises: (49, "no cluster is created"),
 }
 """A seed that has found the bug, which is tried first, and the violation."""
 

@@ -41,7 +41,6 @@ MARKS = {
     "background work waits for room",
     "history is given up for space",
     "a segment is rewritten because space is short",
-    "a document of an outdated segment gets a new row",
     "expired fields stay, because the disk has no space for a row",
     "eviction waits for the purge of elements that it has not counted",
     "writers pass a chore that stays behind",

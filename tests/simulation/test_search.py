@@ -34,10 +34,9 @@ OF_PRESSURE = {
     "a segment is rewritten because space is short",
 }
 """These need maxmemory, a small disk or many indexes. test_pressure.py checks that its seeds reach them."""
-COUNTED = {
-    "refused before finalize",
-    *[f"FT.{name} with results" for name in ("HYBRID", "PROFILE", "SPELLCHECK", "TAGVALS")],
-}
+OF_OLD_DATA = {"an outdated segment only gets a new version", "a document of an outdated segment gets a new row"}
+"""Only formats before 5 wrote such segments. tests/redis_api/search has recorded ones."""
+COUNTED = {f"FT.{name} with results" for name in ("HYBRID", "PROFILE", "SPELLCHECK", "TAGVALS")}
 """The model must have judged each of these."""
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
 
@@ -46,7 +45,7 @@ def marks_of_search():
     root = Path(elastickv.redis_api.__file__).parent
     marks = coverage.marks(root / "search")
     marks |= {mark for mark in coverage.marks(root / "execution") if "search" in mark}
-    return marks - OF_PRESSURE
+    return marks - OF_PRESSURE - OF_OLD_DATA
 
 
 def passed(seed, kind="search"):

@@ -26,7 +26,7 @@ class DamageCluster(ServerCluster):
         super().__init__(seed)
         self._damage_rng = Random(f"damage/{seed}")
         self.profile = replace(self.profile, flush_seconds=0.02, think_seconds=0.4, buffer_bytes=0)
-        self.features = [name for name in self.features if name not in ("format 1", "examples")]
+        self.features = [name for name in self.features if name not in ("previous format", "examples")]
         self._older = []
         self.tight_disks = False
         self._damage_at = self._damage_rng.randint(4, 16)

@@ -15,7 +15,7 @@ from tests.kit.sim.cluster import RECOVERY_SECONDS, Result
 from tests.kit.sim.forwarding.cluster import draw
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.short_run import ShortRun
-from tests.kit.sim.upgrades import old_formats
+from tests.kit.sim.upgrades import OLD
 
 FAULT_SECONDS = 2.5
 
@@ -75,7 +75,7 @@ class FoundingCluster(ShortRun):
         for node in present:
             self.world.after(rng.random() * spread, node.start)
         for id in self._older:
-            self.nodes[id].formats = old_formats(self.seed)
+            self.nodes[id].formats = OLD
         for pair in combinations(self.founders, 2):
             if rng.random() < cuts:
                 self.note("", "cut", pair)

@@ -147,7 +147,7 @@ class _Mailbox:
 
 
 class SimTransport(InMemoryTransport):
-    """For runs without Redis clients. It carries only Raft, so as a `Network` it takes all nodes for older ones."""
+    """For runs without Redis clients. It carries only Raft, and no channels."""
 
     dropped = dropped_links = 0
 
@@ -158,7 +158,10 @@ class SimTransport(InMemoryTransport):
         self._has_made_room = False
 
     async def open_relay(self, node_id: NodeId, address: str) -> None:
-        raise ConnectionRefusedError(address)
+        raise ConnectionRefusedError(node_id)
+
+    def open(self, node_id: NodeId, service: str, protocol: object) -> None:
+        raise ConnectionRefusedError(node_id)
 
     def listen(self, service: str, accept: object) -> None:
         """No channel is ever opened."""
@@ -167,7 +170,7 @@ class SimTransport(InMemoryTransport):
         """No channel ever becomes possible."""
 
     def is_older(self, node_id: NodeId) -> bool:
-        return True
+        return False
 
     def hears(self, node_id: NodeId) -> bool:
         return self.connected(node_id)

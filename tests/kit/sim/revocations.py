@@ -89,8 +89,6 @@ class RevokingCluster(ForwardingCluster):
 
     async def _prepare(self) -> None:
         for node in self.nodes.values():
-            while not node.relay.client.usable:  # noqa: ASYNC110
-                await asyncio.sleep(0.01)  # a node without data would forward over gRPC, which is not simulated
             await self._wait_for(node, "old", _EVERYTHING)
 
     async def _audit(self) -> None:

@@ -15,22 +15,18 @@ from tests.kit.sim.violation import Violation
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
 
+OLD = FormatRange(SUPPORTED.oldest, SUPPORTED.newest - 1)
+"""A node with these formats takes the paths of the previous release."""
 NEW = SUPPORTED
 SETTLED_SECONDS = 3.0
 """The operator does not finalize an upgrade within this time after a node went back to the old release. The leader may
 not have noticed it, and then the node would stop."""
 
 
-def old_formats(seed: int) -> FormatRange:
-    """A node with these formats takes the paths of an earlier release: 0.2.0, which has no channels, or a later one."""
-    return FormatRange(SUPPORTED.oldest, Random(f"release/{seed}").randrange(2, SUPPORTED.newest))
-
-
 class Upgrades:
     def __init__(self, cluster: Cluster, rng: Random) -> None:
         self._cluster = cluster
         self._rng = rng
-        self._old = old_formats(cluster.seed)
         self._forward_after = rng.uniform(1.0, 7.0)
         """From this time on, nodes only change to the new release."""
         self._went_back_at = 0.0
@@ -57,7 +53,7 @@ class Upgrades:
             if not self._may_go_back or self._cluster.world.now > self._forward_after:
                 return
             self._went_back_at = self._cluster.world.now
-        self._restart(node, self._old if node.formats == NEW else NEW)
+        self._restart(node, OLD if node.formats == NEW else NEW)
 
     def _restart(self, node: SimNode, formats: FormatRange) -> None:
         self._cluster.note(node.id, "release", formats)
@@ -72,7 +68,7 @@ class Upgrades:
             return
         members = self._cluster.members()
         for node in list(self._cluster.nodes.values()):
-            if node.id not in members and node.formats == self._old:
+            if node.id not in members and node.formats == OLD:
                 self._restart(node, NEW)  # it may be added later
         if not leader.up:
             return
@@ -113,4 +109,4 @@ class Upgrades:
     def added(self, node: SimNode) -> None:
         """Choose the release of a new node."""
         old = node.id in self._cluster.founders or (self._may_go_back and self._rng.random() < 0.5)
-        node.formats = self._old if old else NEW
+        node.formats = OLD if old else NEW

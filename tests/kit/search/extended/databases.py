@@ -1,25 +1,13 @@
-"""Adds the commands of format 5 to the model of the databases."""
+"""Adds the extended commands to the model of the databases."""
 
 from tests.kit.search.databases import OK, UNJUDGED, Databases
 from tests.kit.search.extended.conditions import Context
 from tests.kit.search.extended.documents import Options, document_of
 from tests.kit.search.extended.reads import Read, as_map
-from tests.kit.search.searches import require
-
-
-class BeforeFinalize(list):
-    """A command that needs format 5, and is sent to a cluster with format 4."""
 
 
 class ExtendedDatabases(Databases):
     default_dialect = 1
-
-    def execute(self, argv, reply, protocol=2):
-        if not isinstance(argv, BeforeFinalize):
-            super().execute(argv, reply, protocol)
-        elif reply is not None:
-            require(reply.startswith(b"-") and b"elastickv finalize" in reply, "the command must wait for finalize")
-            self.counts["refused before finalize"] += 1
 
     def documents(self, index):
         if not isinstance(index.schema, Options):

@@ -1,12 +1,9 @@
 """Random commands for the features that need format 5."""
 
-from dataclasses import replace
-
 from tests.kit.clients.resp import words
 from tests.kit.search.databases import Create
 from tests.kit.search.documents import dumps
 from tests.kit.search.extended import conditions
-from tests.kit.search.extended.databases import BeforeFinalize
 from tests.kit.search.extended.documents import (
     CHINESE_COMMA,
     CHINESE_WORDS,
@@ -169,20 +166,3 @@ class ExtendedWorkload(Workload):
         queries = self.queries
         kinds = [*[queries.search] * 6, *[queries.hybrid] * 2, queries.spellcheck, queries.dump, TagValues]
         return self._rng.choice([*kinds, queries.everything])(self._rng.choice(self._searched))
-
-    def before_finalize(self):
-        """Return an FT.CREATE that format 4 allows, and commands that it must refuse."""
-        name, plain = b"second", Options(self._on_json[b"second"])
-        self._searched += [name] * 2
-        extensions = {"filter": "@state", "language": "chinese"}
-        extensions |= dict.fromkeys(["has_language_field", "has_score_field", "is_phonetic", "has_shapes"], True)
-        refused = [
-            *[Create(b"first", replace(plain, **{option: value})) for option, value in extensions.items()],
-            Create(b"first", plain, "TEMPORARY", 1),
-            words("FT.ALTER", name, "SCHEMA", "ADD", "area", "GEOSHAPE"),
-            words("FT.SYNUPDATE", name, 0, *WORDS),
-            words("FT.DICTADD", DICTIONARIES[0], *SPELLINGS),
-            self.set_default_dialect(),
-            *[read(name) for read in (self.queries.hybrid, self.queries.spellcheck, self.queries.dump, TagValues)],
-        ]
-        return [Create(name, plain), *map(BeforeFinalize, refused)]

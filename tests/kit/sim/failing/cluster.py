@@ -51,7 +51,7 @@ class FailingCluster(ServerCluster):
         if self.failure.name == "state: write":  # clients go on writing while flushes are repeated
             self.profile = replace(self.profile, flush_seconds=0.02, think_seconds=0.8)
         self.aimed_faults.left = list(self.profile.faults)
-        self.features = [name for name in self.features if name not in ("format 1", "examples")]
+        self.features = [name for name in self.features if name not in ("previous format", "examples")]
         self._older = []
         self.script_bytes = rng.choice([None, rng.randint(16 << 20, 17 << 20)])
         self._fails_at = rng.randint(8, 22)

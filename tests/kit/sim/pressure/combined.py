@@ -24,8 +24,8 @@ from tests.kit.sim.pressure.features import draw_features
 from tests.kit.sim.pressure.loads import Load
 from tests.kit.sim.pressure.machines import RESERVE_BYTES
 from tests.kit.sim.pressure.other_apis import DynamoClient
-from tests.kit.sim.pressure.writers import DIMENSIONS, RAW_KEYS, TTL_SECONDS, Writer, careful_writer, large_kinds
-from tests.kit.sim.search.upgrade import OLD_FORMATS
+from tests.kit.sim.pressure.writers import DIMENSIONS, LARGE_KINDS, RAW_KEYS, TTL_SECONDS, Writer, careful_writer
+from tests.kit.sim.upgrades import OLD
 from tests.kit.sim.violation import expect
 
 QUICK_RETRY_NS = 100_000_000
@@ -74,7 +74,7 @@ class Combined(Load):
         super().__init__(cluster, rng)
         features = self.features = draw_features(rng)
         self.has_small_disks = features.small_disk or features.other_program
-        self.formats = OLD_FORMATS if features.upgrade else SUPPORTED
+        self.formats = OLD if features.upgrade else SUPPORTED
         self.stream_view = rng.choice(["KEYS_ONLY", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"])
         cluster.indexes, cluster.drops_index = features.indexes, False
         cluster.entry_bytes = RESERVE_BYTES // 2  # the ratio of the defaults
@@ -122,13 +122,13 @@ class Combined(Load):
 
     # first data
 
-    def _other_kinds(self, *, has_format_5=True):
-        kinds = large_kinds(has_format_5) if self.features.large_values else [Writer.string]
+    def _other_kinds(self):
+        kinds = LARGE_KINDS if self.features.large_values else [Writer.string]
         return kinds + [Writer.stream] * self.features.streams
 
     async def _write_first_data(self, operator):
         features = self.features
-        others = self.rng.choices(self._other_kinds(has_format_5=not features.upgrade), k=FIRST_OTHER_KEYS)
+        others = self.rng.choices(self._other_kinds(), k=FIRST_OTHER_KEYS)
         kinds = [Writer.document] * (FIRST_DOCUMENTS if features.indexes else 2) + others
         kinds += [Writer.raw_version] * (RAW_KEYS * features.history) + [Writer.lasting_item] * (
             FIRST_ITEMS * features.streams

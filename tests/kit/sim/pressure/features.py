@@ -19,7 +19,7 @@ class Features:
     history: bool
     """RawKV, whose retention is much longer than the run."""
     upgrade: bool
-    """The cluster begins with format 4, so `finalize` makes its segments outdated."""
+    """The cluster begins with the previous format, and is finalized under load."""
     small_disk: bool
     other_program: bool
     """It takes a part of the reserve for a while."""

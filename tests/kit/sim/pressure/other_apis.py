@@ -6,7 +6,6 @@ import asyncio
 
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
-from elastickv.formats import SUPPORTED
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import u64
 from elastickv.kv.raw_kv import versions as raw
@@ -93,18 +92,14 @@ class GrpcClient(ApiClient):
         """RawKV needs no table."""
 
     async def put(self, number, text):
-        if self._takes_batch(number):
+        if number % 2:
             return await self._write_batch(key=b"%d" % number, value=text.encode())
         return await self.write("RawKV/RawPut", pb.RawPutRequest(key=b"%d" % number, value=text.encode()))
 
     async def delete(self, number):
-        if self._takes_batch(number):
+        if number % 2:
             return await self._write_batch(key=b"%d" % number, delete=True)
         return await self.write("RawKV/RawDelete", pb.RawDeleteRequest(key=b"%d" % number))
-
-    def _takes_batch(self, number):
-        """A cluster that begins with an earlier format refuses batches until `finalize`."""
-        return number % 2 and self.cluster.load.formats == SUPPORTED
 
     async def _write_batch(self, **mutation):
         mutations = [{"key": b"missing", "delete": True}, mutation]

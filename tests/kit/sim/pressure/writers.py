@@ -45,11 +45,6 @@ class Datum:
         return self.most_bytes if self.refusal or self.bytes_after_ttl is None else self.bytes_after_ttl
 
 
-def large_kinds(has_format_5):
-    kinds = [Writer.large_hash, Writer.large_list, Writer.large_set, Writer.large_sorted_set, Writer.large_string]
-    return [*kinds, Writer.large_json, *[Writer.bloom_filter] * has_format_5]
-
-
 class Writer:
     """A client of all APIs. Each public method writes one `Datum`, which does not grow if a request is sent again."""
 
@@ -190,3 +185,14 @@ def careful_writer(load):
     writer = Writer(load, Client(load.cluster, "transaction"))
     writer.ttl_seconds = LONG_TTL_SECONDS if load.features.key_ttls else 0
     return writer
+
+
+LARGE_KINDS = [
+    Writer.large_hash,
+    Writer.large_list,
+    Writer.large_set,
+    Writer.large_sorted_set,
+    Writer.large_string,
+    Writer.large_json,
+    Writer.bloom_filter,
+]

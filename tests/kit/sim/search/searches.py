@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 DATABASES = (10, 11)
 EXTENDED_SEEDS = range(2_000_000, 3_000_000)
-"""All of these use the features that need format 5, and so does each third larger seed, as `make soak` draws them."""
+"""All of these use the features of `search.extended`, and so does each third larger seed, as `make soak` draws them."""
 ENTRY_BYTES = (16 << 10, 64 << 10, 1 << 20)
 """The manifest of an index must fit into an entry, and so must the rows of a document."""
 SLICES = {(0, 2): 1, (0, 16): 2, (8000, 4): 6, (30_000, 4): 10, (4_000_000, 64): 14}
@@ -72,7 +72,7 @@ class Searches:
             cluster.thresholds = others | small_thresholds(rng)
         cluster.entry_bytes = max(cluster.entry_bytes, ENTRY_BYTES[0])
         self.upgrades = cluster.only_search and cluster.seed % 5 == 3
-        """Whether the nodes begin with format 4."""
+        """Whether the nodes begin with the previous format."""
         self._evicts = rng.random() < 0.2
         self._exchanges_left = 12
         """If there are other clients, too."""
@@ -86,9 +86,6 @@ class Searches:
 
     async def start_clients(self) -> list[asyncio.Task[None]]:
         cluster, workload = self._cluster, self.workload
-        if self._is_extended and self.upgrades:
-            await self._try_before_finalize()
-            await upgrade(cluster, self.rng)
         commands = [workload.document(key) for key in workload.keys]
         commands.insert(self.rng.choice([0, len(commands), len(commands)]), workload.create())
         while True:
@@ -99,14 +96,9 @@ class Searches:
             await asyncio.sleep(0.05)
         client_type = ExtendedSearchClient if self._is_extended else SearchClient
         tasks = [cluster.spawn(client_type(cluster, node).work()) for node in (leader, *cluster.nodes.values())]
-        if self._is_extended:
-            return [*tasks, cluster.spawn(TemporaryIndexClient(cluster).work())] if cluster.seed % 2 else tasks
+        if self._is_extended and cluster.seed % 2:
+            tasks.append(cluster.spawn(TemporaryIndexClient(cluster).work()))
         return [*tasks, cluster.spawn(upgrade(cluster, self.rng))] if self.upgrades else tasks
-
-    async def _try_before_finalize(self) -> None:
-        client, workload = SearchClient(self._cluster, self._cluster.running_node()), self.workload
-        if await client.select(DATABASES[0]):
-            await client.send(*workload.before_finalize(), *map(workload.document, workload.keys))
 
     def start_in_other_keys(self) -> asyncio.Task[None]:
         return self._cluster.spawn(SearchClient(self._cluster, self._cluster.running_node()).search_other_keys())

@@ -1,4 +1,4 @@
-"""The nodes begin with format 4 and are upgraded while clients write and search. The leader then rewrites segments."""
+"""The nodes begin with the previous format, and are upgraded while clients write and search."""
 
 from __future__ import annotations
 
@@ -8,13 +8,12 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from elastickv.errors import KvError
-from elastickv.formats import SUPPORTED, FormatRange, Since
+from elastickv.formats import SUPPORTED
 from tests.kit.sim.node import SimNode
 
 if TYPE_CHECKING:
     from tests.kit.sim.server.cluster import ServerCluster
 
-OLD_FORMATS = FormatRange(SUPPORTED.oldest, Since.SEGMENT_VERSIONS - 1)
 _MAX_TRIES = 20
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
-from elastickv.formats import Since
 from tests.kit.clients.resp import decode, words
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.clients import READ_OF, Client, transaction
@@ -36,10 +35,7 @@ class CachingClient(Client):
             options += f" REDIRECT {await self._open_receiver()}"
         await connection.send(tracking := Request(parse(f"CLIENT TRACKING ON {options}")))
         if tracking.reply == b"+OK\r\n":
-            has_fences = connection.node.running and (
-                connection.node.process.redis.state.view.format_version >= Since.INVALIDATION_FENCES
-            )
-            connection.hears_own_writes = has_fences and not (self._noloop or self._redirects)
+            connection.hears_own_writes = not (self._noloop or self._redirects)
             self._cluster.counts.update(f"tracking: {word}" for word in options.split() if word.isupper())
         else:
             connection.close()

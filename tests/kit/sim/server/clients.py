@@ -86,8 +86,6 @@ class Client:
         connection, greeting = self.connection, list(commands)
         if not greeting and self._rng.random() < 0.2:
             greeting = ["HELLO 3"]
-        if "format 1" in self._features:
-            greeting.append(f"CLIENT SETNAME {connection.name}")  # the leader is not told the address
         if greeting and not await connection.send(*[Request(parse(one)) for one in greeting]):
             connection.close()
 

@@ -7,7 +7,6 @@ from dataclasses import replace
 from random import Random
 from zlib import crc32
 
-from elastickv.formats import FormatRange
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
@@ -15,7 +14,6 @@ from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
 from tests.kit.sim.search.judge import SearchJudge
 from tests.kit.sim.search.searches import Searches
-from tests.kit.sim.search.upgrade import OLD_FORMATS
 from tests.kit.sim.server import bloom_and_suggestions, large_ranges
 from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
@@ -31,7 +29,7 @@ from tests.kit.sim.server.reference import reference
 from tests.kit.sim.server.replies import succeeded
 from tests.kit.sim.server.users import UserChanges
 from tests.kit.sim.short_run import ShortRun
-from tests.kit.sim.upgrades import old_formats
+from tests.kit.sim.upgrades import OLD
 from tests.kit.sim.violation import expect
 
 FEATURES = {
@@ -47,7 +45,7 @@ FEATURES = {
     "encodings": 0.3,
     "disconnects": 0.35,
     "modes": 0.2,
-    "format 1": 0.08,
+    "previous format": 0.08,
     "dynamodb": 0.12,
     "grpc": 0.12,
 }
@@ -89,15 +87,11 @@ class ServerCluster(ShortRun):
         modules = ["documents"] * bool(documents) + ["search"] * (self.only_search or seed % 25 == 24)
         modules += ["ranges"] * bool(ranges)
         if modules:  # they need the newest format
-            self.features = [*(name for name in self.features if name != "format 1"), *modules]
+            self.features = [*(name for name in self.features if name != "previous format"), *modules]
         if self.only_search:
             self.features = [name for name in self.features if name in ("disconnects", "search")]
             documents = None
-        if "format 1" in self.features:  # it forwards these over gRPC
-            self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
-        elif (
-            seed % 10 == 7 and not self.only_search
-        ):  # not drawn, so that a new example does not change the other seeds
+        if seed % 10 == 7 and not self.only_search:  # not drawn, so that a new example does not change the other seeds
             self.features.append("examples")
         self.features += ["administration"] * (seed % 10 == 3) + ["users"] * (seed % 10 == 8 and not self.only_search)
         self.world.turn_seconds = rng.choice([0.0001, 0.0003])
@@ -112,10 +106,10 @@ class ServerCluster(ShortRun):
         self.search = Searches(self) if "search" in self.features else None
         self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
         self.large_bytes = int(self.entry_bytes * rng.uniform(0.2, 0.9))
-        self.connects_redis_servers = any(one in self.features for one in ("tracking", "messages", "format 1"))
-        self.server = Server.REDIS_8 if rng.random() < 0.08 and "format 1" not in self.features else Server.VALKEY
+        self.connects_redis_servers = any(one in self.features for one in ("tracking", "messages"))
+        self.server = Server.REDIS_8 if rng.random() < 0.08 else Server.VALKEY
         """The reference. Some commands are only in Redis."""
-        self.commands = Commands(rng, self.server, self.entry_bytes, "format 1" in self.features, documents, ranges)
+        self.commands = Commands(rng, self.server, self.entry_bytes, documents, ranges)
         self.hot_keys = rng.sample([name for name in READ_OF if name != HOT_KEY], rng.randint(1, 3))
         if documents:
             self.hot_keys[0] = HOT_KEY
@@ -126,7 +120,7 @@ class ServerCluster(ShortRun):
         self.aimed_faults = AimedFaults(self)
         self._journals: list[Journals] = [DynamoDB(self)] * ("dynamodb" in self.features)
         self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 and not modules else []
-        """These nodes run an earlier release."""
+        """These nodes run the previous release."""
         if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
             self._journals.append(RawBatches(self) if seed % 2 and not self._older else TransactionalKV(self))
         self._clients: list[Client] = []
@@ -203,12 +197,8 @@ class ServerCluster(ShortRun):
             node = self.add_node(id)
             if self.search:  # its clients choose deadlines by their own clock
                 node.clock.wall = 0.0
-            if "format 1" in self.features:
-                node.formats = FormatRange(1, 1)
-            elif self.search and self.search.upgrades:
-                node.formats = OLD_FORMATS
-            elif id in self._older:
-                node.formats = old_formats(self.seed)
+            if "previous format" in self.features or (self.search and self.search.upgrades) or id in self._older:
+                node.formats = OLD
             node.start()
         self._elect_early()
         self._finish(self._work(), "a client gets no reply")

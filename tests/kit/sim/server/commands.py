@@ -73,7 +73,6 @@ class Commands:
         rng: Random,
         server: Server,
         entry_bytes: int,
-        format_1: bool,
         documents: DocumentCommands | None,
         ranges: RangeRemovals | None = None,
     ) -> None:
@@ -81,8 +80,6 @@ class Commands:
         self.documents, self.ranges = documents, ranges
         roomy = entry_bytes >= ROOMY_BYTES
         self._groups = [group for group in groups_of(server) if roomy or group is not GROUPS["hyperloglog"]]
-        if format_1:
-            self._groups.remove(GROUPS["hash"])  # its fields cannot have deadlines
         self._topics = rng.choices(self._groups, k=2)
 
     def _draw(self, *, may_be_malformed: bool) -> Words:
